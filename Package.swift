@@ -102,7 +102,7 @@ let package = Package(
             swiftSettings: server
         ),
         .target(
-            name: "Memory",
+            name: "BackingStore",
             dependencies: ["Primitives", "CacheCore", "RESP", nioCore, nioPosix, nioSSL, logging],
             swiftSettings: server
         ),
@@ -126,7 +126,7 @@ let package = Package(
             name: "Node",
             dependencies: [
                 "Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "PlacementCore", "Replica", "Wire",
-                "Storage", "Transport", "Memory", "Telemetry", "Gateway", nioCore, nioPosix, logging, lifecycle,
+                "Storage", "Transport", "BackingStore", "Telemetry", "Gateway", nioCore, nioPosix, logging, lifecycle,
                 signals,
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "Configuration", package: "swift-configuration"),
@@ -231,9 +231,9 @@ let package = Package(
             swiftSettings: common
         ),
         .testTarget(
-            name: "MemoryTests",
+            name: "BackingStoreTests",
             dependencies: [
-                "Memory", "CacheCore", "Primitives", "RESP", "ClientTestSupport", nioCore, nioPosix, logging,
+                "BackingStore", "CacheCore", "Primitives", "RESP", "ClientTestSupport", nioCore, nioPosix, logging,
             ],
             swiftSettings: common
         ),
@@ -251,14 +251,14 @@ let package = Package(
         .testTarget(
             name: "NodeTests",
             dependencies: [
-                "Node", "CacheCore", "Gateway", "Memory", "PlacementCore", "Primitives", "RaftCore", "Storage", "Wire",
+                "Node", "CacheCore", "Gateway", "BackingStore", "PlacementCore", "Primitives", "RaftCore", "Storage",
+                "Wire",
             ],
             swiftSettings: common
         ),
         .target(
             name: "ClientTestSupport",
             dependencies: ["RESP", nioCore, nioPosix],
-            path: "Tests/ClientTestSupport",
             swiftSettings: common
         ),
         .testTarget(
@@ -289,3 +289,16 @@ let package = Package(
     ],
     swiftLanguageModes: [.v6]
 )
+
+// Folders show the layers (docs/ARCHITECTURE.md).
+let folders: [String: [String]] = [
+    "Sources/Core": ["CacheCore", "LockCore", "PlacementCore", "Primitives", "QueueCore", "RaftCore", "Replica"],
+    "Sources/Client": ["RESP", "SynclineClient"],
+    "Sources/Server": ["BackingStore", "CChecksum", "Gateway", "Node", "Storage", "Telemetry", "Transport", "Wire"],
+    "Sources/CommandLine": ["SynclineCommands", "syncline"],
+    "Sources/Proof": ["CStageCounts", "Simulator", "stage-bench", "syncline-sim"],
+    "Tests/Support": ["ClientTestSupport", "FaultProxy", "ScriptTesting"],
+]
+for (folder, names) in folders {
+    for target in package.targets where names.contains(target.name) { target.path = "\(folder)/\(target.name)" }
+}

@@ -1,6 +1,6 @@
+import BackingStore
 // SPDX-License-Identifier: Apache-2.0
 import FoundationEssentials
-import Memory
 import Primitives
 import Testing
 

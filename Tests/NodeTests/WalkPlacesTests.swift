@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import Memory
+import BackingStore
 import Node
 import Primitives
 import Testing

@@ -15,11 +15,13 @@ struct SourceFile {
         code = path.hasSuffix(".swift") ? CodeStripper.strip(text) : []
     }
 
-    /// `Sources/X/…` and `Tests/X/…` belong to module X.
-    var module: String {
-        let parts = path.split(separator: "/")
-        return parts.count > 2 ? String(parts[1]) : ""
+    /// A module lives in `Sources/LAYER/MODULE`, `Tests/Support/MODULE` or `Tests/MODULE`.
+    var moduleFolder: String {
+        let depth = isSource || path.hasPrefix("Tests/Support/") ? 3 : 2
+        return path.split(separator: "/").dropLast().prefix(depth).joined(separator: "/")
     }
+
+    var module: String { String(moduleFolder.split(separator: "/").last ?? "") }
 
     var isSource: Bool { path.hasPrefix("Sources/") }
 
@@ -35,7 +37,7 @@ struct SourceTree {
 
     private static let suffixes = ["swift", "md", "sh", "py", "yml", "yaml", "json", "c", "h", "txt", "toml"]
     private static let names = ["Makefile", "Dockerfile", "run", ".env.example"]
-    private static let skipped = [".build", ".git", ".build-planted", ".build-docker", ".build-venv", "node_modules"]
+    private static let skipped = [".git", "node_modules"]
 
     init() {
         // This file may be reached through a link; the tree is where it really is.
@@ -50,7 +52,7 @@ struct SourceTree {
     private static func collect(_ folder: URL, prefix: String, into found: inout [SourceFile]) {
         let manager = FileManager.default
         let names = ((try? manager.contentsOfDirectory(atPath: folder.path)) ?? []).sorted()
-        for name in names where !skipped.contains(name) {
+        for name in names where !skipped.contains(name) && !name.hasPrefix(".build") {
             let url = folder.appendingPathComponent(name)
             var isFolder: ObjCBool = false
             guard manager.fileExists(atPath: url.path, isDirectory: &isFolder) else { continue }
@@ -64,11 +66,6 @@ struct SourceTree {
     }
 
     var swift: [SourceFile] { files.filter { $0.path.hasSuffix(".swift") } }
-
-    func modules(under folder: String) -> [String] {
-        let all = files.filter { $0.path.hasPrefix(folder + "/") }.map(\.module)
-        return Set(all).filter { !$0.isEmpty }.sorted()
-    }
 }
 
 /// Blanks out comments and string contents, so that a rule about code does not stumble over words.

@@ -18,7 +18,7 @@ struct TidyTests {
         ("Replica", ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "PlacementCore"]),
         ("Wire", ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "Replica", "CChecksum"]),
         (
-            "Memory",
+            "BackingStore",
             [
                 "Primitives", "CacheCore", "RESP", "NIOCore", "NIOPosix", "NIOSSL", "Logging", "Synchronization",
                 "Glibc",
@@ -87,7 +87,7 @@ struct TidyTests {
         ]
         for ban in bans {
             // The one table that hides what it is from everybody else.
-            let found = try matches(ban, in: cores, except: ["Sources/Primitives/LookupTable.swift"])
+            let found = try matches(ban, in: cores, except: ["Sources/Core/Primitives/LookupTable.swift"])
             report(found, "banned in cores: \(ban)")
         }
     }
@@ -196,10 +196,10 @@ struct TidyTests {
     @Test("every folder of Sources is on the map")
     func map() throws {
         let page = try String(contentsOf: tree.root.appendingPathComponent("docs/ARCHITECTURE.md"), encoding: .utf8)
-        for module in tree.modules(under: "Sources") {
+        for folder in Set(tree.files.filter(\.isSource).map(\.moduleFolder)).sorted() {
             #expect(
-                page.contains("Sources/\(module)`"),
-                "docs/ARCHITECTURE.md does not say what lives in Sources/\(module)"
+                page.contains("\(folder)`"),
+                "docs/ARCHITECTURE.md does not say what lives in \(folder)"
             )
         }
     }
@@ -207,20 +207,20 @@ struct TidyTests {
 
 /// Where real time has to pass between two looks at a process.
 enum SleepAllowance {
-    static let files = ["Tests/ClientTestSupport/LoopbackServer.swift"]
+    static let files = ["Tests/Support/ClientTestSupport/LoopbackServer.swift"]
 }
 
 /// Files that promise the compiler something it cannot check, each reviewed.
 enum UncheckedAllowance {
     static let files = [
         // State that a lock or an event loop guards.
-        "Sources/Node/Loop/NodeContext.swift", "Sources/Node/Loop/ShardLoop.swift",
-        "Sources/Storage/Monitor.swift",
+        "Sources/Server/Node/Loop/NodeContext.swift", "Sources/Server/Node/Loop/ShardLoop.swift",
+        "Sources/Server/Storage/Monitor.swift",
         // Bytes outside the heap that are written once, before anybody else knows of them.
-        "Sources/Primitives/ColdBlock.swift", "Sources/Storage/ColdArena.swift",
+        "Sources/Core/Primitives/ColdBlock.swift", "Sources/Server/Storage/ColdArena.swift",
         // Memory of its own, which cannot be copied: who has it has it alone.
-        "Sources/CacheCore/Lines/LineTable.swift",
+        "Sources/Core/CacheCore/Lines/LineTable.swift",
         // What a signal handler may touch.
-        "Sources/SynclineCommands/Support/Signals.swift", "Sources/syncline-sim/CrashNote.swift",
+        "Sources/CommandLine/SynclineCommands/Support/Signals.swift", "Sources/Proof/syncline-sim/CrashNote.swift",
     ]
 }
