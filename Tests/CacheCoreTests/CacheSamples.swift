@@ -105,9 +105,9 @@ struct CacheSamples {
         case 5: .flushed(versions())
         case 6: .released(versions())
         case 7: bool() ? .join(member()) : .remove(member())
-        case 8: .memoryChanged(MemoryMark(epoch: number(), runID: bytes()))
-        case 9: .memoryFenced(MemoryMark(epoch: number(), runID: bytes()))
-        default: .memoryCleared(version())
+        case 8: .backingStoreChanged(BackingStoreMark(epoch: number(), runID: bytes()))
+        case 9: .backingStoreFenced(BackingStoreMark(epoch: number(), runID: bytes()))
+        default: .backingStoreCleared(version())
         }
     }
 
@@ -162,7 +162,7 @@ struct CacheSamples {
         case 4: return .putDone(key(), gid: number(), version(), isStored: bool())
         case 5: return .synchronise(view: view())
         default:
-            let refusal: HomeRefusal = bool() ? .busy(reason: "b\(number())") : .memoryDown(reason: "m")
+            let refusal: HomeRefusal = bool() ? .busy(reason: "b\(number())") : .backingStoreDown(reason: "m")
             return .refused(key(), number: number(), isWrite: bool(), refusal)
         }
     }

@@ -68,7 +68,7 @@ private struct OwnerWorld {
         return (grant, version)
     }
 
-    /// The memory has nothing: it has expired there.
+    /// The backing store has nothing: it has expired there.
     mutating func answerFills() {
         while let fill = fills.popLast() {
             let current = state.current(found: nil, stamp: 1_000)
@@ -76,8 +76,8 @@ private struct OwnerWorld {
         }
     }
 
-    /// The memory has confirmed it, and the log needs it no longer. Then another key is removed, and with it rises the
-    /// version of all that are absent.
+    /// The backing store has confirmed it, and the log needs it no longer. Then another key is removed, and with it
+    /// rises the version of all that are absent.
     mutating func letGo(_ version: CacheVersion) {
         let entry = CacheKeyVersion(Self.key, version)
         index += 1
@@ -92,7 +92,7 @@ private struct OwnerWorld {
 }
 
 @Suite("What an owner wrote on a value that the memory has let expire")
-struct MemoryOwnerTests {
+struct BackingStoreOwnerTests {
     private func owned() throws -> (OwnerWorld, LineGrant, LineData) {
         var world = OwnerWorld()
         _ = world.write("1")

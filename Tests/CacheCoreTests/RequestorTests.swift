@@ -175,12 +175,12 @@ struct RequestorTests {
     @Test("a value that somebody wants to live for ever has the time left that it was given, less what has passed")
     func farExpiry() {
         let pair = owning("a")
-        for life: UInt64 in [99_999_999_999_000, UInt64(Int64.max)] {
+        for incarnation: UInt64 in [99_999_999_999_000, UInt64(Int64.max)] {
             for mode in [CacheDurability.volatile, .replicated] {
-                _ = pair.set("a", "1", mode, .after(Int64(life)))
-                #expect(pair.line("a")?.remaining == life)
+                _ = pair.set("a", "1", mode, .after(Int64(incarnation)))
+                #expect(pair.line("a")?.remaining == incarnation)
                 pair.time += 3_000
-                #expect(pair.line("a")?.remaining == life - 3_000)
+                #expect(pair.line("a")?.remaining == incarnation - 3_000)
             }
         }
     }

@@ -13,7 +13,7 @@ struct SilentMemberTests {
         HomeContext(store: state.store, now: .zero + .milliseconds(seconds * 1_000), stamp: 1_000)
     }
 
-    /// The seconds at which a home, whose reign began at zero, reports member 2. The connection stands until `end`.
+    /// The seconds at which a home, whose epoch began at zero, reports member 2. The connection stands until `end`.
     private func reports(connectedUntil end: UInt64) -> [UInt64] {
         var home = CacheHome()
         var effects = HomeEffects()
@@ -27,7 +27,7 @@ struct SilentMemberTests {
             if second == end { home.connectionChanged(members[1].node, isUp: false) }
             effects = HomeEffects()
             home.tick(context(second), into: &effects)
-            return effects.accusations == [members[1]]
+            return effects.suspects == [members[1]]
         }
     }
 

@@ -86,7 +86,7 @@ extension SmallWorld {
         if here.view < views.count - 1, here.isGranted { events.append(.learn(node: node)) }
     }
 
-    /// The life before this one.
+    /// The incarnation before this one.
     func previous(_ node: Int) -> CacheMember {
         CacheMember(node: Self.id(node), incarnation: nodes[node].incarnation - 1)
     }
@@ -105,7 +105,7 @@ extension SmallWorld {
         return true
     }
 
-    /// The first home's reign begins, and the prologue happens, everything that comes of each part of it included.
+    /// The first home's epoch begins, and the prologue happens, everything that comes of each part of it included.
     mutating func begin() {
         let (kept, clients) = (budget, clients)
         budget = SmallWorldBudget()

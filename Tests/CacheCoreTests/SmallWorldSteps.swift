@@ -126,7 +126,7 @@ extension SmallWorld {
         budget.crashes -= 1
         loseOwner(node)
         // What the node gave to a new home before, the old one knows nothing of. It goes on with what it has until the
-        // new reign begins.
+        // new epoch begins.
         let oldest = homes.filter { !$0.isStopped }.compactMap { $0.replica.state.current(Self.key)?.version }.min()
         if let oldest {
             history.finished = min(history.finished, oldest)

@@ -5,8 +5,8 @@ import Testing
 
 @testable import CacheCore
 
-/// All states that three caches, one key and one home after the other can get into, with the real machines (DESIGN
-/// §10): whoever acts next, whatever is delivered next, and whatever goes wrong next, within each plan's bounds.
+/// All states that three caches, one key and one home after the other can get into, with the real machines:
+/// whoever acts next, whatever is delivered next, and whatever goes wrong next, within each plan's bounds.
 @Suite("Small worlds")
 struct SmallWorldTests {
     static var isLong: Bool { ProcessInfo.processInfo.environment["SYNCLINE_EXHAUSTIVE"] == "1" }

@@ -277,7 +277,7 @@ struct CacheCommandTests {
             (.unavailable(reason: "r"), "-UNAVAILABLE r; nothing was done, try again/"),
             (.unknown(reason: "r"), "-UNKNOWN r; the outcome is unknown: read the key to see whether it was done/"),
             (.partly(reason: "r"), "-PARTLYDONE r; the rest was done/"),
-            (.memoryDown(reason: "r"), "-BACKENDDOWN r; nothing was done, try again/"),
+            (.backingStoreDown(reason: "r"), "-BACKENDDOWN r; nothing was done, try again/"),
             (.disabled, "-ERR this node does not serve the cache (roles)/"),
         ]
         for (failure, line) in cases {
@@ -295,7 +295,7 @@ struct CacheCommandTests {
         #expect(RefusalText(.outOfMemory).line == "OOM command not allowed when used memory > 'maxmemory'.")
         #expect(RefusalText(CacheRefusal.fenced).firstWord == "FENCED")
         #expect(RefusalText(.tooDirty).firstWord == "BUSY")
-        #expect(RefusalText(.memoryDown).firstWord == "BACKENDDOWN")
+        #expect(RefusalText(.backingStoreDown).firstWord == "BACKENDDOWN")
         let errors = world.observer.counts.withLock { $0.errors }
         #expect(errors.contains("BACKENDDOWN") && errors.contains("OOM"))
     }

@@ -53,7 +53,7 @@ extension HTTPTests {
             (.unavailable(reason: "r"), 503, "unavailable", "not_done", "1"),
             (.unknown(reason: "r"), 504, "unknown", "unknown", nil),
             (.partly(reason: "r"), 503, "partly_done", "partly_done", nil),
-            (.memoryDown(reason: "r"), 503, "backend_down", "not_done", "1"),
+            (.backingStoreDown(reason: "r"), 503, "backend_down", "not_done", "1"),
             (.disabled, 400, "invalid", "not_done", nil),
         ] as [(CacheFailure, Int, String, String, String?)]
     )
@@ -76,7 +76,7 @@ extension HTTPTests {
         "a write that is refused says why",
         arguments: [
             (CacheRefusal.fenced, 409, "fenced"), (.outOfMemory, 507, "oom"), (.tooDirty, 503, "busy"),
-            (.memoryDown, 503, "backend_down"),
+            (.backingStoreDown, 503, "backend_down"),
         ]
     )
     func cacheWriteRefusals(refusal: CacheRefusal, status: Int, code: String) async throws {

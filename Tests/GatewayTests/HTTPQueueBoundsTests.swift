@@ -11,7 +11,7 @@ import Testing
 extension HTTPTests {
     /// Method, path, body, and what the detail of the problem says.
     private static let mistakes: [(String, String, String, String)] = {
-        let receipt = Receipt(shard: ShardID(0), lane: 0, line: 1, message: .zero, delivery: 1).description
+        let receipt = Receipt(shard: ShardID(0), lane: 0, tag: 1, message: .zero, delivery: 1).description
         let long = String(repeating: "x", count: 513)
         return [
             ("POST", "/orders/messages", "{}", "body is required"),
@@ -144,7 +144,7 @@ extension HTTPTests {
             #expect(unread.status == 413 && unread.body.contains("12582912 bytes"), "\(unread)")
             #expect(try await call("POST", "/orders/purge", String(repeating: " ", count: 70_000)).status == 413)
             // As many receipts as one command may name are let in.
-            let receipt = Receipt(shard: ShardID(0), lane: 0, line: 1, message: .zero, delivery: 1).description
+            let receipt = Receipt(shard: ShardID(0), lane: 0, tag: 1, message: .zero, delivery: 1).description
             let many = Array(repeating: receipt, count: QueueLimits.receipts)
             let settled = try await call("POST", "/orders/ack", #"{"receipts": \#(JSONValue.strings(many).text)}"#)
             #expect(settled.status == 409 && settled.results.count == QueueLimits.receipts)
@@ -213,7 +213,7 @@ extension HTTPTests {
     @Test("messages that come as the client goes are given back, since nobody will settle them")
     func lateDelivery() async throws {
         let signal = DisconnectSignal()
-        let receipt = Receipt(shard: ShardID(0), lane: 0, line: 1, message: .zero, delivery: 1)
+        let receipt = Receipt(shard: ShardID(0), lane: 0, tag: 1, message: .zero, delivery: 1)
         let delivery = Delivery(
             id: .zero,
             receipt: receipt,

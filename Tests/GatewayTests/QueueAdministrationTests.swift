@@ -23,8 +23,8 @@ struct QueueAdministrationTests {
             return #expect(Bool(false))
         }
         for lane in 0..<4 {
-            #expect(bench.port.view(LaneMap(queue: "orders", lanes: 4).line(lane))?.settings == settings)
-            #expect(bench.port.view(LaneMap(queue: "{orders}.dead", lanes: 4).line(lane))?.settings.lanes == 4)
+            #expect(bench.port.view(LaneMap(queue: "orders", lanes: 4).name(of: lane))?.settings == settings)
+            #expect(bench.port.view(LaneMap(queue: "{orders}.dead", lanes: 4).name(of: lane))?.settings.lanes == 4)
         }
         guard case .declared(created: false) = bench.perform(.declare("orders", settings)) else {
             return #expect(Bool(false))
@@ -60,7 +60,7 @@ struct QueueAdministrationTests {
             for declaration in order + order {
                 guard case .declared = bench.perform(declaration) else { return #expect(Bool(false)) }
             }
-            for line in LaneMap(queue: "{jobs}.dead", lanes: Int(lanes)).lines {
+            for line in LaneMap(queue: "{jobs}.dead", lanes: Int(lanes)).names {
                 let settings = bench.port.view(line)?.settings
                 #expect(settings?.maxLength == 1_000 && settings?.lanes == lanes)
             }
@@ -89,7 +89,7 @@ struct QueueAdministrationTests {
             return #expect(Bool(false))
         }
         #expect(settings.lanes == 5 && settings.maxLength == 9 && settings.deadLetter == "{orders}.dead")
-        for line in LaneMap(queue: "orders", lanes: 5).lines { #expect(bench.port.view(line)?.settings == settings) }
+        for line in LaneMap(queue: "orders", lanes: 5).names { #expect(bench.port.view(line)?.settings == settings) }
         #expect(bench.port.view("{orders}.dead#4")?.settings.lanes == 5)
         #expect(bench.port.view("{orders}.dead")?.settings.lanes == 5)
         change.lanes = 4

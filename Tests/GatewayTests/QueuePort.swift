@@ -52,7 +52,7 @@ final class QueuePort: RequestPort {
     func forgetSubmitted() { submitted = [] }
 
     func view(_ line: Name) -> QueueView? {
-        let shard = QueuePlacement.shard(ofLine: line, count: shardCount)
+        let shard = QueuePlacement.shard(ofLane: line, count: shardCount)
         guard case .queue(let view) = shards[Int(shard.rawValue)].query(.queue(line), stamp: stamp) else { return nil }
         return view
     }

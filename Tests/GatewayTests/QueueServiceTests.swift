@@ -74,7 +74,7 @@ struct QueueServiceTests {
         #expect(!call.isCancellable && call.isTentative)
         #expect(bench.port.submitted.count == 2)
         let map = LaneMap(queue: "q", lanes: 8)
-        let line = map.line(map.lane(forKey: "k"))
+        let line = map.name(of: map.lane(forKey: "k"))
         #expect(bench.port.view(line)?.depth.ready == 1)
         for _ in 0..<20 { _ = bench.perform(.publish(Publish(queue: "q", messages: [message])), by: fresh) }
         #expect(bench.port.submitted.count == 22)
@@ -112,7 +112,7 @@ struct QueueServiceTests {
                 Issue.record("\(id) is not there")
                 continue
             }
-            #expect(bench.port.view(map.line(map.lane(forKey: key)))?.depth.ready ?? 0 > 0)
+            #expect(bench.port.view(map.name(of: map.lane(forKey: key)))?.depth.ready ?? 0 > 0)
         }
         // One of each key, the first published.
         let bodies = bench.perform(.receive(Receive(queue: "q", count: 100)))?.bodies ?? []

@@ -2,7 +2,7 @@
 import LockCore
 import Primitives
 
-/// The rules of DESIGN §5 in their plainest form, to compare the lock state with. One list of holds, one list of
+/// The locking rules in their plainest form, to compare the lock state with. One list of holds, one list of
 /// waiting requests by age; lines, grants and deadlocks are worked out anew at each question. Shares no code with the
 /// real one.
 struct LockModel {

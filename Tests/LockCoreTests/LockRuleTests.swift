@@ -3,7 +3,7 @@ import LockCore
 import Primitives
 import Testing
 
-/// One test per sentence of DESIGN §5 that a script does not already show.
+/// One test per locking rule that a script does not already show.
 @Suite("Lock rules")
 struct LockRuleTests {
     @Test("the compatibility table is symmetric and grows from shared to exclusive")

@@ -5,7 +5,7 @@ import Primitives
 import Testing
 
 /// Three sessions, two locks, every mode: all states that can be reached, up to renaming sessions and locks, each
-/// with every move (DESIGN §10). A state is who holds what and who waits in which order; slots, tokens and times are
+/// with every move. A state is who holds what and who waits in which order; slots, tokens and times are
 /// left out.
 @Suite("Lock small world")
 struct LockSmallWorldTests {

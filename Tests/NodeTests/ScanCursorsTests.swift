@@ -21,7 +21,8 @@ struct ScanCursorsTests {
             var before = cursors.cursor(shard, 0)
             #expect(shard.rawValue == 0 ? before == 0 : before == cursors.cursor(after: ShardID(shard.rawValue - 1)))
             for place in [
-                1 << 20, 1 << 47, Self.last, CacheInquiry.memoryCursor + 1, CacheInquiry.memoryCursor + 0xffff_ffff,
+                1 << 20, 1 << 47, Self.last, CacheInquiry.backingStoreCursor + 1,
+                CacheInquiry.backingStoreCursor + 0xffff_ffff,
             ] {
                 let cursor = cursors.cursor(shard, place)
                 #expect(cursor > before && cursor < 1 << 53 && UInt64(Double(cursor)) == cursor)
@@ -39,6 +40,8 @@ struct ScanCursorsTests {
     @Test("with up to 16 shards they are those of the first release, so that a walk outlives an upgrade")
     func released() {
         #expect(ScanCursors(shards: 16).cursor(ShardID(5), 0x1234_5678_9abc) == 5 << 49 | 0x1234_5678_9abc)
-        #expect(ScanCursors(shards: 16).cursor(ShardID(5), CacheInquiry.memoryCursor + 7) == 5 << 49 | 1 << 48 | 7)
+        #expect(
+            ScanCursors(shards: 16).cursor(ShardID(5), CacheInquiry.backingStoreCursor + 7) == 5 << 49 | 1 << 48 | 7
+        )
     }
 }

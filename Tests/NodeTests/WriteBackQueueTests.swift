@@ -206,7 +206,7 @@ struct WriteBackQueueTests {
         bench.finish("a", 1)
         #expect(bench.log() == ["a@1"])
         bench.finish("b", 2)
-        bench.queue.memoryWasLost()
+        bench.queue.backingStoreWasLost()
         #expect(bench.log() == [])
         bench.store.markAllDirty()
         for key in ["a", "b"] { bench.queue.note(CacheKey(key), bench.now) }

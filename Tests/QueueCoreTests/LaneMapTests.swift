@@ -39,11 +39,11 @@ struct LaneMapTests {
     @Test("lines are named, and names read back")
     func names() {
         let map = LaneMap(queue: "orders", lanes: 3)
-        #expect(map.lines == ["orders", "orders#1", "orders#2"])
-        #expect(LaneMap(queue: "orders", lanes: 1).lines == ["orders"])
+        #expect(map.names == ["orders", "orders#1", "orders#2"])
+        #expect(LaneMap(queue: "orders", lanes: 1).names == ["orders"])
         #expect(LaneMap(queue: "q", lanes: -4).lanes == 1)
         #expect((0..<6).map { map.lane(forTurn: UInt64($0)) } == [0, 1, 2, 0, 1, 2])
-        for (lane, line) in map.lines.enumerated() {
+        for (lane, line) in map.names.enumerated() {
             let parsed = LaneMap.parse(line)
             #expect(parsed?.queue == "orders" && parsed?.lane == UInt16(lane))
         }

@@ -67,7 +67,7 @@ struct QueueBadInputTests {
     @Test("an unknown queue is told by its name")
     func unknownQueue() {
         var world = QueueWorld()
-        let receipt = Receipt(shard: ShardID(7), lane: 0, line: 1, message: .zero, delivery: 1)
+        let receipt = Receipt(shard: ShardID(7), lane: 0, tag: 1, message: .zero, delivery: 1)
         for command in [
             .receive(Receive(queue: "q")), settle(.ack, [receipt]), .purge("q"), .delete("q"),
             .update("q", QueueSettings()),
@@ -111,7 +111,7 @@ struct QueueBadInputTests {
 
     @Test("a receipt's text is read strictly")
     func receiptText() {
-        let receipt = Receipt(shard: ShardID(0xab), lane: 3, line: .max, message: MessageID(rawValue: 77), delivery: 9)
+        let receipt = Receipt(shard: ShardID(0xab), lane: 3, tag: .max, message: MessageID(rawValue: 77), delivery: 9)
         #expect(Receipt(receipt.description) == receipt)
         #expect(receipt.description == "00ab0003000000000000004dffffffff00000009")
         for text in [

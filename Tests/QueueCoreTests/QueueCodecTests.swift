@@ -8,7 +8,7 @@ struct QueueCodecTests {
     static let receipt = Receipt(
         shard: ShardID(3),
         lane: 5,
-        line: .max,
+        tag: .max,
         message: MessageID(entry: LogIndex(9), ordinal: 4_095),
         delivery: .max
     )

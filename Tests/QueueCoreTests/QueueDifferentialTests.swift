@@ -187,7 +187,7 @@ struct QueueDuel {
     }
 
     private static func name(of receipt: Receipt) -> String {
-        names.first { Receipt.tag(of: Name($0)) == receipt.line } ?? ""
+        names.first { Receipt.tag(of: Name($0)) == receipt.tag } ?? ""
     }
 
     static func got(_ delivery: Delivery) -> QueueModel.Got {

@@ -12,7 +12,7 @@ extension IndexLayout {
         layout.chunkRecords = 4
         layout.hotChunks = 2
         layout.looseRecords = 2
-        layout.lineIDs = 3
+        layout.readyListIDs = 3
         return layout
     }
 }
@@ -193,7 +193,7 @@ struct QueueIndexTests {
     func lines() {
         var random = SeededRandom(seed: 3)
         var layout = IndexLayout.tiny
-        layout.lineIDs = 16
+        layout.readyListIDs = 16
         layout.chunkRecords = 32
         var world = QueueWorld(index: layout)
         world.checksSnapshots = false
@@ -231,7 +231,7 @@ struct QueueIndexTests {
         var layout = IndexLayout(makeBlock: { ledger.block($0) })
         layout.chunkRecords = 16
         layout.hotChunks = 4
-        layout.lineIDs = 8
+        layout.readyListIDs = 8
         do {
             var random = SeededRandom(seed: 9)
             var world = QueueWorld(index: layout)

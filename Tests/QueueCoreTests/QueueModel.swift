@@ -286,7 +286,7 @@ struct QueueModel {
     }
 
     func judge(_ receipt: Receipt, on queue: String) -> SettleOutcome {
-        guard receipt.line == Receipt.tag(of: Name(queue)) else { return .foreign }
+        guard receipt.tag == Receipt.tag(of: Name(queue)) else { return .foreign }
         guard let index = index(receipt.message) else { return .gone }
         let message = messages[index]
         return message.queue == queue && message.state == .inFlight && message.deliveries == receipt.delivery
@@ -434,7 +434,7 @@ struct QueueModel {
             guard let index = index(receipt.message) else { return .gone }
             let message = messages[index]
             guard message.state == .inFlight, message.deliveries == receipt.delivery, message.consumer == consumer,
-                Receipt.tag(of: Name(message.queue)) == receipt.line
+                Receipt.tag(of: Name(message.queue)) == receipt.tag
             else { return .stale }
             kept.append(message.id)
             return .done

@@ -69,7 +69,7 @@ struct QueueInterpreter {
         func settle(_ settlement: Settlement) -> QueueCommand {
             let wanted = command.arguments.dropFirst().map { label in
                 receipts.first { $0.label == label }?.receipt
-                    ?? Receipt(shard: ShardID(9), lane: 0, line: 0, message: .zero, delivery: 1)
+                    ?? Receipt(shard: ShardID(9), lane: 0, tag: 0, message: .zero, delivery: 1)
             }
             return .settle(Settle(queue: queue, receipts: wanted, settlement: settlement))
         }

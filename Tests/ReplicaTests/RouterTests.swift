@@ -164,7 +164,7 @@ struct RouterTests {
         #expect(router.pendingCount == 1)
     }
 
-    @Test("never sent or refused by all means not done; sent and unanswered means unknown (DESIGN §3 rule 2)")
+    @Test("never sent or refused by all means not done; sent and unanswered means unknown (the three-outcomes rule)")
     func outcomes() {
         var router = makeRouter()
         var effects = RouterEffects()

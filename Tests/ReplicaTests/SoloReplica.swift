@@ -46,7 +46,7 @@ struct SoloReplica {
             all.queueEvents += effects.queueEvents
             all.cacheNotices += effects.cacheNotices
             all.cacheFills += effects.cacheFills
-            all.memoryWalks += effects.memoryWalks
+            all.backingStoreWalks += effects.backingStoreWalks
             all.dirtyKeys += effects.dirtyKeys
             if let job = effects.snapshotJob { all.snapshotJob = job }
         }

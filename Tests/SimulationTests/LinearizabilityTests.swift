@@ -65,7 +65,7 @@ struct LinearizabilityTests {
 
     @Test("what a node refused for its own reasons changed nothing")
     func refused() {
-        for refusal in [CacheRefusal.outOfMemory, .fenced, .tooDirty, .memoryDown, .keyTooLong] {
+        for refusal in [CacheRefusal.outOfMemory, .fenced, .tooDirty, .backingStoreDown, .keyTooLong] {
             let history = [H.change(0, 1, 2, H.set("a"), .refused(refusal)), H.read(1, 3, 4, nil)]
             #expect(isLinearizable(history))
         }

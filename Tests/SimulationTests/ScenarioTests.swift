@@ -103,7 +103,7 @@ struct ScenarioTests {
         let probes = try run("cache-homes", seeds: 1..<21)
         let expected: [Probe] = [
             .cacheHit, .cacheFilled, .cacheWritten, .cacheConditionFailed, .cacheSynchronised, .cacheLeaseLost,
-            .cacheAccused, .cacheEvicted, .cacheNotDone, .cacheUnknown,
+            .cacheSuspected, .cacheEvicted, .cacheNotDone, .cacheUnknown,
         ]
         for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
     }

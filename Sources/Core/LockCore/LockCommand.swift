@@ -178,7 +178,7 @@ package enum LockCommand: Sendable, Equatable {
     case convert(Convert)
     case release(Release)
     case breakLock(namespace: Name, name: Name, reason: String)
-    /// The client that waits for this request has gone: leave the waiting line.
+    /// The client that waits for this request has gone: leave the wait queue.
     case cancel(RequestID)
     // Proposed by a leader about itself; `term` is its term, and the command does nothing in an entry of another term.
     // `opened` and `began` are the log indexes of what the leader saw begin: a session that was opened anew under the

@@ -51,7 +51,7 @@ package struct LockLimits: Sendable, Equatable {
 #if PLANTED_BUGS
     /// Classic faults of lock services that the simulator must find. Test builds only.
     package enum PlantedLockBug: Sendable, Equatable, CaseIterable {
-        /// The waits of an ended session stay in line and are granted (etcd-io/etcd#11456).
+        /// The waits of an ended session stay in the wait queue and are granted (etcd-io/etcd#11456).
         case grantWithoutSessionCheck
         /// `expireSession` is carried out whichever term it was proposed in (etcd-io/etcd#17425).
         case expiryFromDeposedLeader

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension LockMode {
-    /// The compatibility table (DESIGN §5): may one session hold `self` while another holds `other`? Symmetric.
+    /// The compatibility table: may one session hold `self` while another holds `other`? Symmetric.
     ///
     /// |           | shared | update | exclusive |
     /// |-----------|--------|--------|-----------|

@@ -23,7 +23,7 @@ struct ObjectRecord: SlotRecord {
     var isVacant: Bool { namespace == noSlot }
 }
 
-/// The waiting line, the lock-delay, and what semaphores and elections carry. Locks have one only while needed.
+/// The wait queue, the lock-delay, and what semaphores and elections carry. Locks have one only while needed.
 struct DetailRecord: SlotRecord {
     var object: Slot
     var firstPlace: Slot = noSlot
@@ -64,7 +64,7 @@ struct HoldRecord: SlotRecord {
     var isVacant: Bool { object == noSlot }
 }
 
-/// A request that waits. It stands in one line, or in several when it asked for several locks at once.
+/// A request that waits. It stands in one wait queue, or in several when it asked for several locks at once.
 struct WaitRecord: SlotRecord {
     var request: RequestID
     var session: Slot
@@ -114,8 +114,8 @@ struct PlaceRecord: SlotRecord {
     var mode: LockMode
     var isConversion: Bool
 
-    /// A name already held stands in no line: its own session would be standing behind requests that wait for it.
-    var isInLine: Bool { hold == noSlot || isConversion }
+    /// A name already held stands in no wait queue: its own session would be standing behind requests that wait for it.
+    var isQueued: Bool { hold == noSlot || isConversion }
 
     static let vacant = PlaceRecord(wait: noSlot, object: noSlot, mode: .shared, isConversion: false)
     var isVacant: Bool { wait == noSlot }
@@ -130,8 +130,8 @@ struct SessionRecord: SlotRecord {
     var previousOfOwner: Slot = noSlot
     var firstHold: Slot = noSlot
     var holdCount: Int32 = 0
-    /// Holds of objects that have a line. Derived, so not in the snapshot: without any, hardly anybody can wait for
-    /// this session, and a wait of its own needs no search for deadlocks.
+    /// Holds of objects that have a wait queue. Derived, so not in the snapshot: without any, hardly anybody can wait
+    /// for this session, and a wait of its own needs no search for deadlocks.
     var contendedHolds: Int32 = 0
     var firstWait: Slot = noSlot
     var waitCount: Int32 = 0

@@ -138,7 +138,7 @@ package enum SessionEnd: UInt8, Sendable {
     case expired = 2
 }
 
-/// A domain refusal: a reply value, never a thrown error (DESIGN §3 rule 4). Nothing has changed.
+/// A domain refusal: a reply value, never a thrown error (the rule of four kinds of error). Nothing has changed.
 package enum Refusal: Sendable, Equatable {
     /// Unknown, closed or expired.
     case noSession(SessionID)

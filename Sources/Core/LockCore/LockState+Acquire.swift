@@ -102,20 +102,20 @@ extension LockState {
             guard holds[hold].count < .max else { return .failure(Refused(.limit("holds of one lock"))) }
             return .success(.held(hold))
         }
-        if hasLine(object) { return .success(.blocked(object)) }
+        if hasWaiters(object) { return .success(.blocked(object)) }
         let isFree =
             command.kind == .semaphore
             ? hasPermits(command.permits, on: object) : admits(item.mode, on: object)
         return .success(isFree ? .free(object) : .blocked(object))
     }
 
-    /// Does the session stand in this object's line, or count on its hold of it in a set it waits for?
+    /// Does the session stand in this object's wait queue, or count on its hold of it in a set it waits for?
     func waits(_ session: Slot, on object: Slot) -> Bool {
         var wait = sessions[session].firstWait
         while wait != noSlot {
             var place = waits[wait].firstPlace
             while place != noSlot {
-                if places[place].object == object, places[place].isInLine { return true }
+                if places[place].object == object, places[place].isQueued { return true }
                 place = places[place].nextInWait
             }
             wait = waits[wait].nextInSession
@@ -236,8 +236,8 @@ extension LockState {
             let place = places.insert(record)
             if last == noSlot { waits[wait].firstPlace = place } else { places[last].nextInWait = place }
             last = place
-            guard record.isInLine else { continue }
-            enterLine(place)
+            guard record.isQueued else { continue }
+            enterWaitQueue(place)
             reportQueued(place, into: &effects)
         }
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-// Conversions. Two rules keep them out of trouble (DESIGN §5, after Gray and Reuter, §8.4):
+// Conversions. Two rules keep them out of trouble (after Gray and Reuter, §8.4):
 //
 // * Two shared holders that both want more wait for each other to let go. The second is refused at once as a deadlock,
 //   whatever the priorities: the first has been promised its turn.
@@ -69,8 +69,8 @@ extension LockState {
         }
         if rival == noSlot, admits(command.mode, on: object, own: hold) {
             setMode(hold, command.mode, context, into: &effects)
-            // Requests in line may wait for this session in a way they did not before.
-            if hasLine(object) { breakDeadlocks(through: session, context, into: &effects) }
+            // Requests in the wait queue may wait for this session in a way they did not before.
+            if hasWaiters(object) { breakDeadlocks(through: session, context, into: &effects) }
             return .converted(token: holds[hold].token)
         }
         if command.wait == .none || command.wait == .milliseconds(0) {
@@ -99,7 +99,7 @@ extension LockState {
             PlaceRecord(wait: wait, object: object, hold: hold, mode: command.mode, isConversion: true)
         )
         waits[wait].firstPlace = place
-        enterLine(place)
+        enterWaitQueue(place)
         reportQueued(place, into: &effects)
         breakDeadlocks(through: session, context, into: &effects)
         return nil

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-// Deadlock detection (DESIGN §5): exact, at the moment a wait begins, over edges derived from the table.
+// Deadlock detection: exact, at the moment a wait begins, over edges derived from the table.
 //
 // **Who waits for whom.** A waiting request waits for
 //  * every session whose hold conflicts with what it wants, to let go;
-//  * the request before it in the line, to be granted, because only the head is; and the sessions of conflicting
+//  * the request before it in the wait queue, to be granted, because only the head is; and the sessions of conflicting
 //    requests further in front, to be granted and to let go;
 //  * for a semaphore: the request before it, and as many holders as it takes to have enough permits. A session is one
 //    agent: it lets go of nothing while a request of its own waits. Sessions that declare the same owner in different
@@ -16,10 +16,10 @@ import Primitives
 // permits held outside the set do not suffice (the "k out of n" model: Holt 1972; Knapp 1987, §2).
 //
 // **When to look.** Between commands no deadlock exists. Every command that adds edges adds them to or from one
-// session: the one that begins to wait, or whose hold becomes stronger in front of a line. All others (grants, which
-// turn an edge to a request in front into one to a holder, releases, cancels, breaks, downgrades) take edges away. So
-// a search from that session finds every deadlock, and usually nobody waits for the session, which is seen without a
-// search.
+// session: the one that begins to wait, or whose hold becomes stronger in front of a wait queue. All others (grants,
+// which turn an edge to a request in front into one to a holder, releases, cancels, breaks, downgrades) take edges
+// away. So a search from that session finds every deadlock, and usually nobody waits for the session, which is seen
+// without a search.
 
 extension LockState {
     /// Finds deadlocks that pass through this session and ends one victim's wait for each, until there is none.
@@ -109,11 +109,11 @@ extension LockState {
         case session(Slot)
     }
 
-    /// The blockers of one place in a line. Looking forward stops at the first request that conflicts with at least all
-    /// that this one conflicts with: its own blockers are the rest. So a whole line costs about two looks per request.
-    /// For a semaphore all holders and all in front are named; `WaitGraph` weighs them.
+    /// The blockers of one place in a wait queue. Looking forward stops at the first request that conflicts with at
+    /// least all that this one conflicts with: its own blockers are the rest. So a whole wait queue costs about two
+    /// looks per request. For a semaphore all holders and all in front are named; `WaitGraph` weighs them.
     func forEachBlocker(of place: Slot, _ body: (Blocker) -> Void) {
-        guard places[place].isInLine else { return }
+        guard places[place].isQueued else { return }
         let object = places[place].object
         let mode = places[place].mode
         let session = waits[places[place].wait].session

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-// Giving and taking single holds. Deciding who gets one is `LockState+Lines`' business.
+// Giving and taking single holds. Deciding who gets one is `LockState+WaitQueues`' business.
 
 extension LockState {
     /// The session's hold of the object, found along the shorter of the two lists it is in.
@@ -42,7 +42,7 @@ extension LockState {
         return details[detail].permitsInUse + permits <= details[detail].limit
     }
 
-    func hasLine(_ object: Slot) -> Bool {
+    func hasWaiters(_ object: Slot) -> Bool {
         let detail = objects[object].detail
         return detail != noSlot && details[detail].waiterCount > 0
     }
@@ -90,7 +90,7 @@ extension LockState {
             holds[first].previousInObject = hold
         }
         objects[object].holdCount += 1
-        if hasLine(object) { sessions[session].contendedHolds += 1 }
+        if hasWaiters(object) { sessions[session].contendedHolds += 1 }
         setFlags(object, mode, true)
         if objects[object].kind == .semaphore {
             let detail = detail(of: object)
@@ -114,7 +114,7 @@ extension LockState {
         )
     }
 
-    /// Ends a hold, and the waits that build on it; its line will be moved.
+    /// Ends a hold, and the waits that build on it; its wait queue will be moved.
     mutating func removeHold(_ hold: Slot, into effects: inout LockEffects) {
         endWaits(buildingOn: hold, covering: nil, into: &effects)
         let record = holds[hold]
@@ -140,7 +140,7 @@ extension LockState {
             holds[after].previousInObject = record.previousInObject
         }
         objects[object].holdCount -= 1
-        if hasLine(object) { sessions[record.session].contendedHolds -= 1 }
+        if hasWaiters(object) { sessions[record.session].contendedHolds -= 1 }
         setFlags(object, record.mode, false)
         if objects[object].kind == .semaphore {
             details[objects[object].detail].permitsInUse -= UInt64(record.count)
@@ -188,7 +188,7 @@ extension LockState {
     }
 
     private mutating func noteHoldersChanged(_ object: Slot) {
-        if ownedWaits > 0, hasLine(object) { ownerWaitsVersion &+= 1 }
+        if ownedWaits > 0, hasWaiters(object) { ownerWaitsVersion &+= 1 }
     }
 
     /// A conversion, or a set that counts on a name its session held already, cannot go on without that hold (or, after

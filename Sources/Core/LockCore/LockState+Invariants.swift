@@ -14,8 +14,9 @@ extension LockState {
 
     /// What is wrong with the state; nil when nothing is. Safe on any content, so that snapshots are checked with it.
     func inconsistency() -> String? {
-        faultyReference() ?? faultyObjects() ?? faultySessions() ?? faultyWaits() ?? faultyLines() ?? faultyCounts()
-            ?? stuckLine()
+        faultyReference() ?? faultyObjects() ?? faultySessions() ?? faultyWaits() ?? faultyWaitQueues()
+            ?? faultyCounts()
+            ?? stuckWaitQueue()
     }
 
     /// Every slot that a record names is that of a live record, or none where none is allowed.
@@ -138,7 +139,7 @@ extension LockState {
             while hold != noSlot {
                 seenHolds += 1
                 count += 1
-                if hasLine(holds[hold].object) { contended += 1 }
+                if hasWaiters(holds[hold].object) { contended += 1 }
                 guard holds[hold].session == slot, holds[hold].previousInSession == previous, seenHolds <= holds.count
                 else { return "holds of session \(slot) are linked wrongly" }
                 previous = hold
@@ -168,14 +169,14 @@ extension LockState {
         for slot in 0..<waits.end where waits.contains(slot) {
             let wait = waits[slot]
             var place = wait.firstPlace
-            var inLine = 0
+            var queued = 0
             while place != noSlot {
                 let record = places[place]
                 seen += 1
                 guard record.wait == slot, seen <= places.count, record.isConversion == wait.isConversion else {
                     return "places of wait \(slot) are linked wrongly"
                 }
-                if record.isInLine { inLine += 1 }
+                if record.isQueued { queued += 1 }
                 if record.hold != noSlot,
                     holds[record.hold].session != wait.session || holds[record.hold].object != record.object
                 {
@@ -187,16 +188,17 @@ extension LockState {
                 place = record.nextInWait
             }
             let isSingle = wait.isConversion || wait.kind != .lock
-            guard inLine > 0, !isSingle || places[wait.firstPlace].nextInWait == noSlot else {
-                return "wait \(slot) has \(inLine) places in lines"
+            guard queued > 0, !isSingle || places[wait.firstPlace].nextInWait == noSlot else {
+                return "wait \(slot) has \(queued) places in wait queues"
             }
             guard wait.kind != .semaphore || wait.permits > 0 else { return "wait \(slot) wants no permits" }
         }
         return seen == places.count ? nil : "a place belongs to no wait"
     }
 
-    /// Lines are linked both ways, conversions in front; every place that stands in a line stands in its object's.
-    private func faultyLines() -> String? {
+    /// Wait queues are linked both ways, conversions in front; every place that stands in a wait queue stands in its
+    /// object's.
+    private func faultyWaitQueues() -> String? {
         var seen = 0
         for slot in 0..<details.end where details.contains(slot) {
             let detail = details[slot]
@@ -208,8 +210,8 @@ extension LockState {
                 let record = places[place]
                 seen += 1
                 count += 1
-                guard record.object == detail.object, record.previous == previous, record.isInLine, seen <= places.count
-                else { return "the line of object \(detail.object) is linked wrongly" }
+                guard record.object == detail.object, record.previous == previous, record.isQueued, seen <= places.count
+                else { return "the wait queue of object \(detail.object) is linked wrongly" }
                 if record.isConversion {
                     guard lastConversion == previous else { return "a conversion stands behind a plain request" }
                     lastConversion = place
@@ -219,12 +221,12 @@ extension LockState {
             }
             guard detail.lastPlace == previous, detail.lastConversion == lastConversion, detail.waiterCount == count
             else {
-                return "the line of object \(detail.object) is counted wrongly"
+                return "the wait queue of object \(detail.object) is counted wrongly"
             }
         }
-        var inLine = 0
-        for slot in 0..<places.end where places.contains(slot) && places[slot].isInLine { inLine += 1 }
-        return seen == inLine ? nil : "a place stands in no line"
+        var queued = 0
+        for slot in 0..<places.end where places.contains(slot) && places[slot].isQueued { queued += 1 }
+        return seen == queued ? nil : "a place stands in no wait queue"
     }
 
     private func faultyCounts() -> String? {
@@ -258,10 +260,10 @@ extension LockState {
     }
 
     /// Nobody waits who could be served.
-    private func stuckLine() -> String? {
+    private func stuckWaitQueue() -> String? {
         for slot in 0..<objects.end where objects.contains(slot) && grantableHead(of: slot) != nil {
-            return "the head of the line of object \(slot) could be granted"
+            return "the head of the wait queue of object \(slot) could be granted"
         }
-        return dirty.isEmpty ? nil : "lines were left unmoved"
+        return dirty.isEmpty ? nil : "wait queues were left unmoved"
     }
 }

@@ -104,7 +104,7 @@ extension LockState {
         while wait != noSlot, waiting.count < limit {
             var place = waits[wait].firstPlace
             while place != noSlot {
-                if places[place].isInLine { waiting.append(objects[places[place].object].name) }
+                if places[place].isQueued { waiting.append(objects[places[place].object].name) }
                 place = places[place].nextInWait
             }
             wait = waits[wait].nextInSession

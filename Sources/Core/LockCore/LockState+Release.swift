@@ -49,7 +49,7 @@ extension LockState {
         return .released(left: UInt64(holds[hold].count))
     }
 
-    /// Forced release: whoever holds it holds it no longer, a lock-delay ends, and the line moves on under higher
+    /// Forced release: whoever holds it holds it no longer, a lock-delay ends, and the wait queue moves on under higher
     /// tokens. Those who wait keep their places, except a holder that waited to convert what it has lost.
     mutating func breakLock(
         _ namespace: Name,

@@ -41,7 +41,7 @@ extension LockState {
             guard sessions.contains(holds[slot].session), objects.contains(holds[slot].object),
                 objects[holds[slot].object].detail == noSlot || details.contains(objects[holds[slot].object].detail)
             else { throw .invalidValue(what: "lock snapshot: hold") }
-            if hasLine(holds[slot].object) { sessions[holds[slot].session].contendedHolds += 1 }
+            if hasWaiters(holds[slot].object) { sessions[holds[slot].session].contendedHolds += 1 }
         }
         guard rebuildIndexes() else { throw .invalidValue(what: "lock snapshot: a name stands twice") }
         if let fault = inconsistency() { throw .invalidValue(what: "lock snapshot: \(fault)") }

@@ -27,7 +27,7 @@ extension LockState {
         var place = waits[wait].firstPlace
         while place != noSlot {
             let object = places[place].object
-            if places[place].isInLine, objects[object].holdCount > 0 || places[place].previous != noSlot {
+            if places[place].isQueued, objects[object].holdCount > 0 || places[place].previous != noSlot {
                 return object
             }
             place = places[place].nextInWait
@@ -58,8 +58,8 @@ extension LockState {
 
     /// Deals with a numbered request that was seen before: its result is repeated, or it takes over the wait that the
     /// first try began. Then the new request is the one to be answered, because its client is the one still there, and
-    /// the old one is answered `cancelled`; the place in line and the age stay, and a timed wait starts anew. A retry
-    /// that does not wait ends the wait.
+    /// the old one is answered `cancelled`; the place in the wait queue and the age stay, and a timed wait starts anew.
+    /// A retry that does not wait ends the wait.
     mutating func answersRetry(
         _ session: Slot,
         _ sequence: UInt64,

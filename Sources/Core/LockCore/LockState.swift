@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-/// The lock table, waiting lines and sessions of one shard: a deterministic state machine fed by its log (DESIGN §5).
+/// The lock table, wait queues and sessions of one shard: a deterministic state machine fed by its log.
 ///
 /// **Shape.** Everything is a record in a `Slots` table (LockRecords.swift); lists run through the records; names are
 /// found through `SlotIndex`. The same commands give the same slots on every replica, and a snapshot keeps them.
 ///
-/// **Lines.** Each object has one line: conversions in front, then the rest, each first come first served. Only the
-/// head is ever granted, so nobody overtakes; neighbouring readers are granted in one go because each becomes the
-/// head in its turn. A request for several locks stands in all their lines, and is granted when it is a grantable
-/// head in each.
+/// **Wait queues.** Each object has one wait queue: conversions in front, then the rest, each first come first served.
+/// Only the head is ever granted, so nobody overtakes; neighbouring readers are granted in one go because each becomes
+/// the head in its turn. A request for several locks stands in all their wait queues, and is granted when it is a
+/// grantable head in each.
 ///
-/// **Sets do not deadlock each other.** A set enters all its lines in one log entry, at their tails. So of two
+/// **Sets do not deadlock each other.** A set enters all its wait queues in one log entry, at their tails. So of two
 /// waiting requests that are not conversions the older stands in front wherever both stand, every such edge of the
 /// wait-for graph points to an older request, and the oldest waits for no other. A cycle therefore needs a held lock,
 /// and is found by the deadlock search like any other.
@@ -37,12 +37,13 @@ package struct LockState: Sendable {
     var owners = Slots<OwnerRecord>()
     var ownerIndex = SlotIndex()
 
-    /// Objects whose line may be able to move; empty between commands.
+    /// Objects whose wait queue may be able to move; empty between commands.
     var dirty: [Slot] = []
     /// Waits of sessions that declared an owner.
     var ownedWaits = 0
 
-    /// A rolling hash over the effects of every command applied so far: replicas compare it (DESIGN §3 rule 8).
+    /// A rolling hash over the effects of every command applied so far: replicas compare it, and one that differs
+    /// stops.
     package internal(set) var digest: UInt64 = 0
 
     /// Changes whenever `ownerWaits()` may have changed, and never while no session with an owner waits. Not part of
@@ -68,7 +69,7 @@ package struct LockState: Sendable {
             respond(.refused(refusal), context, into: &effects)
         } else {
             carryOut(command, context, into: &effects)
-            moveLines(context, into: &effects)
+            advanceWaitQueues(context, into: &effects)
         }
         digest = StableHash.combine(digest, context.index.rawValue)
         for answer in effects.responses[responsesBefore...] {

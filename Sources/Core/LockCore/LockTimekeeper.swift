@@ -2,7 +2,7 @@
 package import Primitives
 
 /// The time a shard's leader keeps for its sessions, timed waits and lock-delays: its memory only, never replicated
-/// (DESIGN §5, "Sessions"; the scheme is Chubby's, OSDI'06 §2.8).
+/// (the scheme is Chubby's, OSDI'06 §2.8).
 ///
 /// Time running out changes nothing by itself: `due` hands out commands to propose. They carry the leader's term and do
 /// nothing in an entry of another, so a deposed leader can end nobody's session. A command handed out and not seen

@@ -2,7 +2,7 @@
 package import Primitives
 
 /// One edge of the graph that joins namespaces: a request of `waiter` waits for something that `holder` has,
-/// or stands behind a request of `holder` in a waiting line.
+/// or stands behind a request of `holder` in a wait queue.
 package struct OwnerWait: Sendable, Equatable {
     package var waiter: Name
     package var holder: Name

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-/// The last results of a session's numbered requests, so that a retry gets the first answer (DESIGN §3 rule 2; the
-/// scheme is RIFL's, SOSP'15). Results are kept in the order they became known.
+/// The last results of a session's numbered requests, so that a retry gets the first answer (the three-outcomes rule;
+/// the scheme is RIFL's, SOSP'15). Results are kept in the order they became known.
 struct RememberedResults: Sendable, Equatable {
     /// The frequent answers take no allocation; the rest are kept encoded.
     enum Result: Sendable, Equatable {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A first-in-first-out queue in a ring buffer that refuses to grow past a named limit (DESIGN §3 rule 3).
+/// A first-in-first-out queue in a ring buffer that refuses to grow past a named limit (the rule that everything is
+/// bounded).
 package struct BoundedQueue<Element> {
     private var slots: [Element?]
     private var head = 0

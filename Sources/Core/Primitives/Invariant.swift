@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Ends the process when `condition` is false, in release builds too: our own bug, never a peer's or client's doing
-/// (DESIGN §3 rule 4). `fatalError`, not `precondition`: a release `precondition` traps without its message.
+/// (the rule of four kinds of error). `fatalError`, not `precondition`: a release `precondition` traps without its
+/// message.
 package func invariant(
     _ condition: @autoclosure () -> Bool,
     _ message: @autoclosure () -> String,

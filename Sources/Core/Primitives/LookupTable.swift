@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A hash table that cannot be iterated: Swift seeds hashing per process, so any walk over it would make replicas
-/// diverge (DESIGN §3 rule 1). Order, where it matters, is kept beside it in arrays.
+/// diverge (the determinism rule). Order, where it matters, is kept beside it in arrays.
 package struct LookupTable<Key: Hashable, Value> {
     private var storage: [Key: Value] = [:]
 

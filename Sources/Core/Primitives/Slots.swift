@@ -13,7 +13,7 @@ package protocol SlotRecord: Sendable {
 }
 
 /// Records at stable small numbers, freed ones reused last freed first: which slot a record gets is a function of the
-/// commands applied, so slot order is an order that replicas share (DESIGN §3 rule 1).
+/// commands applied, so slot order is an order that replicas share (the determinism rule).
 ///
 /// The storage is cut into pages. Growing never moves records, and a value copy taken for a snapshot costs only the
 /// pages that change while it lives.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A point on one machine's monotonic clock, in nanoseconds. Never compared across machines (DESIGN rule 5).
+/// A point on one machine's monotonic clock, in nanoseconds. Never compared across machines (the monotonic-time rule).
 package struct Instant: Hashable, Comparable, Sendable, CustomStringConvertible {
     package var nanoseconds: UInt64
 

@@ -13,8 +13,8 @@ package struct IndexLayout: Sendable {
     package var hotChunks = 128
     /// Changed records that a packed chunk has beside it; with one more it is unpacked.
     package var looseRecords = 16
-    /// Ids at the end of a line that stay unpacked, 1 to `PackedRecords.limit`.
-    package var lineIDs = 256
+    /// Ids at the end of a ready list that stay unpacked, 1 to `PackedRecords.limit`.
+    package var readyListIDs = 256
 
     /// Enough that a hundred delivery fronts in a large backlog do not unpack each other's chunks, and few enough that
     /// they cost less than half a byte per message.

@@ -73,23 +73,23 @@ package struct Receipt: Hashable, Sendable, CustomStringConvertible {
     package var shard: ShardID
     /// The lane that the message was received from, so that a receipt routes itself; 0 for a queue of one lane.
     package var lane: UInt16
-    /// Tells lines apart; see `Receipt.tag`.
-    package var line: UInt32
+    /// Tells lanes apart; see `Receipt.tag`.
+    package var tag: UInt32
     package var message: MessageID
     /// How often the message had been delivered, this time included.
     package var delivery: UInt32
 
-    package init(shard: ShardID, lane: UInt16, line: UInt32, message: MessageID, delivery: UInt32) {
+    package init(shard: ShardID, lane: UInt16, tag: UInt32, message: MessageID, delivery: UInt32) {
         self.shard = shard
         self.lane = lane
-        self.line = line
+        self.tag = tag
         self.message = message
         self.delivery = delivery
     }
 
-    /// The tag of a line's name: a receipt shown to another queue is known by it.
-    package static func tag(of line: Name) -> UInt32 {
-        UInt32(truncatingIfNeeded: StableHash.mix(StableHash.fnv1a(line.text.utf8)))
+    /// The tag of a lane's name: a receipt shown to another queue is known by it.
+    package static func tag(of lane: Name) -> UInt32 {
+        UInt32(truncatingIfNeeded: StableHash.mix(StableHash.fnv1a(lane.text.utf8)))
     }
 
     private static let textBytes = 40
@@ -107,7 +107,7 @@ package struct Receipt: Hashable, Sendable, CustomStringConvertible {
             }
             put(UInt64(shard.rawValue) << 16 | UInt64(lane), 8)
             put(message.rawValue, 16)
-            put(UInt64(line) << 32 | UInt64(delivery), 16)
+            put(UInt64(tag) << 32 | UInt64(delivery), 16)
             return Self.textBytes
         }
     }
@@ -138,7 +138,7 @@ package struct Receipt: Hashable, Sendable, CustomStringConvertible {
         self.init(
             shard: ShardID(UInt16(truncatingIfNeeded: place >> 16)),
             lane: UInt16(truncatingIfNeeded: place),
-            line: UInt32(truncatingIfNeeded: rest >> 32),
+            tag: UInt32(truncatingIfNeeded: rest >> 32),
             message: MessageID(rawValue: message),
             delivery: UInt32(truncatingIfNeeded: rest)
         )

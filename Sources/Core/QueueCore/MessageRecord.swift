@@ -2,7 +2,7 @@
 import Primitives
 
 /// The index entry of one message: 24 bytes, fewer once it is packed, and all there is of a plain one beside its place
-/// in a line.
+/// in a ready list.
 struct MessageRecord: Sendable, Equatable {
     /// `MessageID.rawValue`.
     let id: UInt64

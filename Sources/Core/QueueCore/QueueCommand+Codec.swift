@@ -80,7 +80,7 @@ extension Receipt {
     package func encode(into writer: inout ByteWriter) {
         writer.u16(shard.rawValue)
         writer.u16(lane)
-        writer.u32(line)
+        writer.u32(tag)
         writer.varint(message.rawValue)
         writer.varint(UInt64(delivery))
     }
@@ -89,7 +89,7 @@ extension Receipt {
         self.init(
             shard: ShardID(try reader.u16()),
             lane: try reader.u16(),
-            line: try reader.u32(),
+            tag: try reader.u32(),
             message: try reader.message(),
             delivery: UInt32(try reader.count(limit: Int(UInt32.max), "delivery"))
         )

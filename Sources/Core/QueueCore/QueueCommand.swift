@@ -101,7 +101,7 @@ package struct Publish: Sendable, Equatable {
     package var guardedBy: LockGuard?
     /// Declares an unknown queue with defaults.
     package var declares: Bool
-    /// The number of lanes that the sender chose this line by; another number is refused. Zero is not checked.
+    /// The number of lanes that the sender chose this lane by; another number is refused. Zero is not checked.
     package var lanes: UInt64
 
     package init(
@@ -207,7 +207,7 @@ package struct Redrive: Sendable, Equatable {
     package var count: UInt64
     /// Messages per second; zero for as fast as the shard can.
     package var rate: UInt64
-    /// Another line of the shard; empty for each one's origin.
+    /// Another lane of the shard; empty for each one's origin.
     package var target: Name
     /// Only dead letters of this cause.
     package var cause: DeadCause?
@@ -223,7 +223,7 @@ package struct Redrive: Sendable, Equatable {
 
 /// A change to the queue state, as it stands in the log. Applying one never traps, whatever its content.
 ///
-/// Queues are addressed by line: `orders`, or `orders#3` for a lane (see `LaneMap`).
+/// Queues are addressed by lane: `orders` is the first, `orders#3` the fourth (see `LaneMap`).
 package enum QueueCommand: Sendable, Equatable {
     case declare(Name, QueueSettings)
     /// Changes the settings of a queue that exists. Messages keep the TTL they were published with.
@@ -243,7 +243,7 @@ package enum QueueCommand: Sendable, Equatable {
     case resume(Name, QueueSide)
     case redrive(Redrive)
     case cancelRedrive(Name)
-    /// The client that waits for this request has gone: leave the waiting line.
+    /// The client that waits for this request has gone: leave the wait queue.
     case cancelWait(RequestID)
     // Proposed by a leader about itself; `term` is its term, and the command does nothing in an entry of another term.
     /// Whatever the entry's stamp has made due is carried out, up to a bound; `QueueState.nextDue` tells of the rest.
@@ -263,7 +263,7 @@ package enum MessageState: UInt8, Sendable, CaseIterable {
 /// A read of the queue state; answered after ReadIndex.
 package enum QueueQuery: Sendable, Equatable {
     case queue(Name)
-    /// Lines in the order of their names, after `after`.
+    /// Lanes in the order of their names, after `after`.
     case queues(prefix: String, after: Name, limit: Int)
     /// The first messages in a state: ready ones by id, in flight by the end of their leases, delayed by time due, dead
     /// by age of death.
@@ -275,12 +275,12 @@ package enum QueueQuery: Sendable, Equatable {
 }
 
 extension QueueCommand {
-    /// The line that decides the shard. Consumers, waits and ticks belong to a shard and are addressed to it.
-    package var line: Name? {
+    /// The lane that decides the shard. Consumers, waits and ticks belong to a shard and are addressed to it.
+    package var lane: Name? {
         switch self {
-        case .declare(let line, _), .update(let line, _), .delete(let line), .cancelMessage(let line, _),
-            .purge(let line), .pause(let line, _), .resume(let line, _), .cancelRedrive(let line):
-            line
+        case .declare(let lane, _), .update(let lane, _), .delete(let lane), .cancelMessage(let lane, _),
+            .purge(let lane), .pause(let lane, _), .resume(let lane, _), .cancelRedrive(let lane):
+            lane
         case .publish(let publish): publish.queue
         case .receive(let receive): receive.queue
         case .settle(let settle): settle.queue
@@ -307,10 +307,10 @@ extension QueueCommand {
 }
 
 extension QueueQuery {
-    /// The line that decides the shard; nil for what every shard is asked.
-    package var line: Name? {
+    /// The lane that decides the shard; nil for what every shard is asked.
+    package var lane: Name? {
         switch self {
-        case .queue(let line), .peek(let line, _, _), .page(let line, _, _, _), .message(let line, _): line
+        case .queue(let lane), .peek(let lane, _, _), .page(let lane, _, _, _), .message(let lane, _): lane
         case .queues, .consumer: nil
         }
     }

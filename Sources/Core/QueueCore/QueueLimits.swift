@@ -3,7 +3,7 @@
 /// The bounds of a queue state machine. They decide what a command does, so every replica of a shard must run with the
 /// same values; a difference shows in the digest.
 package struct QueueLimits: Sendable, Equatable {
-    /// Lines of one shard, those still being swept included; at most 65,535.
+    /// Lanes of one shard, those still being swept included; at most 65,535.
     package var queues = 16_384
     /// Bytes of one body.
     package var bodyBytes = 1_048_576

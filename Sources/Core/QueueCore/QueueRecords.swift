@@ -141,8 +141,8 @@ struct WaitRecord: HeapRecord {
 struct TenantRecord: Sendable {
     var name: Name
     /// By priority; as many as were needed.
-    var lines: [IDLine] = []
-    /// Bit n: there is something in line n.
+    var lists: [ReadyList] = []
+    /// Bit n: there is something in ready list n.
     var mask: UInt16 = 0
     /// What it may still take in this round, in bytes.
     var deficit: Int64 = 0
@@ -236,7 +236,8 @@ struct QueueRecord: HeapRecord {
     }
 }
 
-/// Everything that says whether a message can be delivered, apart from the queues so that a queue's lines can ask.
+/// Everything that says whether a message can be delivered, apart from the queues so that a queue's ready lists can
+/// ask.
 struct MessageStore: Sendable {
     var table: MessageTable
     var extras = Slots<ExtraRecord>()
@@ -244,12 +245,12 @@ struct MessageStore: Sendable {
 
     init(_ layout: IndexLayout) { table = MessageTable(layout: layout) }
 
-    /// The message is ready, not behind another of its key, and belongs in this line.
-    func isOffered(_ id: UInt64, _ line: IDLine.Key) -> Bool {
+    /// The message is ready, not behind another of its key, and belongs in this ready list.
+    func isOffered(_ id: UInt64, _ list: ReadyList.Key) -> Bool {
         guard let position = table.find(id) else { return false }
         let record = table[position]
-        return Slot(record.queue) == line.queue && Int(record.tenant) == line.tenant
-            && record.priority == line.priority && isOffered(record)
+        return Slot(record.queue) == list.queue && Int(record.tenant) == list.tenant
+            && record.priority == list.priority && isOffered(record)
     }
 
     /// The message is ready, and not behind another of its key.

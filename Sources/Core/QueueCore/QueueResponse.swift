@@ -28,7 +28,7 @@ package struct DeadLetter: Sendable, Equatable {
     package var cause: DeadCause
     /// The reason given with the last nack or reject.
     package var reason: String
-    /// The line it died in.
+    /// The lane it died in.
     package var origin: Name
     /// Failed attempts when it died.
     package var attempts: UInt64
@@ -117,7 +117,7 @@ package enum CancelOutcome: UInt8, Sendable, CaseIterable {
     case inFlight = 3
 }
 
-/// A domain refusal: a reply value, never a thrown error (DESIGN §3 rule 4). Nothing has changed.
+/// A domain refusal: a reply value, never a thrown error (the rule of four kinds of error). Nothing has changed.
 package enum QueueError: Error, Sendable, Equatable {
     case noQueue(Name)
     /// Declared already with other settings: these.

@@ -13,9 +13,9 @@ extension QueueState {
         if let fault = store.table.fault() { return fault }
         for slot in 0..<queues.end where queues.contains(slot) {
             for (tenant, record) in queues[slot].tenants.enumerated() {
-                for (priority, line) in record.lines.enumerated() {
-                    let key = IDLine.Key(queue: slot, tenant: tenant, priority: priority)
-                    if let fault = line.fault(store, key) { return "queue \(slot): \(fault)" }
+                for (priority, list) in record.lists.enumerated() {
+                    let key = ReadyList.Key(queue: slot, tenant: tenant, priority: priority)
+                    if let fault = list.fault(store, key) { return "queue \(slot): \(fault)" }
                 }
             }
         }
@@ -25,11 +25,11 @@ extension QueueState {
     /// What is wrong with the state; nil when nothing is. Safe on any content, so that snapshots are checked with it.
     package func inconsistency() -> String? {
         faultyReference() ?? faultyCounts() ?? faultyQueueLists() ?? faultyGroups() ?? faultyConsumers()
-            ?? faultyHeaps() ?? faultyLines() ?? faultyTotals()
+            ?? faultyHeaps() ?? faultyReadyLists() ?? faultyTotals()
     }
 
     /// Every slot and id that a record names is that of a live record, or none where none is allowed. Asked first, and
-    /// before a snapshot's lines and heaps are built.
+    /// before a snapshot's ready lists and heaps are built.
     func faultyReference() -> String? {
         func orNone<Record>(_ slot: Slot, _ table: Slots<Record>) -> Bool { slot == noSlot || table.contains(slot) }
         var fault: String?
@@ -197,13 +197,13 @@ extension QueueState {
             while wait != noSlot {
                 waiting += 1
                 guard waits[wait].queue == slot, waits[wait].previous == previous, waiting <= queue.waits else {
-                    return "the waiting line of queue \(slot) is linked wrongly"
+                    return "the wait queue of queue \(slot) is linked wrongly"
                 }
                 previous = wait
                 wait = waits[wait].next
             }
             guard waiting == queue.waits, queue.lastWait == previous else {
-                return "the waiting line of queue \(slot) is counted wrongly"
+                return "the wait queue of queue \(slot) is counted wrongly"
             }
         }
         return nil
@@ -337,8 +337,8 @@ extension QueueState {
         return nil
     }
 
-    /// Lines hold exactly what can be delivered, and the tenants that have something stand in the ring once.
-    private func faultyLines() -> String? {
+    /// Ready lists hold exactly what can be delivered, and the tenants that have something stand in the ring once.
+    private func faultyReadyLists() -> String? {
         var offered: [[[Int]]] = (0..<max(queues.end, 0)).map { slot in
             queues[slot].tenants.map { _ in Array(repeating: 0, count: QueueLimits.priorities) }
         }
@@ -355,10 +355,10 @@ extension QueueState {
             let queue = queues[slot]
             for (tenant, record) in queue.tenants.enumerated() {
                 for priority in 0..<QueueLimits.priorities {
-                    let live = priority < record.lines.count ? record.lines[priority].live : 0
+                    let live = priority < record.lists.count ? record.lists[priority].live : 0
                     let bit = record.mask >> UInt16(priority) & 1
                     guard live == offered[Int(slot)][tenant][priority], (live > 0) == (bit == 1) else {
-                        fault = "line \(priority) of queue \(slot) counts \(live)"
+                        fault = "ready list \(priority) of queue \(slot) counts \(live)"
                         break
                     }
                 }
@@ -370,7 +370,7 @@ extension QueueState {
         return fault
     }
 
-    /// ready + in flight + delayed + dead = confirmed - acked - expired - purged - dropped (DESIGN §6).
+    /// ready + in flight + delayed + dead = confirmed - acked - expired - purged - dropped.
     private func faultyTotals() -> String? {
         var present: UInt64 = 0
         var doomed: UInt64 = 0

@@ -57,7 +57,7 @@ extension QueueState {
         let record = store.table[position]
         let queue = Slot(record.queue)
         let bytes = store.bytes(record)
-        // Not ready from here on, whatever it becomes: the line asks.
+        // Not ready from here on, whatever it becomes: the ready list asks.
         store.table[position].state = .delayed
         queues[queue].depth.ready -= 1
         queues[queue].readyBytes -= bytes
@@ -112,23 +112,23 @@ extension QueueState {
         let queue = Slot(record.queue)
         let tenant = Int(record.tenant)
         let priority = record.priority
-        while queues[queue].tenants[tenant].lines.count <= priority {
-            queues[queue].tenants[tenant].lines.append(IDLine())
+        while queues[queue].tenants[tenant].lists.count <= priority {
+            queues[queue].tenants[tenant].lists.append(ReadyList())
         }
         if queues[queue].tenants[tenant].mask == 0 { queues[queue].active.append(tenant) }
         queues[queue].tenants[tenant].mask |= 1 << UInt16(priority)
-        queues[queue].tenants[tenant].lines[priority].insert(record.id, store)
+        queues[queue].tenants[tenant].lists[priority].insert(record.id, store)
     }
 
     private mutating func withdraw(_ record: MessageRecord) {
-        let line = IDLine.Key(queue: Slot(record.queue), tenant: Int(record.tenant), priority: record.priority)
-        queues[line.queue].tenants[line.tenant].lines[line.priority].leave(store, line)
-        guard queues[line.queue].tenants[line.tenant].lines[line.priority].live == 0 else { return }
-        queues[line.queue].tenants[line.tenant].mask &= ~(1 << UInt16(line.priority))
-        guard queues[line.queue].tenants[line.tenant].mask == 0 else { return }
-        queues[line.queue].tenants[line.tenant].deficit = 0
-        if let turn = queues[line.queue].active.firstIndex(of: line.tenant) {
-            queues[line.queue].active.remove(at: turn)
+        let list = ReadyList.Key(queue: Slot(record.queue), tenant: Int(record.tenant), priority: record.priority)
+        queues[list.queue].tenants[list.tenant].lists[list.priority].leave(store, list)
+        guard queues[list.queue].tenants[list.tenant].lists[list.priority].live == 0 else { return }
+        queues[list.queue].tenants[list.tenant].mask &= ~(1 << UInt16(list.priority))
+        guard queues[list.queue].tenants[list.tenant].mask == 0 else { return }
+        queues[list.queue].tenants[list.tenant].deficit = 0
+        if let turn = queues[list.queue].active.firstIndex(of: list.tenant) {
+            queues[list.queue].active.remove(at: turn)
         }
     }
 
@@ -395,7 +395,7 @@ extension QueueState {
         return oldest
     }
 
-    /// Bytes reserved for records and lines: what a plain queued message costs. Time proportional to the chunks.
+    /// Bytes reserved for records and ready lists: what a plain queued message costs. Time proportional to the chunks.
     package var indexBytes: Int { reservedBytes.all }
 
     /// What of them is in blocks, which may live outside the heap.
@@ -405,8 +405,8 @@ extension QueueState {
         var bytes = store.table.reservedBytes
         for queue in 0..<queues.end where queues.contains(queue) {
             for tenant in queues[queue].tenants {
-                for line in tenant.lines {
-                    let more = line.reservedBytes
+                for list in tenant.lists {
+                    let more = list.reservedBytes
                     bytes = (bytes.all + more.all, bytes.inBlocks + more.inBlocks)
                 }
             }

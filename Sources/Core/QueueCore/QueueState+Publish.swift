@@ -235,7 +235,7 @@ extension QueueState {
             while mask != 0 {
                 let priority = mask.trailingZeroBitCount
                 mask &= mask - 1
-                let id = firstOffered(IDLine.Key(queue: queue, tenant: tenant, priority: priority))
+                let id = firstOffered(ReadyList.Key(queue: queue, tenant: tenant, priority: priority))
                 oldest = min(oldest ?? id, id)
             }
         }

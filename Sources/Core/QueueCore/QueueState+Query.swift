@@ -69,9 +69,9 @@ extension QueueState {
     private func offered(_ queue: Slot, _ limit: Int) -> [UInt64] {
         var ids: [UInt64] = []
         for tenant in queues[queue].active {
-            for (priority, line) in queues[queue].tenants[tenant].lines.enumerated() where line.live > 0 {
-                let key = IDLine.Key(queue: queue, tenant: tenant, priority: priority)
-                ids += line.prefix(limit, store, key, visits: QueueLimits.pageVisits)
+            for (priority, list) in queues[queue].tenants[tenant].lists.enumerated() where list.live > 0 {
+                let key = ReadyList.Key(queue: queue, tenant: tenant, priority: priority)
+                ids += list.prefix(limit, store, key, visits: QueueLimits.pageVisits)
             }
         }
         ids.sort()

@@ -166,7 +166,7 @@ extension QueueState {
         var removed = 0
         while removed < quota {
             // What holds back others of its key is in flight or delayed, so with those gone every ready message
-            // stands in a line or behind one that does.
+            // stands in a ready list or behind one that does.
             guard let id = anyMessage(of: queue) else {
                 queues.remove(queue, takingOutOf: &dueQueues)
                 return removed
@@ -194,12 +194,12 @@ extension QueueState {
                 priority = mask.trailingZeroBitCount
             }
         #endif
-        return firstOffered(IDLine.Key(queue: queue, tenant: tenant, priority: priority))
+        return firstOffered(ReadyList.Key(queue: queue, tenant: tenant, priority: priority))
     }
 
-    mutating func firstOffered(_ line: IDLine.Key) -> UInt64 {
-        guard let id = queues[line.queue].tenants[line.tenant].lines[line.priority].first(store, line) else {
-            invariantFailure("a line counts messages that it does not have")
+    mutating func firstOffered(_ list: ReadyList.Key) -> UInt64 {
+        guard let id = queues[list.queue].tenants[list.tenant].lists[list.priority].first(store, list) else {
+            invariantFailure("a ready list counts messages that it does not have")
         }
         return id
     }

@@ -161,7 +161,7 @@ extension QueueState {
             receipt: Receipt(
                 shard: shard,
                 lane: queues[queue].lane,
-                line: queues[queue].tag,
+                tag: queues[queue].tag,
                 message: MessageID(rawValue: id),
                 delivery: details.deliveries
             ),
@@ -176,7 +176,7 @@ extension QueueState {
         )
     }
 
-    // MARK: The waiting line
+    // MARK: The wait queue
 
     private mutating func beginWait(_ wait: WaitRecord) {
         let queue = wait.queue

@@ -10,7 +10,7 @@ extension QueueState {
         outcomes.reserveCapacity(settle.receipts.count)
         for receipt in settle.receipts {
             let outcome =
-                receipt.line == queues[queue].tag ? judge(receipt, context) : SettleOutcome.foreign
+                receipt.tag == queues[queue].tag ? judge(receipt, context) : SettleOutcome.foreign
             if outcome == .done { carryOut(settle.settlement, receipt.message.rawValue, context, into: &effects) }
             outcomes.append(outcome)
         }
@@ -36,13 +36,13 @@ extension QueueState {
         let delivered = record.extra == noSlot ? 0 : store.extras[record.extra].deliveries
         guard receipt.delivery <= delivered else { return .forged }
         #if PLANTED_BUGS
-            if limits.plantedBug == .staleReceiptAccepted, receipt.line == queues[queue].tag,
+            if limits.plantedBug == .staleReceiptAccepted, receipt.tag == queues[queue].tag,
                 record.state == .inFlight
             {
                 return .done
             }
         #endif
-        guard receipt.line == queues[queue].tag, record.state == .inFlight, receipt.delivery == delivered else {
+        guard receipt.tag == queues[queue].tag, record.state == .inFlight, receipt.delivery == delivered else {
             return .stale
         }
         return .done

@@ -2,8 +2,8 @@
 package import Primitives
 
 // The snapshot of the queue state. Slots and their free lists are part of it, and so is every order that commands made;
-// lines, heaps and indexes follow from the records and are built anew. Bodies are not in it: `forEachLiveBody` names
-// those that a snapshot needs beside it.
+// ready lists, heaps and indexes follow from the records and are built anew. Bodies are not in it: `forEachLiveBody`
+// names those that a snapshot needs beside it.
 
 extension QueueState {
     private static var formatVersion: UInt8 { 1 }
@@ -126,25 +126,25 @@ extension QueueState {
         return true
     }
 
-    /// Puts a message into the line and heap that its state asks for.
+    /// Puts a message into the ready list and heap that its state asks for.
     private mutating func stand(_ record: MessageRecord) {
-        let line = IDLine.Key(queue: Slot(record.queue), tenant: Int(record.tenant), priority: record.priority)
+        let list = ReadyList.Key(queue: Slot(record.queue), tenant: Int(record.tenant), priority: record.priority)
         if store.isOffered(record) {
-            while queues[line.queue].tenants[line.tenant].lines.count <= line.priority {
-                queues[line.queue].tenants[line.tenant].lines.append(IDLine())
+            while queues[list.queue].tenants[list.tenant].lists.count <= list.priority {
+                queues[list.queue].tenants[list.tenant].lists.append(ReadyList())
             }
-            queues[line.queue].tenants[line.tenant].lines[line.priority].insert(record.id, store)
-            queues[line.queue].tenants[line.tenant].mask |= 1 << UInt16(line.priority)
+            queues[list.queue].tenants[list.tenant].lists[list.priority].insert(record.id, store)
+            queues[list.queue].tenants[list.tenant].mask |= 1 << UInt16(list.priority)
         }
         guard record.extra != noSlot else { return }
         let extra = store.extras[record.extra]
         switch record.state {
         case .ready where extra.expires > 0:
-            queues[line.queue].expiries.insert(record.extra, due: extra.expires, order: record.id, &store.extras)
-        case .inFlight: queues[line.queue].leases.insert(record.extra, due: extra.due, order: record.id, &store.extras)
+            queues[list.queue].expiries.insert(record.extra, due: extra.expires, order: record.id, &store.extras)
+        case .inFlight: queues[list.queue].leases.insert(record.extra, due: extra.due, order: record.id, &store.extras)
         case .delayed:
             let wake = extra.expires > 0 ? min(extra.due, extra.expires) : extra.due
-            queues[line.queue].delays.insert(record.extra, due: wake, order: record.id, &store.extras)
+            queues[list.queue].delays.insert(record.extra, due: wake, order: record.id, &store.extras)
         default: break
         }
     }

@@ -39,7 +39,7 @@ extension QueueState {
         }
         if settings.deadLetter.byteCount > 0 {
             if let refusal = check(settings.deadLetter) { return refusal }
-            // Its lanes are lines of their own.
+            // Each of its lanes has a name of its own.
             guard LaneMap.parse(settings.deadLetter)?.lane == 0,
                 settings.deadLetter.byteCount <= QueueLimits.nameBytes - LaneMap.suffixBytes
             else {

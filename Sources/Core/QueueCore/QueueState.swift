@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-/// The queues, messages and deliveries of one shard: a deterministic state machine fed by its log (DESIGN §6).
+/// The queues, messages and deliveries of one shard: a deterministic state machine fed by its log.
 ///
 /// **Bodies** are not here. A publish stands whole in the log, a message's id says where, and the state keeps at most
 /// 24 bytes about it in a table ordered by id (`MessageTable`). `QueueEffects.deadBodies` says which bodies nobody will
@@ -10,9 +10,9 @@ package import Primitives
 /// **Order.** A queue shares itself out among its tenants by deficit round robin over bytes (Shreedhar and Varghese,
 /// SIGCOMM'95); a tenant's messages go by priority, and within a priority by id. What comes back takes its old place.
 ///
-/// **Keys.** Of each ordering key only the first message stands in a line, and none while one is in flight or held
-/// back by a nack or return with a delay. A message joins the end of its key's order when it first becomes ready, so
-/// one published with a delay holds nobody up; priority counts between keys, never within one.
+/// **Keys.** Of each ordering key only the first message stands in a ready list, and none while one is in flight or
+/// held back by a nack or return with a delay. A message joins the end of its key's order when it first becomes ready,
+/// so one published with a delay holds nobody up; priority counts between keys, never within one.
 ///
 /// **Fencing.** Every delivery of a message has a higher number, which its receipt carries. A settled message is
 /// removed, so a receipt whose message is not found is answered `gone`: ids are never reused, so the message existed
@@ -57,7 +57,8 @@ package struct QueueState: Sendable {
     /// Deliveries that this command may still make.
     var budget = 0
 
-    /// A rolling hash over the effects of every command applied so far: replicas compare it (DESIGN §3 rule 8).
+    /// A rolling hash over the effects of every command applied so far: replicas compare it, and one that differs
+    /// stops.
     package internal(set) var digest: UInt64 = 0
 
     /// What the timekeeper was told last. A leader's memory only, no part of the replicated state.
@@ -170,7 +171,7 @@ package struct QueueState: Sendable {
 
     private mutating func settleDirty(_ context: QueueContext, into effects: inout QueueEffects) {
         var next = 0
-        // Serving one may change another: a consumer whose credit is used up leaves its other lines.
+        // Serving one may change another: a consumer whose credit is used up leaves its other wait queues.
         while next < dirty.count {
             let queue = dirty[next]
             next += 1

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-/// The time a shard's leader keeps for its queues: its memory only, never replicated (DESIGN §6).
+/// The time a shard's leader keeps for its queues: its memory only, never replicated.
 ///
 /// Time running out changes nothing by itself: `due` hands out commands to propose. They carry the leader's term and do
 /// nothing in an entry of another. A command handed out and not seen applied is handed out again after a second,

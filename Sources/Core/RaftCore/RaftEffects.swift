@@ -138,7 +138,7 @@ package struct RaftEffects: Sendable {
     package var persistMark: UInt64?
     package var sendNow: [Envelope] = []
     package var sendAfterPersist: [Envelope] = []
-    /// Newly committed entries, in order, each exactly once per process life (after the recovered snapshot).
+    /// Newly committed entries, in order, each exactly once per incarnation (after the recovered snapshot).
     package var committed: [Entry] = []
     package var reads: [ReadResult] = []
     /// Set by `.propose`.

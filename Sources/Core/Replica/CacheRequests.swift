@@ -7,20 +7,20 @@ package enum CacheInquiry: Sendable, Equatable {
     /// To the system shard: prolong this member's lease, or take it in.
     case lease(CacheMember)
     /// To the system shard: a member that renews its lease and does not answer a home.
-    case accuse(CacheMember)
+    case suspect(CacheMember)
     /// Keys of the shard, those that have lapsed included until they are removed.
     case count
     /// - Parameter cursor: zero begins; below two to the power of `cursorBits`.
     case scan(cursor: UInt64, count: UInt32)
     /// FLUSHALL, for this shard.
     case removeAll
-    /// Answered once the memory (Redis) has this version of the key, or a later one.
+    /// Answered once the backing store (Redis) has this version of the key, or a later one.
     case stored(CacheKey, CacheVersion)
     /// To the system shard: the asker's own member has let go of everything, and its lease with it.
     case leave(CacheMember)
 
-    /// Cursors from here on walk the memory, with Redis as memory.
-    package static let memoryCursor: UInt64 = 1 << UInt64(CacheStore.cursorBits)
+    /// Cursors from here on walk the backing store, with Redis as backing store.
+    package static let backingStoreCursor: UInt64 = 1 << UInt64(CacheStore.cursorBits)
     /// All cursors are below two to this.
     package static let cursorBits = CacheStore.cursorBits + 1
     package static let maxScanCount: UInt32 = 10_000
@@ -30,7 +30,7 @@ package enum CacheInquiry: Sendable, Equatable {
         case .lease(let member):
             writer.u8(1)
             member.encode(into: &writer)
-        case .accuse(let member):
+        case .suspect(let member):
             writer.u8(2)
             member.encode(into: &writer)
         case .count: writer.u8(3)
@@ -52,7 +52,7 @@ package enum CacheInquiry: Sendable, Equatable {
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         switch try reader.u8() {
         case 1: self = .lease(try CacheMember(decoding: &reader))
-        case 2: self = .accuse(try CacheMember(decoding: &reader))
+        case 2: self = .suspect(try CacheMember(decoding: &reader))
         case 3: self = .count
         case 4:
             let cursor = try reader.varint()

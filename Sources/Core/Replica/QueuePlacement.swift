@@ -4,12 +4,12 @@ import QueueCore
 
 /// Where queues live, and what follows from it.
 package enum QueuePlacement {
-    /// The shard of a line: `Router.shard(for:count:)` of its placement key.
-    package static func shard(ofLine line: Name, count: Int) -> ShardID {
-        Router.shard(for: LaneMap.placementKey(of: line), count: count)
+    /// The shard of a lane: `Router.shard(for:count:)` of its placement key.
+    package static func shard(ofLane lane: Name, count: Int) -> ShardID {
+        Router.shard(for: LaneMap.placementKey(of: lane), count: count)
     }
 
-    /// Messages move by index, in one command, so only between lines of one shard: those whose queues share a tag.
+    /// Messages move by index, in one command, so only between lanes of one shard: those whose queues share a tag.
     static func refusal(of command: QueueCommand) -> QueueError? {
         switch command {
         case .declare(let name, let settings), .update(let name, let settings):

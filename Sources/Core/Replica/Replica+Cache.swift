@@ -34,9 +34,9 @@ extension Replica {
             home.receive(from, request, homeContext(now), into: &homeEffects)
         case .filled(let key, let number, let current):
             home.filled(key, number: number, current, homeContext(now), into: &homeEffects)
-        case .memory(let input):
+        case .backingStore(let input):
             guard isLeading else { return }
-            memory(input, now, &effects)
+            backingStore(input, now, &effects)
         }
         emitHome(now, &effects)
     }
@@ -96,7 +96,7 @@ extension Replica {
         for (member, notice) in homeEffects.send {
             effects.cacheNotices.append(CacheNoticeEnvelope(to: member, epoch: home.epoch, notice: notice))
         }
-        for member in homeEffects.accusations { effects.accusations.append(member) }
+        for member in homeEffects.suspects { effects.suspects.append(member) }
         for (key, number) in homeEffects.fills {
             effects.cacheFills.append(CacheFill(key: key, number: number, epoch: home.epoch))
         }
@@ -152,8 +152,8 @@ extension Replica {
         _ effects: inout ReplicaEffects
     ) {
         switch inquiry {
-        case .accuse(let member):
-            cacheTimekeeper.accuse(member)
+        case .suspect(let member):
+            cacheTimekeeper.suspect(member)
             reply(.answer(.cache(.done)), id, to: from, &effects)
         case .removeAll:
             clearCallers.removeAll { $0.id == id }
@@ -190,20 +190,20 @@ extension Replica {
             removeMembers(now, &effects)
             reply(.answer(.cache(.done)), id, to: from, &effects)
         case .count where state.cache.store.isWrittenBack:
-            effects.memoryWalks.append(MemoryWalk(id: id, node: from, kind: .count))
+            effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: .count))
         case .count: reply(.answer(.cache(.count(UInt64(state.cache.store.count)))), id, to: from, &effects)
         case .scan(let cursor, let count)
-        where cursor >= CacheInquiry.memoryCursor && state.cache.store.isWrittenBack:
-            let kind = MemoryWalk.Kind.scan(cursor: cursor - CacheInquiry.memoryCursor, count: Int(count))
-            effects.memoryWalks.append(MemoryWalk(id: id, node: from, kind: kind))
+        where cursor >= CacheInquiry.backingStoreCursor && state.cache.store.isWrittenBack:
+            let kind = BackingStoreWalk.Kind.scan(cursor: cursor - CacheInquiry.backingStoreCursor, count: Int(count))
+            effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: kind))
         case .stored(let key, let version): awaitStore(StoreWaiter(id, from, key, version, since: now), &effects)
         case .scan(let cursor, let count):
             let page = state.cache.store.scan(cursor: cursor, count: Int(count), now: stampBase.stamp(at: now))
-            // After the keys that are held come those that only the memory has.
+            // After the keys that are held come those that only the backing store has.
             let isLast = page.next == 0 && state.cache.store.isWrittenBack
-            let next = isLast ? CacheInquiry.memoryCursor : page.next
+            let next = isLast ? CacheInquiry.backingStoreCursor : page.next
             reply(.answer(.cache(.page(page.keys, next: next))), id, to: from, &effects)
-        case .accuse, .removeAll: break
+        case .suspect, .removeAll: break
         }
     }
 }
@@ -213,9 +213,9 @@ package enum CacheInput: Sendable {
     /// What the node knows of who holds lines, and of its own lease.
     case membership(CacheView, own: CacheMember?, leaseEnd: Instant)
     case request(from: CacheMember, CacheEpoch, HomeRequest)
-    /// From the memory; nil: it cannot be reached.
+    /// From the backing store; nil: it cannot be reached.
     case filled(CacheKey, number: UInt64, CacheCurrent?)
-    case memory(MemoryInput)
+    case backingStore(BackingStoreInput)
 }
 
 package struct CacheNoticeEnvelope: Sendable, Equatable {

@@ -46,7 +46,7 @@ extension Replica {
         _ effects: inout ReplicaEffects
     ) {
         if callers.contains(routed.id) {
-            // A retry of what is in the log or in a waiting line already: only the way of the answer changes.
+            // A retry of what is in the log or in a wait queue already: only the way of the answer changes.
             callers.note(routed.id, node: from)
             return
         }

@@ -28,7 +28,7 @@ package struct Replica: Sendable {
     var heldConsumerRenewals: [(consumer: Name, id: RequestID, from: NodeID)] = []
     var timekeeper = LockTimekeeper()
     var queueTimekeeper = QueueTimekeeper()
-    /// Bytes of publishes that this leader has proposed and not applied, by line.
+    /// Bytes of publishes that this leader has proposed and not applied, by lane.
     var publishing = LookupTable<Name, Int>()
     var detector = CrossShardDetector()
     /// Which node sent a shard's latest report to the detector.
@@ -39,7 +39,7 @@ package struct Replica: Sendable {
     var isConfirmingHome = false
     /// Who waits for FLUSHALL.
     var clearCallers: [(id: RequestID, node: NodeID)] = []
-    /// Who waits for the memory to have a write (mode through).
+    /// Who waits for the backing store to have a write (mode through).
     var storeWaiters: [StoreWaiter] = []
     var cacheTimekeeper: CacheTimekeeper
     var isLeading = false

@@ -18,9 +18,9 @@ package struct ReplicaConfiguration: Sendable {
     /// its shard goes on serving the others.
     package var maxUncommittedBytesPerQueue = 16 << 20
     package var home = HomeConfiguration()
-    /// What the shard's part of the cache's memory may hold in bytes; more is refused.
+    /// What the shard's part of the cache's backing store may hold in bytes; more is refused.
     package var maxCacheBytes = Int.max
-    /// With Redis as memory: what may wait to be written back.
+    /// With Redis as backing store: what may wait to be written back.
     package var maxDirtyCacheBytes = Int.max
     /// How long the system shard's leader lets a cache be after it has renewed its lease.
     package var cacheLease = Interval.milliseconds(2_500)

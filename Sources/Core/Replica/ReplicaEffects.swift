@@ -152,14 +152,14 @@ package struct ReplicaEffects: Sendable {
     package var waitsConfirmed: [(to: NodeID, query: UInt64, waits: [RequestID])] = []
     /// From the home of the shard's lines to the caches, in order.
     package var cacheNotices: [CacheNoticeEnvelope] = []
-    /// To be fetched from the memory.
+    /// To be fetched from the backing store.
     package var cacheFills: [CacheFill] = []
-    /// Keys that the memory has to be told of.
+    /// Keys that the backing store has to be told of.
     package var dirtyKeys: [CacheKey] = []
-    /// Walks over the keys of the memory.
-    package var memoryWalks: [MemoryWalk] = []
+    /// Walks over the keys of the backing store.
+    package var backingStoreWalks: [BackingStoreWalk] = []
     /// Members that do not answer the home: for the system shard's leader.
-    package var accusations: [CacheMember] = []
+    package var suspects: [CacheMember] = []
     /// From the system shard's leader to all nodes: who may hold lines.
     package var cacheView: CacheView?
     /// From the system shard's leader to the leaders of other shards.
@@ -190,8 +190,8 @@ package struct ReplicaEffects: Sendable {
         cacheNotices.clear()
         cacheFills.clear()
         dirtyKeys.clear()
-        memoryWalks.clear()
-        accusations.clear()
+        backingStoreWalks.clear()
+        suspects.clear()
         cacheView = nil
         halted = nil
     }

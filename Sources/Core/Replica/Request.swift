@@ -14,7 +14,7 @@ package enum Request: Sendable, Equatable {
     indirect case query(LockQuery, ReadMode)
     /// Prolong a session: answered from the leader's memory once its leadership is confirmed, never logged.
     case renew(SessionID)
-    /// The same three of queues. Those that name no line are addressed to a shard by whoever asks.
+    /// The same three of queues. Those that name no lane are addressed to a shard by whoever asks.
     indirect case queue(QueueCommand)
     indirect case queueQuery(QueueQuery, ReadMode)
     case renewConsumer(Name)
@@ -27,8 +27,8 @@ package enum Request: Sendable, Equatable {
         case .command(let command): command.namespace
         case .query(let query, _): query.namespace
         case .renew(let session): session.namespace
-        case .queue(let command): command.line.map(LaneMap.placementKey(of:))
-        case .queueQuery(let query, _): query.line.map(LaneMap.placementKey(of:))
+        case .queue(let command): command.lane.map(LaneMap.placementKey(of:))
+        case .queueQuery(let query, _): query.lane.map(LaneMap.placementKey(of:))
         case .renewConsumer: nil
         case .cache: nil
         }
@@ -78,7 +78,7 @@ package enum Request: Sendable, Equatable {
     }
 }
 
-/// What became of a request that got no answer from the state machine (DESIGN §3 rule 2).
+/// What became of a request that got no answer from the state machine (the three-outcomes rule).
 package enum Outcome: UInt8, Sendable {
     /// Certainly nothing changed.
     case notDone = 0
@@ -220,7 +220,7 @@ package struct CacheFlushReport: Sendable, Equatable {
 /// What nodes say to each other. One frame carries many.
 package enum PeerMessage: Sendable, Equatable {
     case raft(ShardID, RaftMessage)
-    /// The hash of the applied state at an agreed index (DESIGN §3 rule 8).
+    /// The hash of the applied state at an agreed index, which replicas compare.
     case digest(ShardID, index: LogIndex, hash: UInt64)
     case request(RoutedRequest)
     case reply(ShardID, RequestID, RoutedReply)

@@ -25,7 +25,7 @@ struct Publisher: Sendable {
 }
 
 /// The publishes of one queue that wait to be sent, in the order in which they came.
-struct PublishLine: Sendable {
+struct LanePublishes: Sendable {
     var waiting: [GatheredPublish] = []
     /// Several callers' publishes are under way in one request that may be refused. They then go on one by one, and
     /// what came after them must not overtake them: it waits for the answer.
@@ -81,12 +81,12 @@ extension Router {
     ) -> Bool {
         let isPlain = publish.producer == nil && publish.guardedBy == nil && !publish.messages.isEmpty
         let isOpen = isPlain && !isApart(publish.queue, index, now)
-        let isFirst = shards[index].lines[publish.queue] == nil
+        let isFirst = shards[index].lanes[publish.queue] == nil
         guard isOpen || !isFirst else { return false }
         if isFirst { gathered.append((index, publish.queue)) }
         shards[index].publishers += 1
         shards[index].nextCheck = min(shards[index].nextCheck, deadline)
-        shards[index].lines[publish.queue, default: PublishLine()].add(publish, caller, deadline, isOpen: isOpen)
+        shards[index].lanes[publish.queue, default: LanePublishes()].add(publish, caller, deadline, isOpen: isOpen)
         return true
     }
 
@@ -103,10 +103,10 @@ extension Router {
         _ effects: inout RouterEffects,
         _ isSure: (ShardID, Publish) -> Bool
     ) {
-        guard var line = shards[index].lines.removeValue(forKey: queue) else { return }
+        guard var lane = shards[index].lanes.removeValue(forKey: queue) else { return }
         var sent = 0
-        while !line.isHeld, sent < line.waiting.count {
-            let group = line.waiting[sent]
+        while !lane.isHeld, sent < lane.waiting.count {
+            let group = lane.waiting[sent]
             sent += 1
             guard group.deadline > now else {
                 complete(group.publishers, Self.late, index, &effects)
@@ -120,14 +120,14 @@ extension Router {
             if group.publishers.count > 1 {
                 pending.publishers = group.publishers
                 pending.isHolding = !isSure(ShardID(UInt16(index)), group.publish)
-                line.isHeld = pending.isHolding
+                lane.isHeld = pending.isHolding
             } else {
                 shards[index].publishers -= 1
             }
             begin(pending, index, now, &effects)
         }
-        line.waiting.removeFirst(sent)
-        if line.isHeld || !line.waiting.isEmpty { shards[index].lines[queue] = line }
+        lane.waiting.removeFirst(sent)
+        if lane.isHeld || !lane.waiting.isEmpty { shards[index].lanes[queue] = lane }
     }
 
     /// Publishes whose time is up while they wait for the answer to a request with earlier ones.
@@ -139,11 +139,11 @@ extension Router {
         _ effects: inout RouterEffects
     ) -> Instant? {
         guard pending.isHolding, case .queue(.publish(let publish)) = pending.request,
-            let waiting = shards[index].lines[publish.queue]?.waiting
+            let waiting = shards[index].lanes[publish.queue]?.waiting
         else { return nil }
         let late = waiting.filter { $0.deadline <= now }
         guard !late.isEmpty else { return waiting.map(\.deadline).min() }
-        shards[index].lines[publish.queue]?.waiting.removeAll { $0.deadline <= now }
+        shards[index].lanes[publish.queue]?.waiting.removeAll { $0.deadline <= now }
         for group in late { complete(group.publishers, Self.late, index, &effects) }
         return waiting.lazy.map(\.deadline).filter { $0 > now }.min()
     }
@@ -168,7 +168,7 @@ extension Router {
     ) {
         guard case .queue(.publish(let publish)) = pending.request else { return }
         if pending.isHolding {
-            shards[index].lines[publish.queue]?.isHeld = false
+            shards[index].lanes[publish.queue]?.isHeld = false
             gathered.append((index, publish.queue))
         }
         guard case .queue(var answer) = response else {

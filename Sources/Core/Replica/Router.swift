@@ -102,8 +102,8 @@ package struct Router: Sendable {
         /// Before this nothing is to be sent again and nobody's time is up, as long as there is a leader.
         var nextCheck = Instant.distantFuture
         /// Queues with publishes that wait to be sent, or that have been sent several callers' in one request.
-        var lines = LookupTable<Name, PublishLine>()
-        /// Callers of `lines`.
+        var lanes = LookupTable<Name, LanePublishes>()
+        /// Callers of `lanes`.
         var publishers = 0
         /// Queues that get each publish by itself, and until when; all of that is over at `apartEnd`.
         var apart = LookupTable<Name, Instant>()

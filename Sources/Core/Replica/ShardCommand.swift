@@ -5,7 +5,7 @@ package import PlacementCore
 package import Primitives
 package import QueueCore
 
-/// A change of a shard's state, of whichever service. Tags are never reused (DESIGN §3 rule 7).
+/// A change of a shard's state, of whichever service. Tags are never reused (the versioning rule).
 package enum ShardCommand: Sendable, Equatable {
     indirect case lock(LockCommand)
     indirect case queue(QueueCommand)
@@ -139,7 +139,7 @@ package enum ShardAnswer: Sendable, Equatable {
 package struct ShardLimits: Sendable, Equatable {
     package var locks = LockLimits()
     package var queues = QueueLimits()
-    /// The cache's memory is Redis: the state holds what is to be written back.
+    /// The cache's backing store is Redis: the state holds what is to be written back.
     package var isCacheWrittenBack = false
 
     package init(

@@ -38,7 +38,7 @@ package struct ShardState: Sendable {
     }
 
     /// Applies a committed entry. Throws, having changed nothing, when the payload is of an unknown version or kind:
-    /// the replica must stop, an entry is never skipped (DESIGN §3 rule 7).
+    /// the replica must stop, an entry is never skipped (the versioning rule).
     package mutating func apply(
         _ entry: Entry,
         into effects: inout ShardEffects

@@ -15,7 +15,7 @@ package struct ShardCheckpoint: Equatable, Sendable {
     }
 }
 
-/// What the write-ahead log holds. Tags are never reused; an unknown one stops recovery (DESIGN §3 rule 7).
+/// What the write-ahead log holds. Tags are never reused; an unknown one stops recovery (the versioning rule).
 package enum LogRecord: Equatable, Sendable {
     case hardState(ShardID, HardState)
     /// Consecutive entries; those at or above the first index that were there before are replaced.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-/// How a transaction goes on: acknowledgements, the log, the memory, and time.
+/// How a transaction goes on: acknowledgements, the log, the backing store, and time.
 extension CacheHome {
     mutating func takeGid() -> UInt64 {
         defer { nextGid += 1 }
@@ -125,7 +125,7 @@ extension CacheHome {
         }
         switch work.kind {
         case .read:
-            // What was recalled stands in the log by now; otherwise the memory's value still holds.
+            // What was recalled stands in the log by now; otherwise the backing store's value still holds.
             guard let current = context.store.current(key) ?? transaction.fill,
                 !current.isExpired(context.stamp) || !context.store.holds(key)
             else { return line.queue.insert(work, at: 0) }
@@ -198,7 +198,7 @@ extension CacheHome {
         )
     }
 
-    // MARK: The log and the memory
+    // MARK: The log and the backing store
 
     /// - Parameters:
     ///   - index: where the oldest proposal without a place stands in the log; nil: it was not taken.
@@ -333,7 +333,7 @@ extension CacheHome {
         }
     }
 
-    /// What the memory has under a key. - Parameter current: nil when it cannot be reached.
+    /// What the backing store has under a key. - Parameter current: nil when it cannot be reached.
     package mutating func filled(
         _ key: CacheKey,
         number: UInt64,
@@ -346,7 +346,7 @@ extension CacheHome {
             transaction.gid == number, case .filling = transaction.log
         else { return }
         if current == nil, case .put = transaction.work.kind {
-            // The next tick asks the memory again.
+            // The next tick asks the backing store again.
             open[transaction.gid] = key
             return
         }
@@ -365,7 +365,7 @@ extension CacheHome {
         if let current {
             perform(transaction.work, key, &line, current, context, &effects)
         } else {
-            let reason = HomeRefusal.memoryDown(reason: "the memory does not answer")
+            let reason = HomeRefusal.backingStoreDown(reason: "the memory does not answer")
             switch transaction.work.kind {
             case .read(let number):
                 effects.send.append((transaction.work.from, .refused(key, number: number, isWrite: false, reason)))

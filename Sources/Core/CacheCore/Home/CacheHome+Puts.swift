@@ -16,7 +16,8 @@ extension CacheHome {
     ) {
         // An owner's versions share the index of the logged one that they follow. So nobody has written since if the
         // log still has that one, or an earlier write of the same owner.
-        // The memory (Redis) may have let it expire meanwhile, and then the word of the line's only owner counts.
+        // The backing store (Redis) may have let it expire meanwhile, and then the word of the line's only owner
+        // counts.
         let isForgotten = context.store.isWrittenBack && !context.store.holds(key) && current.value == nil
         let isOwners = isForgotten && line.isSilent && line.gid(of: work.from) == gid
         let isDescendant = data.version.index == current.version.index || isOwners

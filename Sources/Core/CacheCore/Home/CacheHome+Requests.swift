@@ -47,7 +47,7 @@ package struct HomeContext {
     }
 
     /// What goes into the log with an operation that needs to know what stands under the key: what the state may have
-    /// let go of by the time that it is carried out, since the memory has it.
+    /// let go of by the time that it is carried out, since the backing store has it.
     func base(_ key: CacheKey, _ current: CacheCurrent) -> CacheCurrent? {
         guard let entry = store.entry(key, hash: key.hash) else { return current }
         return store.isWrittenBack && !entry.isDirty ? current : nil

@@ -47,7 +47,7 @@ extension CacheHome {
             effects.send.append((member, .synchronise(view: leavesOut(.hiddenViews) ? CacheView() : view)))
             if isOverdue(member, since: wait.since, now) {
                 wait.since = now
-                effects.accusations.append(member)
+                effects.suspects.append(member)
             }
             unsynchronised[member] = wait
         }
@@ -87,7 +87,7 @@ extension CacheHome {
             let overdue = transaction.targets.filter { isOverdue($0, since: transaction.since, context.now) }
             if !overdue.isEmpty {
                 transaction.since = context.now
-                effects.accusations += overdue
+                effects.suspects += overdue
             }
         }
         line.transaction = transaction

@@ -44,19 +44,19 @@ package struct CacheHome: Sendable {
     var gathered: [CacheKeyData] = []
     var nextGid: UInt64 = 1
 
-    /// Of this term, whatever the reign: nobody is granted anything before the earlier reigns' proposals have taken
+    /// Of this term, whatever the epoch: nobody is granted anything before the earlier epochs' proposals have taken
     /// effect, or their changes would come unannounced.
     var lastPlaced: UInt64 = 0
     var lastApplied: UInt64 = 0
 
-    /// Members that this reign has to tell of itself, as soon as a quorum has confirmed it since they were heard of: a
+    /// Members that this epoch has to tell of itself, as soon as a quorum has confirmed it since they were heard of: a
     /// home that was deposed in the meantime must not become a newcomer's home.
     var newcomers: [CacheMember] = []
-    /// Members that have not confirmed this reign.
+    /// Members that have not confirmed this epoch.
     var unsynchronised = OrderedMap<CacheMember, Synchronisation>()
-    /// Data of earlier reigns on its way into the log; the reign begins after it.
+    /// Data of earlier epochs on its way into the log; the epoch begins after it.
     var restoring = 0
-    /// What came before the reign began.
+    /// What came before the epoch began.
     var stalled: [(from: CacheMember, request: HomeRequest)] = []
     var expiries = TimerHeap<CacheKey>()
     var clearing = Clearing.no
@@ -74,7 +74,7 @@ package struct CacheHome: Sendable {
         verdicts = WriteVerdicts(limit: configuration.maxVerdicts)
     }
 
-    // MARK: Reigns
+    // MARK: Epochs
 
     /// Leadership is ready: all that earlier leaders committed is applied.
     package mutating func lead(term: UInt64) {
@@ -112,7 +112,8 @@ package struct CacheHome: Sendable {
         if isUp { connected.append(node) }
     }
 
-    /// Whether a quorum should be asked if this node still leads, for a reign to begin or for newcomers to be taken in.
+    /// Whether a quorum should be asked if this node still leads, for an epoch to begin or for newcomers to be taken
+    /// in.
     package func wantsConfirmation(now: Instant) -> Bool {
         isLeading && (phase == .idle || !newcomers.isEmpty) && hasLease(now)
     }
@@ -140,7 +141,7 @@ package struct CacheHome: Sendable {
         rest()
         epoch.round += 1
         phase = .synchronising
-        statistics.reigns += 1
+        statistics.epochs += 1
         for member in view.members { synchronise(member, context.now, &effects) }
         context.store.forEach { if $0.expiresAt != 0 { noteExpiry($0.key, $0.expiresAt, context) } }
         if leavesOut(.noSynchronisation) { unsynchronised = OrderedMap() }
@@ -152,7 +153,7 @@ package struct CacheHome: Sendable {
         effects.send.append((member, .synchronise(view: leavesOut(.hiddenViews) ? CacheView() : view)))
     }
 
-    /// Forgets everything: whoever waits asks the next reign, with the same numbers.
+    /// Forgets everything: whoever waits asks the next epoch, with the same numbers.
     mutating func rest() {
         phase = .idle
         directory = KeyTable()
@@ -170,14 +171,14 @@ package struct CacheHome: Sendable {
         clearing = .no
     }
 
-    /// The memory has lost data: what was granted of it may be what another fill does not find any more. A new reign
-    /// makes everybody drop it.
-    package mutating func memoryWasLost() { rest() }
+    /// The backing store has lost data: what was granted of it may be what another fill does not find any more. A new
+    /// epoch makes everybody drop it.
+    package mutating func backingStoreWasLost() { rest() }
 
     package var isClearing: Bool { clearing != .no }
 
-    /// FLUSHALL: a new reign, in which nobody has kept anything, begins once everything is removed.
-    /// - Returns: false when there is no reign to do it in.
+    /// FLUSHALL: a new epoch, in which nobody has kept anything, begins once everything is removed.
+    /// - Returns: false when there is no epoch to do it in.
     package mutating func removeAll(_ context: HomeContext, into effects: inout HomeEffects) -> Bool {
         guard phase == .active, newcomers.isEmpty, hasLease(context.now) else { return false }
         begin(context, &effects)
@@ -215,7 +216,7 @@ package struct CacheHome: Sendable {
 
 /// Counts since the process started.
 package struct HomeStatistics: Sendable, Equatable {
-    package var reigns: UInt64 = 0
+    package var epochs: UInt64 = 0
     package var invalidations: UInt64 = 0
     package var acknowledged: UInt64 = 0
     package var expired: UInt64 = 0

@@ -7,8 +7,8 @@ package struct HomeEffects: Sendable {
     /// To be appended to the log; the replica reports where (`proposed`).
     package var proposals: [HomeProposal] = []
     /// Members that renew their lease and do not answer: they are to be renewed no longer.
-    package var accusations: [CacheMember] = []
-    /// To be fetched from the memory; the answer comes back with the number (`filled`).
+    package var suspects: [CacheMember] = []
+    /// To be fetched from the backing store; the answer comes back with the number (`filled`).
     package var fills: [(key: CacheKey, number: UInt64)] = []
     /// FLUSHALL is complete; its caller may be told.
     package var isCleared = false
@@ -16,13 +16,13 @@ package struct HomeEffects: Sendable {
     package init() {}
 
     package var isEmpty: Bool {
-        send.isEmpty && proposals.isEmpty && accusations.isEmpty && fills.isEmpty && !isCleared
+        send.isEmpty && proposals.isEmpty && suspects.isEmpty && fills.isEmpty && !isCleared
     }
 
     package mutating func removeAll() {
         send.clear()
         proposals.clear()
-        accusations.clear()
+        suspects.clear()
         fills.clear()
         isCleared = false
     }
@@ -114,7 +114,7 @@ struct HomeWork: Sendable {
 
     var from: CacheMember
     var kind: Kind
-    /// The reign does not begin before it is done: an owner's data of an earlier one.
+    /// The epoch does not begin before it is done: an owner's data of an earlier one.
     var isAwaited = false
 
     var isPut: Bool {
@@ -134,7 +134,7 @@ struct HomeWork: Sendable {
 struct HomeTransaction: Sendable {
     enum Log: Sendable {
         case notNeeded
-        /// Waits for the memory.
+        /// Waits for the backing store.
         case filling
         /// Waits for the owner's data first.
         case held
@@ -155,7 +155,7 @@ struct HomeTransaction: Sendable {
     /// A write that may turn out to change nothing: its answer tells of the value as a read does, so the line's owner
     /// is asked to share it first. The write begins again after that.
     var isPreparation = false
-    /// What the memory has.
+    /// What the backing store has.
     @Rare var fill: CacheCurrent?
     var since: Instant
     var resendAt: Instant

@@ -17,7 +17,7 @@ enum WriteVerdict: Sendable, Equatable {
     }
 }
 
-/// The verdicts of one reign, which its senders may not have got yet: a repetition that was under way when the first
+/// The verdicts of one epoch, which its senders may not have got yet: a repetition that was under way when the first
 /// answer was given must not be carried out after all. Writes that were logged are in the shard's request table.
 struct WriteVerdicts: Sendable {
     enum Lookup: Equatable {
@@ -76,7 +76,7 @@ struct WriteVerdicts: Sendable {
         count += added ?? 0
     }
 
-    /// Who is no member can ask for nothing any more in this reign.
+    /// Who is no member can ask for nothing any more in this epoch.
     mutating func forget(allBut isKept: (CacheMember) -> Bool) {
         for id in origins.keys {
             guard let origin = origins[id], !isKept(origin.member) else { continue }

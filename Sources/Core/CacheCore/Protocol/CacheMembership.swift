@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-/// One life of a node's cache. A node that lost its lease, or was restarted, comes back as another incarnation with an
+/// One incarnation of a node's cache. A node that lost its lease, or was restarted, comes back as another one with an
 /// empty cache.
 package struct CacheMember: Hashable, Comparable, Sendable, CustomStringConvertible {
     package var node: NodeID
@@ -84,7 +84,7 @@ package struct CacheView: Sendable, Equatable {
     }
 }
 
-/// One reign of a home: the Raft term it leads in, and which time in that term it began anew.
+/// One period of service of a home: the Raft term it leads in, and which time in that term it began anew.
 package struct CacheEpoch: Hashable, Comparable, Sendable, CustomStringConvertible {
     package var term: UInt64
     package var round: UInt64

@@ -198,7 +198,7 @@ extension CacheNotice {
             case .busy(let reason):
                 writer.u8(1)
                 writer.text(reason)
-            case .memoryDown(let reason):
+            case .backingStoreDown(let reason):
                 writer.u8(2)
                 writer.text(reason)
             }
@@ -247,7 +247,7 @@ extension CacheNotice {
             let reason = try reader.text(limit: 1_024, "reason")
             switch tag {
             case 1: self = .refused(key, number: number, isWrite: isWrite, .busy(reason: reason))
-            case 2: self = .refused(key, number: number, isWrite: isWrite, .memoryDown(reason: reason))
+            case 2: self = .refused(key, number: number, isWrite: isWrite, .backingStoreDown(reason: reason))
             default: throw .unknownTag(what: "home refusal", value: UInt64(tag))
             }
         default: throw .unknownTag(what: "cache notice", value: UInt64(tag))

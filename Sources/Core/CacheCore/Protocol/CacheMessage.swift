@@ -87,8 +87,8 @@ package enum PutReason: UInt8, Sendable {
     case evict = 0
     /// The sender stays the owner.
     case flush = 1
-    /// Unlogged data whose line the sender no longer owns: of an earlier reign, of a life that ended, or sent with an
-    /// acknowledgement and not confirmed. Taken if nobody has written since.
+    /// Unlogged data whose line the sender no longer owns: of an earlier epoch, of an incarnation that ended, or sent
+    /// with an acknowledgement and not confirmed. Taken if nobody has written since.
     case restore = 2
 }
 
@@ -103,7 +103,7 @@ package enum HomeRequest: Sendable, Equatable {
     indirect case put(CacheKey, gid: UInt64, PutReason, LineData)
     /// Ack, with an owner's unlogged data. `isKept`: the line stays, shared.
     indirect case ack(CacheKey, gid: UInt64, data: LineData?, isKept: Bool)
-    /// EpochSync is done: no line of an earlier reign is left. The view is the newest that the sender knows of.
+    /// EpochSync is done: no line of an earlier epoch is left. The view is the newest that the sender knows of.
     case synchronised(view: CacheView)
 
     package static func == (left: HomeRequest, right: HomeRequest) -> Bool {
@@ -156,7 +156,7 @@ package enum CacheNotice: Sendable, Equatable {
     case recall(CacheKey, gid: UInt64, toShared: Bool, CacheVersion)
     /// Data of this version need not be kept any longer. `isStored` false: somebody else's change came first.
     case putDone(CacheKey, gid: UInt64, CacheVersion, isStored: Bool)
-    /// EpochSync. The envelope says which reign. The view is the home's: who answers knows it from then on, so that a
+    /// EpochSync. The envelope says which epoch. The view is the home's: who answers knows it from then on, so that a
     /// later home hears of every member this one may have granted lines to.
     case synchronise(view: CacheView)
     /// - Parameter isWrite: reads and writes of a node are numbered apart.
@@ -165,6 +165,6 @@ package enum CacheNotice: Sendable, Equatable {
 
 package enum HomeRefusal: Sendable, Equatable {
     case busy(reason: String)
-    /// The memory cannot be reached.
-    case memoryDown(reason: String)
+    /// The backing store cannot be reached.
+    case backingStoreDown(reason: String)
 }

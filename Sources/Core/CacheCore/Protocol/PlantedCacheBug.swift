@@ -10,7 +10,7 @@ package enum PlantedCacheBug: String, Sendable, CaseIterable {
     case hiddenViews
     /// A home takes in a new member without asking a quorum whether it still is the home.
     case unconfirmedNewcomers
-    /// A reign begins although proposals of the one before, by the same leader, have not taken effect.
+    /// An epoch begins although proposals of the one before, by the same leader, have not taken effect.
     case earlyOpening
     /// A write is finished before the other holders have let go.
     case noAcknowledgements
@@ -28,7 +28,7 @@ package enum PlantedCacheBug: String, Sendable, CaseIterable {
     case hitWithoutLease
     /// A node asks a home although its lease has run out, and takes the answer for the latest.
     case sendWithoutLease
-    /// Messages of an earlier reign are obeyed.
+    /// Messages of an earlier epoch are obeyed.
     case anyEpoch
     /// Lines stay when a new home synchronises.
     case keepLines

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-/// What a node's journal has of an earlier life, and what its journal must keep.
+/// What a node's journal has of an earlier incarnation, and what its journal must keep.
 extension CacheRequestor {
-    /// What an earlier life of this node had acknowledged and the log may lack (mode `local`). It is in the state of
-    /// what a node still has after its lease was lost: a home is told of it before it hears that this node has let go
-    /// of everything, takes it if nobody has written since, and lets nobody keep an older value. Until then reads and
-    /// writes of this node wait.
+    /// What an earlier incarnation of this node had acknowledged and the log may lack (mode `local`). It is in the
+    /// state of what a node still has after its lease was lost: a home is told of it before it hears that this node has
+    /// let go of everything, takes it if nobody has written since, and lets nobody keep an older value. Until then
+    /// reads and writes of this node wait.
     ///
     /// To be called before anything else, once for a key.
     package mutating func putBack(_ key: CacheKey, _ data: LineData) {

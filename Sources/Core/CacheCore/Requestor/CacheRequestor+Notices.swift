@@ -154,7 +154,7 @@ extension CacheRequestor {
         let failure: CacheCallFailure =
             switch refusal {
             case .busy(let reason): .busy(reason: reason)
-            case .memoryDown(let reason): .memoryDown(reason: reason)
+            case .backingStoreDown(let reason): .backingStoreDown(reason: reason)
             }
         switch transactions[place].kind {
         case .reading(number) where !isWrite:

@@ -13,7 +13,7 @@ package struct CacheRequestor: ~Copyable {
     /// No hit from here on.
     package internal(set) var leaseEnd = Instant.zero
     package internal(set) var view = CacheView()
-    /// The reign whose lines these are, and where its home is.
+    /// The epoch whose lines these are, and where its home is.
     package internal(set) var epoch = CacheEpoch.none
     package internal(set) var home: NodeID?
 
@@ -356,7 +356,7 @@ package struct CacheRequestor: ~Copyable {
 
     // MARK: Lines
 
-    /// Whether memory or log may lack what the line holds.
+    /// Whether the backing store or the log may lack what the line holds.
     func isUnlogged(_ slot: LineSlot) -> Bool {
         lines.dirtySince(slot) != nil || lines.flags(slot).contains(.flushing)
     }

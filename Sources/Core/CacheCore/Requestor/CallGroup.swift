@@ -33,7 +33,8 @@ struct CallGroup {
                 left.append(call)
                 continue
             }
-            // A plain SET need not wait for a value that only the memory has, so it does not go behind what must.
+            // A plain SET need not wait for a value that only the backing store has, so it does not go behind what
+            // must.
             let mayFollow = next.needsCurrent || !payload.needsCurrent
             guard next.token == 0, durability == self.durability, mayFollow, calls.count < max,
                 let more = next.operation.sharedBytes, bytes + more <= CacheWrite.maxGroupBytes

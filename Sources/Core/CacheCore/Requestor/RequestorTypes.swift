@@ -39,7 +39,7 @@ package enum CacheCallFailure: Sendable, Equatable {
     /// Nothing was done.
     case busy(reason: String)
     case unavailable(reason: String)
-    case memoryDown(reason: String)
+    case backingStoreDown(reason: String)
     /// It may have been done.
     case unknown(reason: String)
 }
@@ -118,9 +118,9 @@ struct LineTransaction: KeyRecord {
 
     var id: UInt64
     var kind: Kind
-    /// When it was first sent in this reign; nil: not yet.
+    /// When it was first sent in this epoch; nil: not yet.
     var sentAt: Instant?
-    /// Whether it was ever sent, in whichever reign.
+    /// Whether it was ever sent, in whichever epoch.
     var wasSent = false
     var resendAt = Instant.distantFuture
     /// The highest number of an invalidation or recall since it was sent: a grant that is not above it answers, and

@@ -11,17 +11,17 @@ package enum CacheCommand: Sendable, Equatable {
     case expire([CacheKeyVersion])
     /// FLUSHALL.
     case removeAll
-    /// The memory has these versions.
+    /// The backing store has these versions.
     case flushed([CacheKeyVersion])
-    /// What the memory has and the state need not keep any longer.
+    /// What the backing store has and the state need not keep any longer.
     case released([CacheKeyVersion])
-    /// The memory is not what it was: it was met for the first time, has lost data, or another process answers. All
-    /// that is still held has to reach it again.
-    case memoryChanged(MemoryMark)
-    /// A leader has raised its fence in the memory, and found what was confirmed to be there.
-    case memoryFenced(MemoryMark)
-    /// What stood in the memory before the removal of everything (FLUSHALL) with this version is gone from it.
-    case memoryCleared(CacheVersion)
+    /// The backing store is not what it was: it was met for the first time, has lost data, or another process answers.
+    /// All that is still held has to reach it again.
+    case backingStoreChanged(BackingStoreMark)
+    /// A leader has raised its fence in the backing store, and found what was confirmed to be there.
+    case backingStoreFenced(BackingStoreMark)
+    /// What stood in the backing store before the removal of everything (FLUSHALL) with this version is gone from it.
+    case backingStoreCleared(CacheVersion)
     /// To the system shard: who may hold lines.
     case join(CacheMember)
     case remove(CacheMember)
@@ -47,7 +47,9 @@ package enum CacheCommand: Sendable, Equatable {
         case .write(let key, _): [key]
         case .persist(let entries): entries.map(\.key)
         case .expire(let entries): entries.map(\.key)
-        case .removeAll, .flushed, .released, .memoryChanged, .memoryFenced, .memoryCleared, .join, .remove: []
+        case .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join,
+            .remove:
+            []
         }
     }
 }
@@ -114,13 +116,13 @@ extension CacheCommand {
         case .released(let entries):
             writer.u8(8)
             writer.keyVersions(entries)
-        case .memoryChanged(let mark):
+        case .backingStoreChanged(let mark):
             writer.u8(9)
             mark.encode(into: &writer)
-        case .memoryCleared(let version):
+        case .backingStoreCleared(let version):
             writer.u8(10)
             version.encode(into: &writer)
-        case .memoryFenced(let mark):
+        case .backingStoreFenced(let mark):
             writer.u8(11)
             mark.encode(into: &writer)
         }
@@ -145,9 +147,9 @@ extension CacheCommand {
         case 6: self = .join(try CacheMember(decoding: &reader))
         case 7: self = .remove(try CacheMember(decoding: &reader))
         case 8: self = .released(try reader.keyVersions())
-        case 9: self = .memoryChanged(try MemoryMark(decoding: &reader))
-        case 10: self = .memoryCleared(try CacheVersion(decoding: &reader))
-        case 11: self = .memoryFenced(try MemoryMark(decoding: &reader))
+        case 9: self = .backingStoreChanged(try BackingStoreMark(decoding: &reader))
+        case 10: self = .backingStoreCleared(try CacheVersion(decoding: &reader))
+        case 11: self = .backingStoreFenced(try BackingStoreMark(decoding: &reader))
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }
@@ -156,7 +158,8 @@ extension CacheCommand {
     package var needsRoom: Bool {
         switch self {
         case .write(_, let payload): if case .remove = payload.operation { false } else { true }
-        case .persist, .expire, .removeAll, .flushed, .released, .memoryChanged, .memoryFenced, .memoryCleared, .join,
+        case .persist, .expire, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
+            .backingStoreCleared, .join,
             .remove:
             false
         }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-/// The cache's part of a shard's state machine: the memory, or with Redis as memory what Redis may lack, and in the
-/// system shard who may hold lines.
+/// The cache's part of a shard's state machine: the backing store, or with Redis as backing store what Redis may lack,
+/// and in the system shard who may hold lines.
 package struct CacheState: Sendable {
     package private(set) var store: CacheStore
     package private(set) var view = CacheView()
@@ -11,14 +11,14 @@ package struct CacheState: Sendable {
     /// Guarded keys that are remembered; above it the one with the lowest token is forgotten.
     package static let maxFences = 65_536
 
-    /// The memory as it was last met.
-    package private(set) var memory = MemoryMark()
+    /// The backing store as it was last met.
+    package private(set) var backingStore = BackingStoreMark()
     /// How often it was found changed.
-    package private(set) var memoryChanges: UInt64 = 0
-    /// The version of the latest removal of everything: what the memory has of before counts as absent.
+    package private(set) var backingStoreChanges: UInt64 = 0
+    /// The version of the latest removal of everything: what the backing store has of before counts as absent.
     package private(set) var clearedThrough: UInt64 = 0
-    /// The memory may still have values of before that.
-    package private(set) var isMemoryToClear = false
+    /// The backing store may still have values of before that.
+    package private(set) var isBackingStoreToClear = false
 
     package init(isWrittenBack: Bool) { store = CacheStore(isWrittenBack: isWrittenBack) }
 
@@ -28,21 +28,21 @@ package struct CacheState: Sendable {
             hash = StableHash.combine(StableHash.combine(hash, member.node.rawValue), member.incarnation)
         }
         if store.isWrittenBack {
-            hash = StableHash.combine(hash, StableHash.combine(clearedThrough, isMemoryToClear ? 1 : 0))
-            hash = StableHash.combine(hash, StableHash.combine(memoryChanges, memory.hash))
+            hash = StableHash.combine(hash, StableHash.combine(clearedThrough, isBackingStoreToClear ? 1 : 0))
+            hash = StableHash.combine(hash, StableHash.combine(backingStoreChanges, backingStore.hash))
         }
         return StableHash.combine(hash, UInt64(fences.count))
     }
 
     // MARK: Reading
 
-    /// What stands under the key; nil when only the memory (Redis) knows.
+    /// What stands under the key; nil when only the backing store (Redis) knows.
     package func current(_ key: CacheKey) -> CacheCurrent? { store.current(key) }
 
     /// Whether the state itself has an entry of the key.
     package func holds(_ key: CacheKey) -> Bool { store.holds(key) }
 
-    /// What the memory has under a key that the state does not hold.
+    /// What the backing store has under a key that the state does not hold.
     /// - Parameter found: nil: nothing.
     package func current(found: LineData?, stamp: UInt64) -> CacheCurrent {
         guard let found, let value = found.value, found.remaining != 0,
@@ -78,19 +78,19 @@ package struct CacheState: Sendable {
             store.removeAll(at: version)
             if store.isWrittenBack {
                 clearedThrough = index.rawValue
-                isMemoryToClear = true
+                isBackingStoreToClear = true
             }
         case .flushed(let entries):
             for entry in entries { store.markFlushed(entry.key, hash: entry.key.hash, version: entry.version) }
         case .released(let entries):
             for entry in entries { store.release(entry.key, hash: entry.key.hash, version: entry.version) }
-        case .memoryChanged(let mark):
-            memory = mark
-            memoryChanges += 1
+        case .backingStoreChanged(let mark):
+            backingStore = mark
+            backingStoreChanges += 1
             store.markAllDirty()
-        case .memoryFenced(let mark): memory = mark
-        case .memoryCleared(let cleared):
-            if cleared.index == clearedThrough { isMemoryToClear = false }
+        case .backingStoreFenced(let mark): backingStore = mark
+        case .backingStoreCleared(let cleared):
+            if cleared.index == clearedThrough { isBackingStoreToClear = false }
         case .join(let member):
             if view.join(member) { effects.view = view }
         case .remove(let member):
@@ -127,8 +127,8 @@ package struct CacheState: Sendable {
         }
         let held = current(key)
         var current = held ?? store.absent
-        // Of a key that is not held, the home's word is what the memory has: the version of an absent key says nothing
-        // about this one.
+        // Of a key that is not held, the home's word is what the backing store has: the version of an absent key says
+        // nothing about this one.
         var newer = data.flatMap { held == nil || $0.version > current.version ? $0 : nil }
         if held == nil, let data, isCleared(data.version) { newer = nil }
         if let data = newer {
@@ -193,7 +193,7 @@ package struct CacheEffects: Sendable {
     package var responses: [(index: UInt64, CacheResponse)] = []
     /// Keys that got an expiry, in cluster milliseconds.
     package var expiries: [(key: CacheKey, expiresAt: UInt64)] = []
-    /// Keys that the memory has to be told of.
+    /// Keys that the backing store has to be told of.
     package var dirty: [CacheKey] = []
     /// The membership changed.
     package var view: CacheView?
@@ -220,10 +220,10 @@ extension CacheState {
             writer.varint(token)
         }
         guard store.isWrittenBack else { return }
-        memory.encode(into: &writer)
-        writer.varint(memoryChanges)
+        backingStore.encode(into: &writer)
+        writer.varint(backingStoreChanges)
         writer.varint(clearedThrough)
-        writer.bool(isMemoryToClear)
+        writer.bool(isBackingStoreToClear)
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
@@ -235,9 +235,9 @@ extension CacheState {
             fences[key] = try reader.varint()
         }
         guard store.isWrittenBack else { return }
-        memory = try MemoryMark(decoding: &reader)
-        memoryChanges = try reader.varint()
+        backingStore = try BackingStoreMark(decoding: &reader)
+        backingStoreChanges = try reader.varint()
         clearedThrough = try reader.varint()
-        isMemoryToClear = try reader.bool()
+        isBackingStoreToClear = try reader.bool()
     }
 }

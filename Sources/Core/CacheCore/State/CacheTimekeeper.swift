@@ -9,7 +9,7 @@ package struct CacheTimekeeper: Sendable {
         var end: Instant
         var isExpiring = false
         /// It renews, but does not answer a home: it is renewed no longer.
-        var isAccused = false
+        var isSuspected = false
     }
 
     /// Counted here from the answer to a renewal; a node counts from the sending of its request, and less.
@@ -39,7 +39,7 @@ package struct CacheTimekeeper: Sendable {
 
     /// Called under leadership that was confirmed after the request came. False: the lease is not prolonged.
     package mutating func renew(_ member: CacheMember, now: Instant) -> Bool {
-        guard var lease = leases[member.node], lease.member == member, !lease.isExpiring, !lease.isAccused else {
+        guard var lease = leases[member.node], lease.member == member, !lease.isExpiring, !lease.isSuspected else {
             return false
         }
         lease.end = now + duration
@@ -47,8 +47,8 @@ package struct CacheTimekeeper: Sendable {
         return true
     }
 
-    package mutating func accuse(_ member: CacheMember) {
-        leases.modify(member.node) { if $0.member == member { $0.isAccused = true } }
+    package mutating func suspect(_ member: CacheMember) {
+        leases.modify(member.node) { if $0.member == member { $0.isSuspected = true } }
     }
 
     /// The member holds nothing any more: its lease need not run out.

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-/// What a shard's replicas hold of the cache. With the cluster as memory, that is the memory: every key that is there.
-/// With Redis as memory (`isWrittenBack`), it is what Redis may not have yet, or may lose again: an entry stays until
-/// it is marked as flushed and then released, and a removed key leaves a tombstone that does the same.
+/// What a shard's replicas hold of the cache. With the cluster as backing store, that is the backing store: every key
+/// that is there. With Redis as backing store (`isWrittenBack`), it is what Redis may not have yet, or may lose again:
+/// an entry stays until it is marked as flushed and then released, and a removed key leaves a tombstone that does the
+/// same.
 ///
 /// Part of a replicated state machine: what it holds, and in which order it is walked, depends on the changes alone. It
 /// is cut into buckets by the high bits of the keys' hashes, so a copy taken for a snapshot costs the next write one
@@ -151,7 +152,8 @@ package struct CacheStore: Sendable {
         guard isWrittenBack, isFound else { return false }
         let entry = buckets[bucket].entries[position]
         guard entry.version == version, !entry.isDirty else { return false }
-        // The memory expires it by itself, and then the key is absent with a version that must not be an older one.
+        // The backing store expires it by itself, and then the key is absent with a version that must not be an older
+        // one.
         if entry.expiresAt != 0 { raiseFloor(to: version) }
         drop(bucket, position)
         return true

@@ -4,7 +4,7 @@
 package enum CacheDurability: UInt8, Sendable, CaseIterable {
     /// Committed in the shard's log.
     case replicated = 0
-    /// Committed, and the memory has acknowledged it.
+    /// Committed, and the backing store has acknowledged it.
     case through = 1
     /// In the owner's line and in the journal of its node.
     case local = 2

@@ -128,8 +128,8 @@ package enum CacheRefusal: UInt8, Sendable, Equatable, CaseIterable {
     case fenced = 8
     /// Too much waits to be written back.
     case tooDirty = 9
-    /// The memory (Redis) cannot be reached and the value is nowhere else.
-    case memoryDown = 10
+    /// The backing store (Redis) cannot be reached and the value is nowhere else.
+    case backingStoreDown = 10
 }
 
 /// The bounds of single keys and values; the same on every node.

@@ -38,7 +38,7 @@ package struct CacheStatistics: Sendable, Equatable {
     /// Milliseconds; zero: none.
     package var leaseRemaining: UInt64 = 0
 
-    /// With Redis as memory: of the shards that this node leads.
+    /// With Redis as backing store: of the shards that this node leads.
     package struct Memory: Sendable, Equatable {
         package var writes: UInt64 = 0
         package var writeFailures: UInt64 = 0
@@ -66,7 +66,7 @@ package struct CacheStatistics: Sendable, Equatable {
         package var keys: UInt64 = 0
         /// Of its files.
         package var bytes: UInt64 = 0
-        /// Of an earlier life: what the log has taken, or had already, and what somebody had written over.
+        /// Of an earlier incarnation: what the log has taken, or had already, and what somebody had written over.
         package var restored: UInt64 = 0
         package var superseded: UInt64 = 0
 

@@ -5,7 +5,7 @@ import Primitives
 /// The keys of a run's cache, what has been promised of them, and whether the nodes keep to it.
 ///
 /// At every moment: an owner is alone, sharers agree, and no line that is still read is older than what somebody was
-/// told is written. At the end: the whole history has an order, and the memory holds what that order leaves.
+/// told is written. At the end: the whole history has an order, and the backing store holds what that order leaves.
 struct CacheModel {
     enum Kind {
         case text, number, mortal
@@ -135,13 +135,13 @@ struct CacheModel {
         }
     }
 
-    /// What the memory holds when everything has come to rest.
-    func checkMemory(_ number: Int, _ current: CacheCurrent?, _ violations: inout ViolationLog) {
+    /// What the backing store holds when everything has come to rest.
+    func checkBackingStore(_ number: Int, _ current: CacheCurrent?, _ violations: inout ViolationLog) {
         guard isKept(number), let current else { return }
         violations.expect(
             current.version >= keys[number].floor,
             .cacheDurability,
-            "the memory has \(keys[number].key) at version \(current.version), and \(keys[number].floor) was done"
+            "the backing store has \(keys[number].key) at \(current.version), and \(keys[number].floor) was done"
         )
     }
 }

@@ -183,7 +183,7 @@ extension CacheRefusal {
     /// Whether it came from where the operation was to be done and not from what stood under the key.
     var isOfPlace: Bool {
         switch self {
-        case .keyTooLong, .outOfMemory, .fenced, .tooDirty, .memoryDown: true
+        case .keyTooLong, .outOfMemory, .fenced, .tooDirty, .backingStoreDown: true
         case .notInteger, .overflow, .notFloat, .notFinite, .tooLong: false
         }
     }

@@ -4,7 +4,7 @@ import Primitives
 import Replica
 
 /// An independent, simple account of one shard's locks, kept from what the log brought about. It knows no lists and
-/// no slots; it only checks that each event is one that the rules of DESIGN §5 allow after all the events before it.
+/// no slots; it only checks that each event is one that the locking rules allow after all the events before it.
 struct LockModel {
     struct Session {
         var id: SessionID
@@ -29,7 +29,7 @@ struct LockModel {
         var isConversion: Bool
         /// Semaphores: how many it wants.
         var permits: UInt64
-        /// Log index at which it entered the line.
+        /// Log index at which it entered the wait queue.
         var position: LogIndex
     }
 
@@ -68,7 +68,7 @@ struct LockModel {
     private var pending = LookupTable<RequestID, LockCommand>()
     /// The first result of each numbered request.
     private var results = LookupTable<SequenceKey, LockResponse>()
-    /// What this entry has granted anew, and since when the request had stood in line.
+    /// What this entry has granted anew, and since when the request had stood in the wait queue.
     private var fresh: [(object: Int, session: Int, position: LogIndex)] = []
 
     init(shard: Int) { self.shard = shard }
@@ -173,7 +173,7 @@ struct LockModel {
     ) {
         let object = intern(namespace, name)
         guard let session = sessionIndex[id], sessions[session].isOpen else {
-            violations.report(.sessionRules, "session \(id), which is not open, was put into the line of \(name)")
+            violations.report(.sessionRules, "session \(id), which is not open, was put into the wait queue of \(name)")
             return
         }
         var isConversion = false
@@ -373,7 +373,7 @@ struct LockModel {
 
     // MARK: Order
 
-    /// Nobody overtakes: whoever is granted, no older request is left in the line.
+    /// Nobody overtakes: whoever is granted, no older request is left in the wait queue.
     private func checkOrder(_ index: LogIndex, _ violations: inout ViolationLog) {
         for (object, session, position) in fresh {
             for waiter in objects[object].waiters where waiter.position < position {

@@ -8,9 +8,9 @@ extension QueueModel {
     /// Answers that became due in this entry, in their order, and the wait that it begins.
     mutating func answer(_ step: Step, _ violations: inout ViolationLog) {
         if case .publish(let publish) = step.command, case .published(let ids) = step.response,
-            ids.contains(where: { !$0.isDuplicate }), let line = line(publish.queue)
+            ids.contains(where: { !$0.isDuplicate }), let lane = lane(publish.queue)
         {
-            expect(!isOverfull(line), "\(publish.queue) has more than it may", step, &violations)
+            expect(!isOverfull(lane), "\(publish.queue) has more than it may", step, &violations)
         }
         for (request, response) in step.outcome.queueEffects.responses {
             if request == step.outcome.envelope.request {
@@ -23,12 +23,12 @@ extension QueueModel {
         guard case .receive(let receive) = step.command, step.response == nil,
             step.outcome.envelope.request.origin != 0
         else { return }
-        guard let line = line(receive.queue), receive.waitMilliseconds > 0 else {
+        guard let lane = lane(receive.queue), receive.waitMilliseconds > 0 else {
             return violations.report(.queueRules, report("nobody knows what the receive waits for", step))
         }
         let request = step.outcome.envelope.request
         waits[request] = Wait(receive: receive, deadline: step.stamp + receive.waitMilliseconds)
-        lines[line].waits.append(request)
+        lanes[lane].waits.append(request)
     }
 
     private mutating func answerAtOnce(
@@ -40,17 +40,17 @@ extension QueueModel {
         let refusal = expectedRefusal(receive)
         switch response {
         case .received(let deliveries):
-            guard refusal == nil, let line = line(receive.queue) else {
+            guard refusal == nil, let lane = lane(receive.queue) else {
                 return expect(false, "\(refusal.map { "\($0)" } ?? "") was to be said", step, &violations)
             }
             expect(
-                deliveries.isEmpty || lines[line].waits.isEmpty,
+                deliveries.isEmpty || lanes[lane].waits.isEmpty,
                 "others of \(receive.queue) have waited longer",
                 step,
                 &violations
             )
-            if deliveries.isEmpty && lines[line].waits.isEmpty { expectNothing(line, step, &violations) }
-            deliver(deliveries, receive, line, step, &violations)
+            if deliveries.isEmpty && lanes[lane].waits.isEmpty { expectNothing(lane, step, &violations) }
+            deliver(deliveries, receive, lane, step, &violations)
         case .refused(.limit), .refused(.invalid): break
         case .refused(let given):
             if case .noCredit = given { probes.append(.noCredit) }
@@ -61,9 +61,9 @@ extension QueueModel {
     }
 
     private func expectedRefusal(_ receive: Receive) -> QueueError? {
-        guard let line = line(receive.queue) else { return .noQueue(receive.queue) }
-        let lanes = lines[line].settings.lanes
-        if receive.lanes != 0, receive.lanes != lanes { return .lanes(lanes) }
+        guard let lane = lane(receive.queue) else { return .noQueue(receive.queue) }
+        let count = lanes[lane].settings.lanes
+        if receive.lanes != 0, receive.lanes != count { return .lanes(count) }
         guard receive.consumer.byteCount > 0 else { return nil }
         guard let consumer = consumer(receive.consumer) else { return .noConsumer(receive.consumer) }
         return hasCredit(consumer) ? nil : .noCredit(receive.consumer)
@@ -81,12 +81,12 @@ extension QueueModel {
         _ step: Step,
         _ violations: inout ViolationLog
     ) {
-        guard let wait = waits.removeValue(forKey: request), let line = lineIndex[wait.receive.queue] else {
+        guard let wait = waits.removeValue(forKey: request), let lane = laneIndex[wait.receive.queue] else {
             return violations.report(.queueRules, report("request \(request) does not wait: \(response)", step))
         }
-        let isFirst = lines[line].waits.first == request
-        let isLast = lines[line].waits.last == request
-        lines[line].waits.removeAll { $0 == request }
+        let isFirst = lanes[lane].waits.first == request
+        let isLast = lanes[lane].waits.last == request
+        lanes[lane].waits.removeAll { $0 == request }
         switch response {
         case .received(let deliveries) where deliveries.isEmpty:
             probes.append(.receiveTimedOut)
@@ -96,7 +96,7 @@ extension QueueModel {
             // After every other end of a lease it is the turn of who came last.
             let isUnread = deliveries.first.map { $0.cause == .leaseExpired && $0.attempt % 2 == 0 } ?? false
             expect(isFirst || (isLast && isUnread), "it is not the turn of request \(request)", step, &violations)
-            deliver(deliveries, wait.receive, line, step, &violations)
+            deliver(deliveries, wait.receive, lane, step, &violations)
         case .refused(.cancelled):
             probes.append(.receiveCancelled)
             if case .cancelWait(request) = step.command { return }
@@ -105,7 +105,7 @@ extension QueueModel {
             probes.append(.noCredit)
             expect(consumer(id).map { !hasCredit($0) } ?? false, "\(id) has credit left", step, &violations)
         case .refused(.ended):
-            let isOver = !lines[line].exists || consumer(wait.receive.consumer) == nil
+            let isOver = !lanes[lane].exists || consumer(wait.receive.consumer) == nil
             expect(isOver, "what request \(request) waits for goes on", step, &violations)
         default: expect(false, "request \(request) is a receive: \(response)", step, &violations)
         }
@@ -116,12 +116,12 @@ extension QueueModel {
     private mutating func deliver(
         _ deliveries: [Delivery],
         _ receive: Receive,
-        _ line: Int,
+        _ lane: Int,
         _ step: Step,
         _ violations: inout ViolationLog
     ) {
         guard !deliveries.isEmpty else { return }
-        expect(!lines[line].isConsumePaused && lines[line].exists, "the queue does not deliver", step, &violations)
+        expect(!lanes[lane].isConsumePaused && lanes[lane].exists, "the queue does not deliver", step, &violations)
         let bytes = deliveries.reduce(0) { $0 + $1.bytes }
         expect(
             UInt64(deliveries.count) <= receive.count
@@ -131,7 +131,7 @@ extension QueueModel {
             &violations
         )
         for delivery in deliveries {
-            deliver(delivery, receive, line, step, &violations)
+            deliver(delivery, receive, lane, step, &violations)
             guard violations.isClean else { return }
         }
     }
@@ -139,19 +139,19 @@ extension QueueModel {
     private mutating func deliver(
         _ delivery: Delivery,
         _ receive: Receive,
-        _ line: Int,
+        _ lane: Int,
         _ step: Step,
         _ violations: inout ViolationLog
     ) {
         func wrong(_ checker: CheckerName, _ what: String) {
             violations.report(
                 checker,
-                "entry \(step.outcome.index) of shard \(shard) delivers \(delivery) of \(lines[line].name), but \(what)"
+                "entry \(step.outcome.index) of shard \(shard) delivers \(delivery) of \(lanes[lane].name), but \(what)"
             )
         }
         guard let position = index[delivery.id] else { return wrong(.queueDelivery, "nobody published it") }
         let message = messages[position]
-        guard message.line == line else { return wrong(.queueDelivery, "it is in \(lines[message.line].name)") }
+        guard message.lane == lane else { return wrong(.queueDelivery, "it is in \(lanes[message.lane].name)") }
         switch message.place {
         case .gone(let end): return wrong(.queueDelivery, "it was \(end)")
         case .dead: return wrong(.queueDelivery, "it is dead")
@@ -162,10 +162,10 @@ extension QueueModel {
         guard message.expires == 0 || message.expires > step.stamp else {
             return wrong(.queueDelivery, "its lifetime ended at \(message.expires)")
         }
-        let lease = receive.leaseMilliseconds > 0 ? receive.leaseMilliseconds : lines[line].settings.leaseMilliseconds
-        let expected = expectedDelivery(of: message, in: lines[line], lease)
+        let lease = receive.leaseMilliseconds > 0 ? receive.leaseMilliseconds : lanes[lane].settings.leaseMilliseconds
+        let expected = expectedDelivery(of: message, in: lanes[lane], lease)
         guard delivery == expected else { return wrong(.queueDelivery, "\(expected) is right") }
-        if let fault = misordered(position, line, step.stamp) { return wrong(.queueOrder, fault) }
+        if let fault = misordered(position, lane, step.stamp) { return wrong(.queueOrder, fault) }
         if message.deliveries > 0 {
             redelivered.append((message.id, message.cause))
             probes.append(.messageRedelivered)
@@ -183,13 +183,13 @@ extension QueueModel {
         consumers[consumer].inFlight += 1
     }
 
-    private func expectedDelivery(of message: Message, in line: Line, _ lease: UInt64) -> Delivery {
+    private func expectedDelivery(of message: Message, in lane: Lane, _ lease: UInt64) -> Delivery {
         Delivery(
             id: message.id,
             receipt: Receipt(
                 shard: ShardID(UInt16(shard)),
-                lane: line.lane,
-                line: line.tag,
+                lane: lane.number,
+                tag: lane.tag,
                 message: message.id,
                 delivery: message.deliveries + 1
             ),
@@ -204,11 +204,11 @@ extension QueueModel {
         )
     }
 
-    /// Why another message of the line had to go before this one; nil when none had.
-    private func misordered(_ position: Int, _ line: Int, _ stamp: UInt64) -> String? {
+    /// Why another message of the lane had to go before this one; nil when none had.
+    private func misordered(_ position: Int, _ lane: Int, _ stamp: UInt64) -> String? {
         let message = messages[position]
         let key = message.content.key
-        for other in lines[line].live where other != position {
+        for other in lanes[lane].live where other != position {
             let rival = messages[other]
             if key.byteCount > 0, rival.content.key == key {
                 switch rival.place {
@@ -234,16 +234,16 @@ extension QueueModel {
 
     /// After each entry: nobody waits at a queue that could deliver.
     func checkNobodyStarves(_ step: Step, _ violations: inout ViolationLog) {
-        for line in lines.indices where !lines[line].waits.isEmpty && lines[line].exists {
-            expectNothing(line, step, &violations)
+        for lane in lanes.indices where !lanes[lane].waits.isEmpty && lanes[lane].exists {
+            expectNothing(lane, step, &violations)
         }
     }
 
-    private func expectNothing(_ line: Int, _ step: Step, _ violations: inout ViolationLog) {
-        guard !lines[line].isConsumePaused, limits.deliveriesPerCommand >= 1_024 else { return }
+    private func expectNothing(_ lane: Int, _ step: Step, _ violations: inout ViolationLog) {
+        guard !lanes[lane].isConsumePaused, limits.deliveriesPerCommand >= 1_024 else { return }
         var inFlight = 0
         var deliverable: MessageID?
-        for position in lines[line].live {
+        for position in lanes[lane].live {
             let message = messages[position]
             if message.place == .inFlight { inFlight += 1 }
             guard message.place == .ready, message.content.key.byteCount == 0, deliverable == nil,
@@ -254,7 +254,7 @@ extension QueueModel {
         guard let deliverable, inFlight < limits.inFlightPerQueue else { return }
         violations.report(
             .queueRules,
-            report("\(deliverable) of \(lines[line].name) could be delivered to a receive that got nothing", step)
+            report("\(deliverable) of \(lanes[lane].name) could be delivered to a receive that got nothing", step)
         )
     }
 }

@@ -13,15 +13,15 @@ extension QueueModel {
     ) {
         guard case .settled(let outcomes) = step.response else {
             if case .refused(.noQueue) = step.response {
-                expect(line(settle.queue) == nil, "the queue is there", step, &violations)
+                expect(lane(settle.queue) == nil, "the queue is there", step, &violations)
             }
             return
         }
-        guard let line = line(settle.queue), outcomes.count == settle.receipts.count else {
+        guard let lane = lane(settle.queue), outcomes.count == settle.receipts.count else {
             return expect(false, "there is no such queue", step, &violations)
         }
         for (receipt, outcome) in zip(settle.receipts, outcomes) {
-            let expected = receipt.line == lines[line].tag ? judge(receipt, step) : .foreign
+            let expected = receipt.tag == lanes[lane].tag ? judge(receipt, step) : .foreign
             // One that died before it in this command may have had it dropped to make room.
             let isDropped = expected == .stale && outcome == .gone && !state.isLive(receipt.message)
             violations.expect(
@@ -50,7 +50,7 @@ extension QueueModel {
         guard receipt.delivery <= message.deliveries else { return .forged }
         let isCurrent =
             message.place == .inFlight && receipt.delivery == message.deliveries
-            && receipt.line == lines[message.line].tag
+            && receipt.tag == lanes[message.lane].tag
         return isCurrent ? .done : .stale
     }
 
@@ -90,7 +90,7 @@ extension QueueModel {
     ) {
         leaveConsumer(position)
         messages[position].cause = cause
-        let settings = lines[messages[position].line].settings
+        let settings = lanes[messages[position].lane].settings
         switch cause {
         case .nacked, .leaseExpired, .consumerExpired:
             messages[position].failures += 1
@@ -118,47 +118,47 @@ extension QueueModel {
         _ violations: inout ViolationLog
     ) {
         let message = messages[position]
-        let line = message.line
+        let lane = message.lane
         probes.append(.messageDied)
-        guard let event = step.died(lines[line].name, message.id), event.cause == cause else {
+        guard let event = step.died(lanes[lane].name, message.id), event.cause == cause else {
             return expect(false, "message \(message.id) has to die of \(cause)", step, &violations)
         }
         messages[position].letter = DeadLetter(
             cause: cause,
             reason: event.reason,
-            origin: message.letter?.origin ?? lines[line].name,
+            origin: message.letter?.origin ?? lanes[lane].name,
             attempts: message.failures,
             died: step.stamp
         )
         messages[position].place = .dead
-        guard let target = Self.deadLetterLine(of: lines[line]).flatMap({ self.line($0) }), target != line else {
+        guard let target = Self.deadLetterLane(of: lanes[lane]).flatMap({ self.lane($0) }), target != lane else {
             return
         }
-        let isHere = Self.view(of: message.id, in: lines[line].name, state)?.deadLetter != nil
-        let isThere = Self.view(of: message.id, in: lines[target].name, state) != nil
+        let isHere = Self.view(of: message.id, in: lanes[lane].name, state)?.deadLetter != nil
+        let isThere = Self.view(of: message.id, in: lanes[target].name, state) != nil
         // In neither: the same entry has dropped it again, or redriven it.
-        let mayGoOn = lines[target].settings.overflow == .dropOldest || lines[target].redrive != nil
+        let mayGoOn = lanes[target].settings.overflow == .dropOldest || lanes[target].redrive != nil
         guard isThere || (!isHere && mayGoOn) else { return }
         probes.append(.deadLetterMoved)
         messages[position].failures = 0
         move(position, to: target, step)
     }
 
-    /// To the end of another line, or of its own.
+    /// To the end of another lane, or of its own.
     mutating func move(_ position: Int, to target: Int, _ step: Step) {
-        let line = messages[position].line
-        if let place = lines[line].live.firstIndex(of: position) { lines[line].live.remove(at: place) }
-        lines[target].live.append(position)
-        let ttl = lines[target].settings.ttlMilliseconds
-        messages[position].line = target
+        let lane = messages[position].lane
+        if let place = lanes[lane].live.firstIndex(of: position) { lanes[lane].live.remove(at: place) }
+        lanes[target].live.append(position)
+        let ttl = lanes[target].settings.ttlMilliseconds
+        messages[position].lane = target
         messages[position].place = .ready
         messages[position].expires = ttl > 0 ? step.stamp + ttl : 0
         messages[position].isInOrder = false
-        messages[position].isAtHome = messages[position].isAtHome && target == line
+        messages[position].isAtHome = messages[position].isAtHome && target == lane
     }
 
-    static func view(of id: MessageID, in line: Name, _ state: QueueState) -> MessageView? {
-        if case .message(let view) = state.query(.message(line, id), stamp: 0) { view } else { nil }
+    static func view(of id: MessageID, in lane: Name, _ state: QueueState) -> MessageView? {
+        if case .message(let view) = state.query(.message(lane, id), stamp: 0) { view } else { nil }
     }
 
     // MARK: Consumers
@@ -254,7 +254,7 @@ extension QueueModel {
         var count: UInt64 = 0
         for position in flight(of: consumer) {
             if kept.contains(messages[position].id) {
-                let lease = lines[messages[position].line].settings.leaseMilliseconds
+                let lease = lanes[messages[position].lane].settings.leaseMilliseconds
                 messages[position].due = max(messages[position].due, step.stamp + lease)
                 continue
             }

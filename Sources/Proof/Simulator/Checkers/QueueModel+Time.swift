@@ -6,11 +6,11 @@ import QueueCore
 extension QueueModel {
     /// After a tick: which of the messages that are due did it move? It may leave some for the next.
     mutating func passTime(_ step: Step, _ state: QueueState, _ violations: inout ViolationLog) {
-        for line in lines.indices where lines[line].exists {
-            for position in lines[line].live {
+        for lane in lanes.indices where lanes[lane].exists {
+            for position in lanes[lane].live {
                 switch messages[position].place {
-                case .inFlight: lapse(position, line, step, state, &violations)
-                case .delayed where messages[position].due <= step.stamp: wake(position, line, state)
+                case .inFlight: lapse(position, lane, step, state, &violations)
+                case .delayed where messages[position].due <= step.stamp: wake(position, lane, state)
                 default: break
                 }
             }
@@ -19,13 +19,13 @@ extension QueueModel {
 
     private mutating func lapse(
         _ position: Int,
-        _ line: Int,
+        _ lane: Int,
         _ step: Step,
         _ state: QueueState,
         _ violations: inout ViolationLog
     ) {
         let message = messages[position]
-        let view = Self.view(of: message.id, in: lines[line].name, state)
+        let view = Self.view(of: message.id, in: lanes[lane].name, state)
         if let view, view.state == .inFlight, view.deliveries == UInt64(message.deliveries) { return }
         violations.expect(
             message.due <= step.stamp && leaseFloor <= step.stamp,
@@ -37,9 +37,9 @@ extension QueueModel {
         comeBack(position, .leaseExpired, step, state, &violations)
     }
 
-    private mutating func wake(_ position: Int, _ line: Int, _ state: QueueState) {
+    private mutating func wake(_ position: Int, _ lane: Int, _ state: QueueState) {
         let message = messages[position]
-        guard let view = Self.view(of: message.id, in: lines[line].name, state), view.state != .delayed else { return }
+        guard let view = Self.view(of: message.id, in: lanes[lane].name, state), view.state != .delayed else { return }
         messages[position].place = .ready
     }
 
@@ -48,34 +48,34 @@ extension QueueModel {
     mutating func noteRedrive(_ step: Step, _ violations: inout ViolationLog) {
         switch (step.command, step.response) {
         case (.redrive(let redrive), .redrive):
-            guard let line = line(redrive.queue), lines[line].redrive == nil else {
+            guard let lane = lane(redrive.queue), lanes[lane].redrive == nil else {
                 return expect(false, "no redrive of it can begin", step, &violations)
             }
-            lines[line].redrive = (redrive, step.stamp, 0)
+            lanes[lane].redrive = (redrive, step.stamp, 0)
         case (.redrive(let redrive), .refused(.redriving)):
-            expect(line(redrive.queue).map { lines[$0].redrive != nil } ?? false, "none is", step, &violations)
+            expect(lane(redrive.queue).map { lanes[$0].redrive != nil } ?? false, "none is", step, &violations)
         case (.cancelRedrive(let name), .redrive(let moved, _)):
-            guard let line = line(name) else { return }
-            expect(moved == lines[line].redrive?.moved ?? 0, "other messages were moved", step, &violations)
-            lines[line].redrive = nil
+            guard let lane = lane(name) else { return }
+            expect(moved == lanes[lane].redrive?.moved ?? 0, "other messages were moved", step, &violations)
+            lanes[lane].redrive = nil
         default: break
         }
     }
 
     /// Which dead letters did the redrives that are under way move in this entry?
     mutating func resolveRedrives(_ step: Step, _ state: QueueState, _ violations: inout ViolationLog) {
-        for line in lines.indices {
-            guard lines[line].exists, let job = lines[line].redrive else { continue }
-            let letters = lines[line].live.filter { messages[$0].letter != nil }
-            for position in letters { resolve(position, job.command, line, step, state, &violations) }
+        for lane in lanes.indices {
+            guard lanes[lane].exists, let job = lanes[lane].redrive else { continue }
+            let letters = lanes[lane].live.filter { messages[$0].letter != nil }
+            for position in letters { resolve(position, job.command, lane, step, state, &violations) }
             // Moved, and dropped by its new queue in the same entry: only the count of the shard tells.
             for position in letters
-            where redriven < state.totals.redriven && messages[position].line == line
+            where redriven < state.totals.redriven && messages[position].lane == lane
                 && !state.isLive(messages[position].id) && messages[position].letter != nil
             {
-                redrive(position, job.command, line, step, &violations)
+                redrive(position, job.command, lane, step, &violations)
             }
-            guard let moved = lines[line].redrive?.moved else { continue }
+            guard let moved = lanes[lane].redrive?.moved else { continue }
             let rate = job.command.rate
             let allowed = rate == 0 ? UInt64.max : (step.stamp - job.began + 1) * rate / 1_000 + 1
             expect(
@@ -84,15 +84,15 @@ extension QueueModel {
                 step,
                 &violations
             )
-            if case .redrive(let redrive) = step.command, redrive.queue == lines[line].name,
+            if case .redrive(let redrive) = step.command, redrive.queue == lanes[lane].name,
                 case .redrive(let told, _) = step.response
             {
                 expect(told == moved, "\(moved) were redriven", step, &violations)
             }
             for case .redriveEnded(let name, let told) in step.outcome.queueEffects.events
-            where name == lines[line].name {
+            where name == lanes[lane].name {
                 expect(told == moved, "\(moved) were redriven", step, &violations)
-                lines[line].redrive = nil
+                lanes[lane].redrive = nil
             }
         }
     }
@@ -100,7 +100,7 @@ extension QueueModel {
     private mutating func resolve(
         _ position: Int,
         _ job: Redrive,
-        _ line: Int,
+        _ lane: Int,
         _ step: Step,
         _ state: QueueState,
         _ violations: inout ViolationLog
@@ -108,10 +108,10 @@ extension QueueModel {
         let message = messages[position]
         guard let letter = message.letter, message.place == .dead || message.place == .ready else { return }
         guard state.isLive(message.id) else { return }
-        if let view = Self.view(of: message.id, in: lines[line].name, state), view.deadLetter != nil { return }
-        redrive(position, job, line, step, &violations)
+        if let view = Self.view(of: message.id, in: lanes[lane].name, state), view.deadLetter != nil { return }
+        redrive(position, job, lane, step, &violations)
         expect(
-            Self.view(of: message.id, in: lines[messages[position].line].name, state)?.deadLetter == nil,
+            Self.view(of: message.id, in: lanes[messages[position].lane].name, state)?.deadLetter == nil,
             "message \(message.id) of \(letter.origin) is lost",
             step,
             &violations
@@ -121,13 +121,13 @@ extension QueueModel {
     private mutating func redrive(
         _ position: Int,
         _ job: Redrive,
-        _ line: Int,
+        _ lane: Int,
         _ step: Step,
         _ violations: inout ViolationLog
     ) {
         let message = messages[position]
         guard let letter = message.letter else { return }
-        guard let target = self.line(job.target.byteCount > 0 ? job.target : letter.origin) else {
+        guard let target = self.lane(job.target.byteCount > 0 ? job.target : letter.origin) else {
             return expect(false, "message \(message.id) cannot be moved to \(letter.origin)", step, &violations)
         }
         expect(
@@ -138,7 +138,7 @@ extension QueueModel {
         )
         probes.append(.messageRedriven)
         redriven += 1
-        lines[line].redrive?.moved += 1
+        lanes[lane].redrive?.moved += 1
         move(position, to: target, step)
         messages[position].letter = nil
         messages[position].failures = 0

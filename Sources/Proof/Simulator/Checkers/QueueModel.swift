@@ -5,7 +5,7 @@ import Replica
 
 /// An independent, simple account of one shard's queues, kept from the commands in its log and from what they
 /// answered. It has no heaps and no lists of slots: a message is in one place, and whatever the state machine says must
-/// be what DESIGN §6 allows after all that was before.
+/// be what docs/QUEUES.md allows after all that was before.
 ///
 /// What time brings is the one thing that no answer tells. After a tick the account asks the state about the messages
 /// whose time has come, and only about those: anything else that moves by itself shows as a broken rule later.
@@ -30,7 +30,7 @@ struct QueueModel {
         let id: MessageID
         let content: PublishMessage
         let published: UInt64
-        var line: Int
+        var lane: Int
         var place = Place.ready
         /// Delayed: until when; in flight: when the lease ends.
         var due: UInt64 = 0
@@ -44,7 +44,7 @@ struct QueueModel {
         var letter: DeadLetter?
         /// It joined its key's order when it was published, so ids tell the order.
         var isInOrder = true
-        /// It stayed in the line that it was published to.
+        /// It stayed in the lane that it was published to.
         var isAtHome = true
         /// The entry since which nobody can need its body.
         var swept: LogIndex?
@@ -72,10 +72,10 @@ struct QueueModel {
         var floor: UInt64 = 0
     }
 
-    struct Line {
+    struct Lane {
         let name: Name
         let tag: UInt32
-        let lane: UInt16
+        let number: UInt16
         var settings: QueueSettings
         /// It takes whatever its first declaration says.
         var isUndeclared: Bool
@@ -106,9 +106,9 @@ struct QueueModel {
             }
         }
 
-        func died(_ line: Name, _ id: MessageID) -> (cause: DeadCause, reason: String)? {
+        func died(_ lane: Name, _ id: MessageID) -> (cause: DeadCause, reason: String)? {
             for case .deadLetter(let name, let message, let cause, let reason) in outcome.queueEffects.events
-            where name == line && message == id {
+            where name == lane && message == id {
                 return (cause, reason)
             }
             return nil
@@ -120,8 +120,8 @@ struct QueueModel {
     /// In the order of their ids.
     var messages: [Message] = []
     var index = LookupTable<MessageID, Int>()
-    var lines: [Line] = []
-    var lineIndex = LookupTable<Name, Int>()
+    var lanes: [Lane] = []
+    var laneIndex = LookupTable<Name, Int>()
     var consumers: [Consumer] = []
     var consumerIndex = LookupTable<Name, Int>()
     var waits = LookupTable<RequestID, Wait>()
@@ -148,7 +148,7 @@ struct QueueModel {
 
     func message(_ id: MessageID) -> Message? { index[id].map { messages[$0] } }
 
-    func line(_ name: Name) -> Int? { lineIndex[name].flatMap { lines[$0].exists ? $0 : nil } }
+    func lane(_ name: Name) -> Int? { laneIndex[name].flatMap { lanes[$0].exists ? $0 : nil } }
 
     /// `state` is that after the entry.
     mutating func apply(_ outcome: Witness.Outcome, _ state: QueueState, _ violations: inout ViolationLog) {
@@ -156,7 +156,7 @@ struct QueueModel {
         probes.removeAll(keepingCapacity: true)
         let effects = outcome.queueEffects
         if case .rules = outcome.envelope.command {
-            for line in lines.indices where lines[line].settings.isPlain { lines[line].isUndeclared = true }
+            for lane in lanes.indices where lanes[lane].settings.isPlain { lanes[lane].isUndeclared = true }
         }
         guard case .queue(let command) = outcome.envelope.command, !outcome.isDuplicate else {
             violations.expect(
@@ -172,7 +172,7 @@ struct QueueModel {
             if term != .zero { leaseFloor = step.stamp + limits.leaseGraceMilliseconds }
             term = outcome.term
         }
-        noteLines(step)
+        noteLanes(step)
         carryOut(step, state, &violations)
         removeBodies(step, &violations)
         answer(step, &violations)
@@ -193,7 +193,7 @@ struct QueueModel {
             noteRedrive(step, &violations)
             resolveRedrives(step, state, &violations)
         case .declare, .update, .delete, .purge, .pause, .resume, .cancelMessage:
-            changeLine(step, &violations)
+            changeLane(step, &violations)
         case .receive, .cancelWait: break
         }
     }
@@ -202,8 +202,8 @@ struct QueueModel {
 
     /// The message is no more, though its body may be swept later.
     mutating func end(_ position: Int, _ why: End) {
-        let line = messages[position].line
-        if let place = lines[line].live.firstIndex(of: position) { lines[line].live.remove(at: place) }
+        let lane = messages[position].lane
+        if let place = lanes[lane].live.firstIndex(of: position) { lanes[lane].live.remove(at: place) }
         messages[position].place = .gone(why)
         liveCount -= 1
         unswept += 1
@@ -216,7 +216,7 @@ struct QueueModel {
 
     mutating func begin(_ message: Message) {
         index[message.id] = messages.count
-        lines[message.line].live.append(messages.count)
+        lanes[message.lane].live.append(messages.count)
         messages.append(message)
         liveCount += 1
         published += 1
@@ -257,20 +257,20 @@ struct QueueModel {
     /// Nobody asked for the end of this message: it has to have outlived its time, or to have made room.
     private mutating func lose(_ position: Int, _ step: Step, _ violations: inout ViolationLog) {
         let message = messages[position]
-        let line = lines[message.line]
+        let lane = lanes[message.lane]
         let isWaiting = message.place == .ready || message.place == .delayed
         let isExpired = isWaiting && message.expires > 0 && message.expires <= step.stamp
         // A tick may wake it and drop it at once, for a redrive.
         let isReady = message.place == .ready || (message.place == .delayed && message.due <= step.stamp)
-        var mayDrop = isReady && line.settings.overflow == .dropOldest
+        var mayDrop = isReady && lane.settings.overflow == .dropOldest
         if message.place == .dead {
-            let dead = line.live.reduce(0) { $0 + (messages[$1].place == .dead ? 1 : 0) }
-            mayDrop = dead > limits.deadPerQueue || line.redrive != nil
+            let dead = lane.live.reduce(0) { $0 + (messages[$1].place == .dead ? 1 : 0) }
+            mayDrop = dead > limits.deadPerQueue || lane.redrive != nil
         }
         violations.expect(
             isExpired || mayDrop,
             .queueAccounting,
-            "entry \(step.outcome.index) of shard \(shard) loses message \(message.id) of \(line.name), which is "
+            "entry \(step.outcome.index) of shard \(shard) loses message \(message.id) of \(lane.name), which is "
                 + "\(message.place) and neither expired nor dropped by a queue that may"
         )
         probes.append(isExpired ? .messageExpired : .messageDropped)
@@ -289,7 +289,7 @@ struct QueueModel {
 
     // MARK: The books
 
-    /// ready + in flight + delayed + dead = confirmed − acked − expired − purged − dropped (DESIGN §6): both count.
+    /// ready + in flight + delayed + dead = confirmed − acked − expired − purged − dropped: both count.
     private mutating func account(_ step: Step, _ state: QueueState, _ violations: inout ViolationLog) {
         entries += 1
         let totals = state.totals
@@ -305,19 +305,19 @@ struct QueueModel {
                 + "\(delivered) delivered, \(liveCount) are there and \(unswept) to be swept"
         )
         guard entries % 16 == 0 else { return }
-        if let name = step.command.line, let line = line(name) { compareDepth(line, step, state, &violations) }
+        if let name = step.command.lane, let lane = lane(name) { compareDepth(lane, step, state, &violations) }
         guard entries % 64 == 0 else { return }
         if let fault = state.inconsistency() {
             violations.report(.queueAccounting, "after entry \(step.outcome.index) of shard \(shard): \(fault)")
         }
     }
 
-    private func compareDepth(_ line: Int, _ step: Step, _ state: QueueState, _ violations: inout ViolationLog) {
-        guard case .queue(.some(let view)) = state.query(.queue(lines[line].name), stamp: step.stamp) else {
-            return violations.report(.queueRules, "\(lines[line].name) of shard \(shard) is not there")
+    private func compareDepth(_ lane: Int, _ step: Step, _ state: QueueState, _ violations: inout ViolationLog) {
+        guard case .queue(.some(let view)) = state.query(.queue(lanes[lane].name), stamp: step.stamp) else {
+            return violations.report(.queueRules, "\(lanes[lane].name) of shard \(shard) is not there")
         }
         var depth = QueueDepth()
-        for position in lines[line].live {
+        for position in lanes[lane].live {
             switch messages[position].place {
             case .ready: depth.ready += 1
             case .delayed: depth.delayed += 1
@@ -327,11 +327,11 @@ struct QueueModel {
             }
         }
         violations.expect(
-            view.depth == depth && view.totals.balance == depth.total && view.settings == lines[line].settings
-                && view.waiters == UInt64(lines[line].waits.count),
+            view.depth == depth && view.totals.balance == depth.total && view.settings == lanes[lane].settings
+                && view.waiters == UInt64(lanes[lane].waits.count),
             .queueAccounting,
             "after entry \(step.outcome.index) of shard \(shard) \(view) should have \(depth) and "
-                + "\(lines[line].waits.count) waiting receives"
+                + "\(lanes[lane].waits.count) waiting receives"
         )
     }
 }

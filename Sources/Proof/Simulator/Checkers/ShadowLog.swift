@@ -87,7 +87,7 @@ struct ShadowLog {
     }
 }
 
-/// What the observer knows of one replica's life, from one process start to its end.
+/// What the observer knows of one incarnation of a replica, from one process start to its end.
 struct ReplicaShadow {
     var log = ShadowLog()
     var role = Role.follower

@@ -24,20 +24,20 @@ struct NameTable {
     func limit(ofSemaphore position: Int) -> UInt64 { UInt64(position % 3 + 1) }
 }
 
-/// The lines of a run's queues and of their dead-letter queues.
-struct LineTable {
-    struct Line {
+/// The lanes of a run's queues and of their dead-letter queues.
+struct LaneTable {
+    struct Lane {
         var name: Name
         var queue: Int
-        var lane: Int
+        var number: Int
         var shard: Int
         var settings: QueueSettings
         var isDeadLetter: Bool
     }
 
-    /// By queue, then lane; a queue's dead-letter lines follow its own.
-    let lines: [Line]
-    /// Where each queue's lines begin.
+    /// By queue, then number; a queue's dead-letter lanes follow its own.
+    let all: [Lane]
+    /// Where each queue's lanes begin.
     private let starts: [Int]
     private let maps: [LaneMap]
     let keys: [Name] = ["key-a", "key-b", "key-c", "key-d"]
@@ -45,25 +45,25 @@ struct LineTable {
     let dedups: [Name] = (0..<24).map { Name("id-\($0)") }
 
     init(swarm: Swarm) {
-        var lines: [Line] = []
+        var lanes: [Lane] = []
         var starts: [Int] = []
         var maps: [LaneMap] = []
         for (queue, settings) in swarm.queues.settings.enumerated() {
             let own = LaneMap(queue: Name("queue\(queue)"), lanes: Int(settings.lanes))
-            starts.append(lines.count)
+            starts.append(lanes.count)
             maps.append(own)
             var dead = QueueSettings()
             dead.lanes = settings.lanes
             dead.leaseMilliseconds = 1_000
-            let deadLines = LaneMap(queue: Name("{queue\(queue)}.dead"), lanes: Int(settings.lanes))
-            for (map, settings, isDead) in [(own, settings, false), (deadLines, dead, true)] {
-                for (lane, name) in map.lines.enumerated() {
-                    let shard = Int(QueuePlacement.shard(ofLine: name, count: swarm.shards).rawValue)
-                    lines.append(
-                        Line(
+            let deadLanes = LaneMap(queue: Name("{queue\(queue)}.dead"), lanes: Int(settings.lanes))
+            for (map, settings, isDead) in [(own, settings, false), (deadLanes, dead, true)] {
+                for (number, name) in map.names.enumerated() {
+                    let shard = Int(QueuePlacement.shard(ofLane: name, count: swarm.shards).rawValue)
+                    lanes.append(
+                        Lane(
                             name: name,
                             queue: queue,
-                            lane: lane,
+                            number: number,
                             shard: shard,
                             settings: settings,
                             isDeadLetter: isDead
@@ -72,14 +72,14 @@ struct LineTable {
                 }
             }
         }
-        self.lines = lines
+        all = lanes
         self.starts = starts
         self.maps = maps
     }
 
     var queueCount: Int { maps.count }
 
-    func line(ofQueue queue: Int, key: Name) -> Int { starts[queue] + maps[queue].lane(forKey: key) }
+    func lane(ofQueue queue: Int, key: Name) -> Int { starts[queue] + maps[queue].lane(forKey: key) }
 
-    func line(ofQueue queue: Int, turn: UInt64) -> Int { starts[queue] + maps[queue].lane(forTurn: turn) }
+    func lane(ofQueue queue: Int, turn: UInt64) -> Int { starts[queue] + maps[queue].lane(forTurn: turn) }
 }

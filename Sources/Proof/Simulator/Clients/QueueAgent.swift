@@ -4,16 +4,16 @@ import QueueCore
 
 /// What a request of a queue client was for.
 enum QueueErrand {
-    case publish(line: Int)
-    case receive(line: Int, consumer: Int?)
-    case settle(line: Int)
+    case publish(lane: Int)
+    case receive(lane: Int, consumer: Int?)
+    case settle(lane: Int)
     case open(consumer: Int)
     case renew(consumer: Int)
     case resume(consumer: Int)
     case close(consumer: Int)
     /// Messages that cannot be received in time are looked at and cancelled when everything comes to rest.
-    case clear(line: Int)
-    case other(line: Int)
+    case clear(lane: Int)
+    case other(lane: Int)
 
     var consumer: Int? {
         switch self {
@@ -30,7 +30,7 @@ enum QueueErrand {
 struct QueueAgent {
     /// A delivery that it has not settled, as far as it knows.
     struct Held {
-        let line: Int
+        let lane: Int
         let receipt: Receipt
         let consumer: Int?
         /// Until then, on its own clock, nobody else may get the message: counted from when the receive was sent, with
@@ -66,30 +66,30 @@ struct QueueAgent {
     var consumers: [Consumer] = []
     /// Positions of consumers that have not ended.
     var active: [Int] = []
-    /// By line.
+    /// By lane.
     var isDeclared: [Bool]
-    var lanes: [UInt64]
+    var laneCounts: [UInt64]
     var sequences: [UInt64]
     /// Receipts that were settled, and messages that were published, a few of each.
-    var spent: [(line: Int, receipt: Receipt)] = []
-    var known: [(line: Int, id: MessageID)] = []
+    var spent: [(lane: Int, receipt: Receipt)] = []
+    var known: [(lane: Int, id: MessageID)] = []
     var bodies: UInt64 = 0
     let producer: Name
 
-    init(client: Int, lines: LineTable) {
-        isDeclared = Array(repeating: false, count: lines.lines.count)
-        lanes = lines.lines.map(\.settings.lanes)
-        sequences = Array(repeating: 0, count: lines.lines.count)
+    init(client: Int, lanes: LaneTable) {
+        isDeclared = Array(repeating: false, count: lanes.all.count)
+        laneCounts = lanes.all.map(\.settings.lanes)
+        sequences = Array(repeating: 0, count: lanes.all.count)
         producer = Name("producer-\(client)")
     }
 
-    mutating func remember(spent line: Int, _ receipt: Receipt) {
+    mutating func remember(spent lane: Int, _ receipt: Receipt) {
         if spent.count >= 16 { spent.removeFirst() }
-        spent.append((line, receipt))
+        spent.append((lane, receipt))
     }
 
-    mutating func remember(known line: Int, _ id: MessageID) {
+    mutating func remember(known lane: Int, _ id: MessageID) {
         if known.count >= 16 { known.removeFirst() }
-        known.append((line, id))
+        known.append((lane, id))
     }
 }

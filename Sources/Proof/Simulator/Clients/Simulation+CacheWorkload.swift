@@ -107,14 +107,17 @@ extension Simulation {
         let call = cacheCalls.count
         cacheCalls.append(CacheClientCall(client: index, node: node.index, key: key, action: action, sentAt: now))
         cacheClients[index].call = call
-        queue.schedule(.cacheCall(node: node.index, life: node.life, call: call), at: now + cacheLatency())
+        queue.schedule(
+            .cacheCall(node: node.index, incarnation: node.incarnation, call: call),
+            at: now + cacheLatency()
+        )
         queue.schedule(.cacheClient(index), at: now + cachePatience)
     }
 
     private func cacheLatency() -> Interval { cacheRandom.interval(from: .microseconds(20), to: .microseconds(400)) }
 
-    func arriveCacheCall(_ call: Int, at node: SimNode, _ life: UInt32) {
-        guard node.isUp, node.life == life else { return answerCacheCall(call, nil) }
+    func arriveCacheCall(_ call: Int, at node: SimNode, _ incarnation: UInt32) {
+        guard node.isUp, node.incarnation == incarnation else { return answerCacheCall(call, nil) }
         post(.cacheCall(call), to: node)
     }
 
@@ -291,8 +294,8 @@ extension Simulation {
         }
         for number in keys.indices {
             let current = checkers.witnesses[Int(keys[number].shard.rawValue)].state.cache.current(keys[number].key)
-            checkers.cache.checkMemory(number, current, &violations)
-            // As if somebody read the memory itself. What has expired may not be removed yet.
+            checkers.cache.checkBackingStore(number, current, &violations)
+            // As if somebody read the backing store itself. What has expired may not be removed yet.
             guard checkers.cache.isKept(number), keys[number].kind != .mortal, let current else { continue }
             history.append(
                 CacheHistoryOperation(

@@ -48,22 +48,25 @@ extension Simulation {
         // Whoever tries again waits a little longer each time.
         let pause = Interval.milliseconds(attempt > 1 ? min(UInt64(attempt) * 10, 250) : 0)
         let arrival = now + clientLatency() + pause
-        queue.schedule(.clientRequest(node: node.index, life: node.life, operation: position), at: arrival)
+        queue.schedule(
+            .clientRequest(node: node.index, incarnation: node.incarnation, operation: position),
+            at: arrival
+        )
         return position
     }
 
     private func clientLatency() -> Interval { random.interval(from: .microseconds(30), to: .microseconds(600)) }
 
-    func arrive(_ operation: Int, at node: SimNode, _ life: UInt32) {
-        guard node.isUp, node.life == life else {
+    func arrive(_ operation: Int, at node: SimNode, _ incarnation: UInt32) {
+        guard node.isUp, node.incarnation == incarnation else {
             answer(operation, .connectionLost)
             return
         }
         post(.clientRequest(operation), to: node)
     }
 
-    func arriveCancel(_ operation: Int, at node: SimNode, _ life: UInt32) {
-        guard node.isUp, node.life == life else { return }
+    func arriveCancel(_ operation: Int, at node: SimNode, _ incarnation: UInt32) {
+        guard node.isUp, node.incarnation == incarnation else { return }
         post(.clientCancel(operation), to: node)
     }
 
@@ -97,7 +100,7 @@ extension Simulation {
         }
     }
 
-    /// The caller has gone: its wait leaves the line.
+    /// The caller has gone: its wait leaves the wait queue.
     func cancelAbandoned(_ position: Int, _ node: SimNode, _ local: Instant) {
         guard let id = operations[position].requestID, !operations[position].isAnswered else { return }
         _ = node.router?.submit(
@@ -225,7 +228,7 @@ extension Simulation {
         for position in clients[client].outstanding where operations[position].node == old {
             let node = nodes[old]
             queue.schedule(
-                .clientCancel(node: old, life: node.life, operation: position),
+                .clientCancel(node: old, incarnation: node.incarnation, operation: position),
                 at: now + clientLatency()
             )
             close(position)
@@ -235,7 +238,7 @@ extension Simulation {
 }
 
 extension Operation {
-    /// Takes the wait of this request out of its line.
+    /// Takes the wait of this request out of its wait queue.
     func cancellation(of id: RequestID) -> Request {
         if case .queue = request { .queue(.cancelWait(id)) } else { .command(.cancel(id)) }
     }

@@ -20,12 +20,12 @@ extension Simulation {
         let client = operations[position].client
         switch (errand, answer.response) {
         case (_, .refused(let refusal)): refused(refusal, position, errand)
-        case (.publish(let line), .published(let ids)):
+        case (.publish(let lane), .published(let ids)):
             checkPublished(ids, position)
-            for published in ids { clients[client].agent?.remember(known: line, published.id) }
-        case (.receive(let line, let consumer), .received(let deliveries)):
+            for published in ids { clients[client].agent?.remember(known: lane, published.id) }
+        case (.receive(let lane, let consumer), .received(let deliveries)):
             checkDeliveries(deliveries, answer.contents, position)
-            hold(deliveries, answer.contents, position, line, consumer)
+            hold(deliveries, answer.contents, position, lane, consumer)
         case (.settle, .settled(let outcomes)): settled(outcomes, position)
         case (.open(let consumer), .consumerOpened(_, let ttl)): prolong(client, consumer, ttl, position)
         case (.renew(let consumer), .renewed(let ttl)): prolong(client, consumer, ttl, position)
@@ -33,13 +33,13 @@ extension Simulation {
             prolong(client, consumer, agent(client).consumers[consumer].open.ttlMilliseconds, position)
             resumed(outcomes, position, consumer)
         case (.close(let consumer), .consumerClosed): endConsumer(client, consumer)
-        case (.clear(let line), .messages(let views)):
+        case (.clear(let lane), .messages(let views)):
             for view in views {
                 probes.hit(.messageDrained)
-                ask(client, line, .cancelMessage(lines.lines[line].name, view.id))
+                ask(client, lane, .cancelMessage(lanes.all[lane].name, view.id))
             }
-        case (.other(let line), .declared): clients[client].agent?.isDeclared[line] = true
-        case (.other(let line), .deleted): clients[client].agent?.isDeclared[line] = false
+        case (.other(let lane), .declared): clients[client].agent?.isDeclared[lane] = true
+        case (.other(let lane), .deleted): clients[client].agent?.isDeclared[lane] = false
         default: break
         }
     }
@@ -61,7 +61,7 @@ extension Simulation {
         _ deliveries: [Delivery],
         _ contents: [StoredMessage?],
         _ position: Int,
-        _ line: Int,
+        _ lane: Int,
         _ consumer: Int?
     ) {
         let operation = operations[position]
@@ -73,7 +73,7 @@ extension Simulation {
             if let consumer, agent(client).consumers[consumer].phase == .ended { continue }
             clients[client].agent?.held.append(
                 QueueAgent.Held(
-                    line: line,
+                    lane: lane,
                     receipt: delivery.receipt,
                     consumer: consumer,
                     believedUntil: operation.sentLocal + ClientSession.safe(delivery.leaseMilliseconds),
@@ -84,7 +84,7 @@ extension Simulation {
         guard phase == .healing, !taken.isEmpty else { return }
         for _ in taken { probes.hit(.messageDrained) }
         clients[client].agent?.held.removeAll { taken.contains($0.receipt) }
-        sendSettle(taken, line, .ack, client)
+        sendSettle(taken, lane, .ack, client)
     }
 
     /// Whether nothing that the client began since then takes a delivery from its consumer.
@@ -115,7 +115,7 @@ extension Simulation {
                 continue
             }
             clients[client].agent?.held.remove(at: place)
-            clients[client].agent?.remember(spent: held.line, receipt)
+            clients[client].agent?.remember(spent: held.lane, receipt)
         }
     }
 
@@ -137,18 +137,18 @@ extension Simulation {
         case (_, .noConsumer), (.open, _):
             if let consumer = errand.consumer { lost(consumer, position) }
         case (.settle, _): freeHeld(position)
-        case (.publish(let line), .lanes(let lanes)), (.receive(let line, _), .lanes(let lanes)),
-            (.other(let line), .lanesLowered(let lanes)):
-            clients[client].agent?.lanes[line] = lanes
-        case (.other(let line), .exists(let settings)):
-            clients[client].agent?.isDeclared[line] = true
-            clients[client].agent?.lanes[line] = settings.lanes
+        case (.publish(let lane), .lanes(let count)), (.receive(let lane, _), .lanes(let count)),
+            (.other(let lane), .lanesLowered(let count)):
+            clients[client].agent?.laneCounts[lane] = count
+        case (.other(let lane), .exists(let settings)):
+            clients[client].agent?.isDeclared[lane] = true
+            clients[client].agent?.laneCounts[lane] = settings.lanes
         default: break
         }
         guard case .noQueue = refusal else { return }
         switch errand {
-        case .publish(let line), .receive(let line, _), .settle(let line), .clear(let line), .other(let line):
-            clients[client].agent?.isDeclared[line] = false
+        case .publish(let lane), .receive(let lane, _), .settle(let lane), .clear(let lane), .other(let lane):
+            clients[client].agent?.isDeclared[lane] = false
         case .open, .renew, .resume, .close: break
         }
     }
@@ -205,10 +205,10 @@ extension Simulation {
         case .settle:
             // It may still be carried out: the client counts on nothing and lets the lease end.
             if operation.attempt > 3 { return letGo(position) }
-        case .publish(let line):
+        case .publish(let lane):
             // The sequence has to be the same, or it would be another message.
             guard case .queue(.publish(let publish)) = operation.request, publish.producer != nil else { return }
-            guard phase == .chaos, agent(client).isDeclared[line] else { return }
+            guard phase == .chaos, agent(client).isDeclared[lane] else { return }
         case .resume(let consumer):
             clients[client].agent?.consumers[consumer].isResuming = false
             clients[client].agent?.consumers[consumer].mustResume = true

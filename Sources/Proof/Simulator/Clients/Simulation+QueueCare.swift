@@ -10,7 +10,7 @@ extension Simulation {
 
     func openConsumer(_ client: Int) {
         guard agent(client).active.count < 2 else { return }
-        let shard = lines.lines[draw(client, lines.lines.count)].shard
+        let shard = lanes.all[draw(client, lanes.all.count)].shard
         let position = agent(client).consumers.count
         let open = OpenConsumer(
             id: Name("consumer-\(client)-\(position)"),
@@ -69,24 +69,24 @@ extension Simulation {
         let known = agent(client).known
         guard !known.isEmpty else { return }
         let message = known[draw(client, known.count)]
-        ask(client, message.line, .cancelMessage(lines.lines[message.line].name, message.id))
+        ask(client, message.lane, .cancelMessage(lanes.all[message.lane].name, message.id))
     }
 
     /// What is paused is likely to be resumed soon.
     func pauseOrResume(_ client: Int) {
-        guard let line = someLine(client) else { return }
-        let name = lines.lines[line].name
+        guard let lane = someLane(client) else { return }
+        let name = lanes.all[lane].name
         let side = QueueSide.allCases[draw(client, 2)]
-        ask(client, line, chance(client, 30) ? .pause(name, side) : .resume(name, side))
+        ask(client, lane, chance(client, 30) ? .pause(name, side) : .resume(name, side))
     }
 
     func redriveSome(_ client: Int) {
-        guard let line = someLine(client) else { return }
-        let name = lines.lines[line].name
-        if chance(client, 10) { return ask(client, line, .cancelRedrive(name)) }
-        // To another line of its shard, which a queue's dead-letter line is.
-        let neighbours = lines.lines.filter {
-            $0.queue == lines.lines[line].queue && $0.lane == lines.lines[line].lane
+        guard let lane = someLane(client) else { return }
+        let name = lanes.all[lane].name
+        if chance(client, 10) { return ask(client, lane, .cancelRedrive(name)) }
+        // To another lane of its shard, which a queue's dead-letter lane is.
+        let neighbours = lanes.all.filter {
+            $0.queue == lanes.all[lane].queue && $0.number == lanes.all[lane].number
         }
         let redrive = Redrive(
             queue: name,
@@ -95,32 +95,32 @@ extension Simulation {
             target: chance(client, 70) ? "" : neighbours[draw(client, neighbours.count)].name,
             cause: chance(client, 70) ? nil : DeadCause.allCases[draw(client, 2)]
         )
-        ask(client, line, .redrive(redrive))
+        ask(client, lane, .redrive(redrive))
     }
 
     /// Other settings, more lanes, or no queue any more.
     func change(_ client: Int) {
-        guard let line = someLine(client) else { return }
-        let name = lines.lines[line].name
-        var settings = lines.lines[line].settings
+        guard let lane = someLane(client) else { return }
+        let name = lanes.all[lane].name
+        var settings = lanes.all[lane].settings
         switch draw(client, 5) {
         case 0:
-            clients[client].agent?.isDeclared[line] = false
-            ask(client, line, .delete(name))
-        case 1: ask(client, line, .declare(name, settings))
+            clients[client].agent?.isDeclared[lane] = false
+            ask(client, lane, .delete(name))
+        case 1: ask(client, lane, .declare(name, settings))
         default:
             var random = SeededRandom(seed: clients[client].random.next())
-            settings = QueueSwarm.drawSettings("queue\(lines.lines[line].queue)", &random)
-            settings.lanes = agent(client).lanes[line] + (chance(client, 20) ? 1 : 0)
-            ask(client, line, .update(name, settings))
+            settings = QueueSwarm.drawSettings("queue\(lanes.all[lane].queue)", &random)
+            settings.lanes = agent(client).laneCounts[lane] + (chance(client, 20) ? 1 : 0)
+            ask(client, lane, .update(name, settings))
         }
     }
 
     func read(_ client: Int) {
-        guard let line = someLine(client) else { return }
-        let name = lines.lines[line].name
+        guard let lane = someLane(client) else { return }
+        let name = lanes.all[lane].name
         let mode: ReadMode = chance(client, swarm.workload.leaseReads) ? .lease : .readIndex
-        let known = agent(client).known.last { $0.line == line }
+        let known = agent(client).known.last { $0.lane == lane }
         let query: QueueQuery
         switch draw(client, 6) {
         case 0: query = .queue(name)
@@ -132,42 +132,42 @@ extension Simulation {
             query = .page(name, MessageState.allCases[draw(client, 4)], after: place, limit: 1 + draw(client, 5))
         default: query = .peek(name, MessageState.allCases[draw(client, 4)], limit: 1 + draw(client, 5))
         }
-        send(.queueQuery(query, mode), client, shard: lines.lines[line].shard, .other(line: line))
+        send(.queueQuery(query, mode), client, shard: lanes.all[lane].shard, .other(lane: lane))
     }
 
     /// What a careless or malicious client sends: refused, and nothing happens.
     func sendNonsense(_ client: Int) {
-        guard let line = someLine(client) else { return }
-        let name = lines.lines[line].name
+        guard let lane = someLane(client) else { return }
+        let name = lanes.all[lane].name
         let forged = Receipt(
-            shard: ShardID(UInt16(lines.lines[line].shard)),
+            shard: ShardID(UInt16(lanes.all[lane].shard)),
             lane: 0,
-            line: Receipt.tag(of: name),
+            tag: Receipt.tag(of: name),
             message: MessageID(entry: LogIndex(1 + clients[client].random.below(1 << 20)), ordinal: 0),
             delivery: 1 + UInt32(draw(client, 3))
         )
         switch draw(client, 6) {
         case 0:
             let nameless = PublishMessage(body: [0], headers: [MessageHeader(name: "", value: [])])
-            ask(client, line, .publish(Publish(queue: name, messages: [nameless])))
-        case 1: ask(client, line, .publish(Publish(queue: name, messages: [])))
-        case 2: ask(client, line, .receive(Receive(queue: name, count: 0)))
-        case 3: sendSettle([forged], line, .ack, client)
+            ask(client, lane, .publish(Publish(queue: name, messages: [nameless])))
+        case 1: ask(client, lane, .publish(Publish(queue: name, messages: [])))
+        case 2: ask(client, lane, .receive(Receive(queue: name, count: 0)))
+        case 3: sendSettle([forged], lane, .ack, client)
         case 4:
-            let other = lines.lines[draw(client, lines.lines.count)].name
+            let other = lanes.all[draw(client, lanes.all.count)].name
             let foreign = agent(client).held.first.map { [$0.receipt, forged] } ?? [forged]
             let settle = Settle(queue: other, receipts: foreign, settlement: .extend(leaseMilliseconds: 1_000))
-            guard other != name, agent(client).held.first?.line == line else { return }
-            ask(client, line, .settle(settle))
+            guard other != name, agent(client).held.first?.lane == lane else { return }
+            ask(client, lane, .settle(settle))
         default:
             let far = PublishMessage(body: [0], schedule: .at(stamp: .max))
-            ask(client, line, .publish(Publish(queue: name, messages: [far])))
+            ask(client, lane, .publish(Publish(queue: name, messages: [far])))
         }
     }
 
     // MARK: Coming to rest
 
-    /// First what was begun is finished; then every line is emptied, by whoever it falls to.
+    /// First what was begun is finished; then every lane is emptied, by whoever it falls to.
     func retireAgent(_ client: Int) {
         guard clients[client].outstanding.isEmpty else { return }
         for consumer in agent(client).active {
@@ -176,21 +176,21 @@ extension Simulation {
         }
         guard agent(client).active.isEmpty, clients[client].outstanding.isEmpty else { return }
         let first = swarm.clients
-        for line in lines.lines.indices where first + line % swarm.queues.clients == client { drain(client, line) }
+        for lane in lanes.all.indices where first + lane % swarm.queues.clients == client { drain(client, lane) }
     }
 
-    private func drain(_ client: Int, _ line: Int) {
-        let shard = lines.lines[line].shard
-        let name = lines.lines[line].name
-        guard let known = checkers.queues[shard].line(name) else { return }
-        let state = checkers.queues[shard].lines[known]
+    private func drain(_ client: Int, _ lane: Int) {
+        let shard = lanes.all[lane].shard
+        let name = lanes.all[lane].name
+        guard let known = checkers.queues[shard].lane(name) else { return }
+        let state = checkers.queues[shard].lanes[known]
         guard !state.live.isEmpty else { return }
-        if state.isConsumePaused { return ask(client, line, .resume(name, .consume)) }
-        if state.redrive != nil { ask(client, line, .cancelRedrive(name)) }
+        if state.isConsumePaused { return ask(client, lane, .resume(name, .consume)) }
+        if state.redrive != nil { ask(client, lane, .cancelRedrive(name)) }
         let receive = Receive(queue: name, count: 64, leaseMilliseconds: 5_000)
-        send(.queue(.receive(receive)), client, shard: shard, .receive(line: line, consumer: nil))
+        send(.queue(.receive(receive)), client, shard: shard, .receive(lane: lane, consumer: nil))
         for state in [MessageState.dead, .delayed] {
-            send(.queueQuery(.peek(name, state, limit: 64), .readIndex), client, shard: shard, .clear(line: line))
+            send(.queueQuery(.peek(name, state, limit: 64), .readIndex), client, shard: shard, .clear(lane: lane))
         }
     }
 }

@@ -53,7 +53,7 @@ extension Simulation {
         clients[client].agent?.consumers[position].phase = .ended
         clients[client].agent?.active.removeAll { $0 == position }
         for held in agent(client).held where held.consumer == position {
-            clients[client].agent?.remember(spent: held.line, held.receipt)
+            clients[client].agent?.remember(spent: held.lane, held.receipt)
         }
         clients[client].agent?.held.removeAll { $0.consumer == position }
     }
@@ -71,7 +71,7 @@ extension Simulation {
         case 6: if let consumer = someConsumer(client, in: nil) { resume(client, consumer) }
         case 7: cancelSomeWait(client)
         case 8: cancelSomeMessage(client)
-        case 9: if let line = someLine(client) { ask(client, line, .purge(lines.lines[line].name)) }
+        case 9: if let lane = someLane(client) { ask(client, lane, .purge(lanes.all[lane].name)) }
         case 10: pauseOrResume(client)
         case 11: redriveSome(client)
         case 12: change(client)
@@ -93,19 +93,19 @@ extension Simulation {
 
     func chance(_ client: Int, _ percent: UInt64) -> Bool { clients[client].random.below(100) < percent }
 
-    /// A line that is declared; else declares the one that was drawn. Now and then a publisher trusts in defaults.
-    func someLine(_ client: Int) -> Int? { ready(draw(client, lines.lines.count), client) }
+    /// A lane that is declared; else declares the one that was drawn. Now and then a publisher trusts in defaults.
+    func someLane(_ client: Int) -> Int? { ready(draw(client, lanes.all.count), client) }
 
-    private func ready(_ line: Int, _ client: Int) -> Int? {
-        if agent(client).isDeclared[line] { return line }
+    private func ready(_ lane: Int, _ client: Int) -> Int? {
+        if agent(client).isDeclared[lane] { return lane }
         let isAsked = clients[client].outstanding.contains { position in
             if case .queue(.declare(let name, _)) = operations[position].request {
-                name == lines.lines[line].name
+                name == lanes.all[lane].name
             } else {
                 false
             }
         }
-        if !isAsked { ask(client, line, .declare(lines.lines[line].name, lines.lines[line].settings)) }
+        if !isAsked { ask(client, lane, .declare(lanes.all[lane].name, lanes.all[lane].settings)) }
         return nil
     }
 
@@ -123,38 +123,38 @@ extension Simulation {
         send(request, .queue, client: client, session: nil, shard: shard, attempt: attempt, errand: errand)
     }
 
-    func ask(_ client: Int, _ line: Int, _ command: QueueCommand) {
-        send(.queue(command), client, shard: lines.lines[line].shard, .other(line: line))
+    func ask(_ client: Int, _ lane: Int, _ command: QueueCommand) {
+        send(.queue(command), client, shard: lanes.all[lane].shard, .other(lane: lane))
     }
 
     // MARK: Publishing
 
     private func publish(_ client: Int) {
         let workload = swarm.queues.workload
-        let number = draw(client, lines.queueCount)
-        let key: Name = chance(client, workload.keyed) ? lines.keys[draw(client, lines.keys.count)] : ""
-        let line =
+        let number = draw(client, lanes.queueCount)
+        let key: Name = chance(client, workload.keyed) ? lanes.keys[draw(client, lanes.keys.count)] : ""
+        let lane =
             key.byteCount > 0
-            ? lines.line(ofQueue: number, key: key)
-            : lines.line(ofQueue: number, turn: clients[client].random.below(64))
-        let declares = !agent(client).isDeclared[line] && chance(client, 5)
-        guard declares || ready(line, client) != nil else { return }
-        let shard = lines.lines[line].shard
-        if let known = checkers.queues[shard].line(lines.lines[line].name),
-            checkers.queues[shard].lines[known].live.count >= swarm.queues.backlog
+            ? lanes.lane(ofQueue: number, key: key)
+            : lanes.lane(ofQueue: number, turn: clients[client].random.below(64))
+        let declares = !agent(client).isDeclared[lane] && chance(client, 5)
+        guard declares || ready(lane, client) != nil else { return }
+        let shard = lanes.all[lane].shard
+        if let known = checkers.queues[shard].lane(lanes.all[lane].name),
+            checkers.queues[shard].lanes[known].live.count >= swarm.queues.backlog
         {
             return
         }
         let count = chance(client, 80) ? 1 : 2 + draw(client, 5)
         var publish = Publish(
-            queue: lines.lines[line].name,
+            queue: lanes.all[lane].name,
             messages: (0..<count).map { _ in drawMessage(client, key, shard) },
             declares: declares,
-            lanes: declares || chance(client, 20) ? 0 : agent(client).lanes[line]
+            lanes: declares || chance(client, 20) ? 0 : agent(client).laneCounts[lane]
         )
         if chance(client, workload.sequenced) {
-            let sequence = agent(client).sequences[line] + 1
-            clients[client].agent?.sequences[line] = sequence
+            let sequence = agent(client).sequences[lane] + 1
+            clients[client].agent?.sequences[lane] = sequence
             publish.producer = ProducerSequence(producer: agent(client).producer, sequence: sequence)
         }
         if chance(client, workload.guarded) {
@@ -162,15 +162,15 @@ extension Simulation {
             let isStale = chance(client, 50)
             publish.guardedBy = LockGuard(namespace: "default", name: "lock0", token: 1, isStale: isStale)
         }
-        send(.queue(.publish(publish)), client, shard: shard, .publish(line: line))
+        send(.queue(.publish(publish)), client, shard: shard, .publish(lane: lane))
     }
 
     private func drawMessage(_ client: Int, _ key: Name, _ shard: Int) -> PublishMessage {
         let workload = swarm.queues.workload
         var message = PublishMessage(body: drawBody(client), key: key)
         if chance(client, workload.prioritised) { message.priority = [1, 4, 9][draw(client, 3)] }
-        if chance(client, workload.tenants) { message.tenant = lines.tenants[draw(client, lines.tenants.count)] }
-        if chance(client, workload.named) { message.dedup = lines.dedups[draw(client, lines.dedups.count)] }
+        if chance(client, workload.tenants) { message.tenant = lanes.tenants[draw(client, lanes.tenants.count)] }
+        if chance(client, workload.named) { message.dedup = lanes.dedups[draw(client, lanes.dedups.count)] }
         if chance(client, workload.mortal) { message.ttlMilliseconds = 200 + clients[client].random.below(4_000) }
         if chance(client, 10) {
             message.headers = [MessageHeader(name: "n", value: [0, 255, UInt8(truncatingIfNeeded: client)])]
@@ -199,32 +199,32 @@ extension Simulation {
     // MARK: Receiving
 
     private func receive(_ client: Int) {
-        guard let line = someLine(client) else { return }
-        let shard = lines.lines[line].shard
+        guard let lane = someLane(client) else { return }
+        let shard = lanes.all[lane].shard
         let consumer =
             chance(client, swarm.queues.workload.withConsumer) ? someConsumer(client, in: shard) : nil
         let isWaiting = clients[client].outstanding.contains {
-            if case .receive(line, _) = operations[$0].errand { operations[$0].request.mayWait } else { false }
+            if case .receive(lane, _) = operations[$0].errand { operations[$0].request.mayWait } else { false }
         }
         let waits = !isWaiting && chance(client, swarm.queues.workload.waits)
-        let needsLease = lines.lines[line].isDeadLetter || chance(client, 40)
+        let needsLease = lanes.all[lane].isDeadLetter || chance(client, 40)
         let receive = Receive(
-            queue: lines.lines[line].name,
+            queue: lanes.all[lane].name,
             consumer: consumer.map { agent(client).consumers[$0].open.id } ?? "",
             count: 1 + clients[client].random.below(8),
             maxBytes: chance(client, 20) ? 50 + clients[client].random.below(400) : 0,
             leaseMilliseconds: needsLease ? 300 + clients[client].random.below(3_000) : 0,
             waitMilliseconds: waits ? 100 + clients[client].random.below(3_000) : 0,
-            lanes: chance(client, 50) ? agent(client).lanes[line] : 0
+            lanes: chance(client, 50) ? agent(client).laneCounts[lane] : 0
         )
-        send(.queue(.receive(receive)), client, shard: shard, .receive(line: line, consumer: consumer))
+        send(.queue(.receive(receive)), client, shard: shard, .receive(lane: lane, consumer: consumer))
     }
 
     private func cancelSomeWait(_ client: Int) {
         let waiting = clients[client].outstanding.first {
             operations[$0].request.mayWait && operations[$0].node == clients[client].node
         }
-        guard let waiting, case .receive(let line, _) = operations[waiting].errand else { return }
+        guard let waiting, case .receive(let lane, _) = operations[waiting].errand else { return }
         send(
             operations[waiting].request,
             .cancel,
@@ -232,7 +232,7 @@ extension Simulation {
             session: nil,
             shard: operations[waiting].shard,
             target: waiting,
-            errand: .other(line: line)
+            errand: .other(lane: lane)
         )
     }
 
@@ -242,25 +242,25 @@ extension Simulation {
         let agent = agent(client)
         if !agent.spent.isEmpty, chance(client, 6) {
             let spent = agent.spent[draw(client, agent.spent.count)]
-            return sendSettle([spent.receipt], spent.line, drawSettlement(client), client)
+            return sendSettle([spent.receipt], spent.lane, drawSettlement(client), client)
         }
         let free = agent.held.indices.filter { !agent.held[$0].isBusy }
         guard !free.isEmpty else { return }
-        let line = agent.held[free[draw(client, free.count)]].line
+        let lane = agent.held[free[draw(client, free.count)]].lane
         let several = chance(client, 70)
         let settlement = drawSettlement(client)
         var receipts: [Receipt] = []
-        for position in free where agent.held[position].line == line && (several || receipts.isEmpty) {
+        for position in free where agent.held[position].lane == lane && (several || receipts.isEmpty) {
             receipts.append(agent.held[position].receipt)
             clients[client].agent?.held[position].isBusy = true
             clients[client].agent?.held[position].isRelied = false
         }
-        sendSettle(receipts, line, settlement, client)
+        sendSettle(receipts, lane, settlement, client)
     }
 
-    func sendSettle(_ receipts: [Receipt], _ line: Int, _ settlement: Settlement, _ client: Int) {
-        let settle = Settle(queue: lines.lines[line].name, receipts: receipts, settlement: settlement)
-        send(.queue(.settle(settle)), client, shard: lines.lines[line].shard, .settle(line: line))
+    func sendSettle(_ receipts: [Receipt], _ lane: Int, _ settlement: Settlement, _ client: Int) {
+        let settle = Settle(queue: lanes.all[lane].name, receipts: receipts, settlement: settlement)
+        send(.queue(.settle(settle)), client, shard: lanes.all[lane].shard, .settle(lane: lane))
     }
 
     private func drawSettlement(_ client: Int) -> Settlement {

@@ -5,25 +5,25 @@ import Replica
 
 /// What happens at one moment of the simulated world.
 enum Event {
-    /// A node drains its mailbox. `life` tells a node's processes apart: events of an earlier one are void.
-    case turn(node: Int, life: UInt32)
-    case tick(node: Int, life: UInt32)
+    /// A node drains its mailbox. `incarnation` tells a node's processes apart: events of an earlier one are void.
+    case turn(node: Int, incarnation: UInt32)
+    case tick(node: Int, incarnation: UInt32)
     case deliver(from: Int, to: Int, generation: UInt32, frame: [PeerMessage])
     /// A peer that has heard nothing over this connection for too long closes it.
     case connectionIdle(pair: Int, generation: UInt32)
     case connect(pair: Int)
-    case diskDone(node: Int, life: UInt32, batch: UInt64)
-    case snapshotWritten(node: Int, life: UInt32, shard: Int)
-    case snapshotInPlace(node: Int, life: UInt32, shard: Int)
-    case bodiesRead(node: Int, life: UInt32, shard: Int, BodyRead)
+    case diskDone(node: Int, incarnation: UInt32, batch: UInt64)
+    case snapshotWritten(node: Int, incarnation: UInt32, shard: Int)
+    case snapshotInPlace(node: Int, incarnation: UInt32, shard: Int)
+    case bodiesRead(node: Int, incarnation: UInt32, shard: Int, BodyRead)
     case restart(node: Int)
     case resume(node: Int)
     case client(Int)
-    case clientRequest(node: Int, life: UInt32, operation: Int)
-    case clientCancel(node: Int, life: UInt32, operation: Int)
+    case clientRequest(node: Int, incarnation: UInt32, operation: Int)
+    case clientCancel(node: Int, incarnation: UInt32, operation: Int)
     case clientAnswer(operation: Int, ClientAnswer)
     case cacheClient(Int)
-    case cacheCall(node: Int, life: UInt32, call: Int)
+    case cacheCall(node: Int, incarnation: UInt32, call: Int)
     /// Nil: the node died, or does not answer.
     case cacheAnswer(call: Int, CacheCallResult?)
     case nemesis

@@ -24,11 +24,11 @@ final class SimCache {
     var tick: UInt64 = 1
     var isShedding = false
 
-    init(node: NodeID, life: UInt32, swarm: Swarm, configuration: RequestorConfiguration) {
+    init(node: NodeID, incarnation: UInt32, swarm: Swarm, configuration: RequestorConfiguration) {
         stripes = (0..<swarm.shards).map { SimStripe(shard: ShardID(UInt16($0)), configuration: configuration) }
         keeper = LeaseKeeper(
             node: node,
-            incarnation: UInt64(life) << 20,
+            incarnation: UInt64(incarnation) << 20,
             duration: swarm.cache.keeper,
             interval: swarm.cache.renewal
         )

@@ -41,7 +41,7 @@ struct SimDisk {
     /// Outlives the process, like the file that a snapshot gathers in.
     var receiving: [Receiving?]
     /// Rises with each start; synced at once.
-    var incarnation: UInt64 = 0
+    var starts: UInt64 = 0
     /// What is synced, as the observer knows it.
     private(set) var durable: [ShadowLog]
     /// Operations written and not yet synced.

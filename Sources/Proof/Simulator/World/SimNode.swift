@@ -74,7 +74,7 @@ final class SimNode {
     let id: NodeID
     var condition = NodeCondition.down
     /// Counts process starts; events of earlier processes are void.
-    var life: UInt32 = 0
+    var incarnation: UInt32 = 0
     var clock: SimClock
     /// Since when the node's machine stands still, and its clock with it.
     var clockStoppedAt: WorldTime?

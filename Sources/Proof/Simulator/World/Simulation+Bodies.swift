@@ -96,14 +96,14 @@ extension Simulation {
             )
             let delay = random.interval(from: .microseconds(50), to: .milliseconds(20)) + node.syncDelay
             queue.schedule(
-                .bodiesRead(node: node.index, life: node.life, shard: host.shard, read),
+                .bodiesRead(node: node.index, incarnation: node.incarnation, shard: host.shard, read),
                 at: now + delay
             )
         }
     }
 
-    func bodiesRead(_ node: SimNode, _ life: UInt32, _ shard: Int, _ read: BodyRead) {
-        guard node.life == life, node.isUp else { return }
+    func bodiesRead(_ node: SimNode, _ incarnation: UInt32, _ shard: Int, _ read: BodyRead) {
+        guard node.incarnation == incarnation, node.isUp else { return }
         post(.bodiesRead(shard: shard, read), to: node)
     }
 

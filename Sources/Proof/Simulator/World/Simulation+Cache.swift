@@ -12,14 +12,14 @@ extension Simulation {
     func startCache(_ node: SimNode) {
         guard swarm.cache.clients > 0 else { return }
         // Not an origin that the router's requests have.
-        let origin = 1 << 63 | UInt64(node.index + 1) << 32 | UInt64(node.life)
+        let origin = 1 << 63 | UInt64(node.index + 1) << 32 | UInt64(node.incarnation)
         var configuration = RequestorConfiguration(origin: origin, policy: swarm.cache.policy)
         configuration.resendInterval = swarm.cache.resendInterval
         configuration.flushInterval = swarm.cache.flushInterval
         #if PLANTED_BUGS
             configuration.plantedBug = options.plantedCacheBug
         #endif
-        node.cache = SimCache(node: node.id, life: node.life, swarm: swarm, configuration: configuration)
+        node.cache = SimCache(node: node.id, incarnation: node.incarnation, swarm: swarm, configuration: configuration)
     }
 
     // MARK: Steps
@@ -108,9 +108,9 @@ extension Simulation {
                 node.outgoing[SimNode.index(of: envelope.to.node)].append(.cacheNotice(shard, envelope))
             }
         }
-        for member in effects.accusations {
-            probes.hit(.cacheAccused)
-            ask(.accuse(member), Self.nobody, node, local)
+        for member in effects.suspects {
+            probes.hit(.cacheSuspected)
+            ask(.suspect(member), Self.nobody, node, local)
         }
         if let view = effects.cacheView {
             for other in nodes where other !== node { node.outgoing[other.index].append(.cacheView(view)) }

@@ -25,9 +25,9 @@ extension Simulation {
         }
         if recovered.wasTorn { probes.hit(.tornTailCut) }
         if recovered.survivedUnsynced { probes.hit(.unsyncedRecordSurvived) }
-        node.life += 1
+        node.incarnation += 1
         node.condition = .running
-        node.disk.incarnation += 1
+        node.disk.starts += 1
         let local = node.clock.local(now)
         node.replicas.removeAll()
         for (shard, found) in recovered.shards.enumerated() {
@@ -41,8 +41,8 @@ extension Simulation {
         node.inbox.removeAll()
         node.isTurnScheduled = false
         trace.note(1, UInt64(node.index), now.nanoseconds)
-        note(node.index, "starts, incarnation \(node.disk.incarnation)")
-        queue.schedule(.tick(node: node.index, life: node.life), at: now)
+        note(node.index, "starts, incarnation \(node.disk.starts)")
+        queue.schedule(.tick(node: node.index, incarnation: node.incarnation), at: now)
         for other in nodes where other !== node && other.isUp { requestConnection(node.index, other.index) }
     }
 
@@ -130,7 +130,7 @@ extension Simulation {
     }
 
     private func routerConfiguration(_ node: SimNode) -> RouterConfiguration {
-        let origin = UInt64(node.index + 1) << 32 | UInt64(node.life)
+        let origin = UInt64(node.index + 1) << 32 | UInt64(node.incarnation)
         var configuration = RouterConfiguration(
             node: node.id,
             origin: origin,
@@ -168,7 +168,7 @@ extension Simulation {
         trace.note(2, UInt64(node.index), now.nanoseconds)
         note(node.index, why)
         node.condition = .down
-        node.life += 1
+        node.incarnation += 1
         node.replicas.removeAll()
         node.inbox.removeAll()
         node.router = nil
@@ -222,8 +222,8 @@ extension Simulation {
 
     // MARK: The disk
 
-    func diskDone(_ node: SimNode, _ life: UInt32, _ batch: UInt64) {
-        guard node.life == life, node.isUp else { return }
+    func diskDone(_ node: SimNode, _ incarnation: UInt32, _ batch: UInt64) {
+        guard node.incarnation == incarnation, node.isUp else { return }
         if node.isDiskFull {
             // The write fails for want of space: the process ends, as after any write that fails.
             kill(node)
@@ -233,8 +233,10 @@ extension Simulation {
         post(.batchSynced(batch), to: node)
     }
 
-    func snapshotWritten(_ node: SimNode, _ life: UInt32, _ shard: Int) {
-        guard node.life == life, node.isUp, let snapshot = node.replicas[shard].snapshotJob else { return }
+    func snapshotWritten(_ node: SimNode, _ incarnation: UInt32, _ shard: Int) {
+        guard node.incarnation == incarnation, node.isUp, let snapshot = node.replicas[shard].snapshotJob else {
+            return
+        }
         node.replicas[shard].snapshotJob = nil
         node.disk.install(snapshot, shard: shard)
         post(.snapshotWritten(shard: shard, snapshot), to: node)
@@ -242,11 +244,14 @@ extension Simulation {
 
     // MARK: Mailbox
 
-    func tick(_ node: SimNode, _ life: UInt32) {
-        guard node.life == life, node.isUp else { return }
+    func tick(_ node: SimNode, _ incarnation: UInt32) {
+        guard node.incarnation == incarnation, node.isUp else { return }
         // A process that is stopped misses its timers but has one of them due when it goes on.
         if node.condition == .running || node.inbox.isEmpty { post(.tick, to: node) }
-        queue.schedule(.tick(node: node.index, life: life), at: now + node.clock.worldInterval(tickInterval))
+        queue.schedule(
+            .tick(node: node.index, incarnation: incarnation),
+            at: now + node.clock.worldInterval(tickInterval)
+        )
     }
 
     private var tickInterval: Interval { min(swarm.heartbeat / 2, .milliseconds(20)) }
@@ -259,6 +264,6 @@ extension Simulation {
     func scheduleTurn(_ node: SimNode) {
         guard !node.isTurnScheduled, node.condition == .running else { return }
         node.isTurnScheduled = true
-        queue.schedule(.turn(node: node.index, life: node.life), at: now + swarm.turnDelay)
+        queue.schedule(.turn(node: node.index, incarnation: node.incarnation), at: now + swarm.turnDelay)
     }
 }

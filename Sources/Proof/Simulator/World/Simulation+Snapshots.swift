@@ -21,7 +21,10 @@ extension Simulation {
             remember(bodies, of: metadata, shard, node)
             node.replicas[shard].snapshotJob = SimDisk.Snapshot(metadata: metadata, bytes: bytes, bodies: bodies)
             let delay = random.interval(from: .milliseconds(1), to: .milliseconds(60)) + node.syncDelay
-            queue.schedule(.snapshotWritten(node: node.index, life: node.life, shard: shard), at: now + delay)
+            queue.schedule(
+                .snapshotWritten(node: node.index, incarnation: node.incarnation, shard: shard),
+                at: now + delay
+            )
         }
         // File work is not done in the turn that asks for it.
         for read in effects.snapshotReads { post(.snapshotRead(shard: shard, read), to: node) }
@@ -82,11 +85,13 @@ extension Simulation {
         node.replicas[shard].installing = (store.from, snapshot)
         // On the helper thread, behind whatever else is there: much may change meanwhile.
         let delay = random.interval(from: .milliseconds(1), to: .milliseconds(400)) + node.syncDelay
-        queue.schedule(.snapshotInPlace(node: node.index, life: node.life, shard: shard), at: now + delay)
+        queue.schedule(.snapshotInPlace(node: node.index, incarnation: node.incarnation, shard: shard), at: now + delay)
     }
 
-    func snapshotInPlace(_ node: SimNode, _ life: UInt32, _ shard: Int) {
-        guard node.life == life, node.isUp, let (from, snapshot) = node.replicas[shard].installing else { return }
+    func snapshotInPlace(_ node: SimNode, _ incarnation: UInt32, _ shard: Int) {
+        guard node.incarnation == incarnation, node.isUp, let (from, snapshot) = node.replicas[shard].installing else {
+            return
+        }
         node.replicas[shard].installing = nil
         node.disk.install(snapshot, shard: shard)
         post(.snapshotInstalled(shard: shard, from: from, snapshot), to: node)

@@ -11,8 +11,8 @@ extension Simulation {
     /// When the world began, in milliseconds since 1970.
     private static let epoch: UInt64 = 1_700_000_000_000
 
-    func turn(_ node: SimNode, _ life: UInt32) {
-        guard node.life == life else { return }
+    func turn(_ node: SimNode, _ incarnation: UInt32) {
+        guard node.incarnation == incarnation else { return }
         node.isTurnScheduled = false
         guard node.condition == .running else { return }
         let local = node.clock.local(now)
@@ -233,6 +233,6 @@ extension Simulation {
         guard let batch = node.log.begin(), let number = node.log.inFlight else { return }
         node.disk.write(batch)
         let delay = random.interval(from: swarm.syncMin, to: swarm.syncMax) + node.syncDelay
-        queue.schedule(.diskDone(node: node.index, life: node.life, batch: number), at: now + delay)
+        queue.schedule(.diskDone(node: node.index, incarnation: node.incarnation, batch: number), at: now + delay)
     }
 }

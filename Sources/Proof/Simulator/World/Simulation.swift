@@ -48,7 +48,7 @@ package final class Simulation {
     let options: SimulationOptions
     let swarm: Swarm
     let names: NameTable
-    let lines: LineTable
+    let lanes: LaneTable
     @exclusivity(unchecked) var now = WorldTime.zero
     @exclusivity(unchecked) var queue = EventQueue()
     @exclusivity(unchecked) var network: SimNetwork
@@ -79,7 +79,7 @@ package final class Simulation {
         var swarmRandom = SeededRandom(seed: seeds.next())
         swarm = options.scenario.configure(&swarmRandom)
         names = NameTable(swarm: swarm)
-        lines = LineTable(swarm: swarm)
+        lanes = LaneTable(swarm: swarm)
         network = SimNetwork(
             nodeCount: swarm.nodes,
             random: SeededRandom(seed: seeds.next()),
@@ -106,7 +106,7 @@ package final class Simulation {
             )
         }
         addCacheClients()
-        guard lines.queueCount > 0 else { return }
+        guard lanes.queueCount > 0 else { return }
         for index in swarm.clients..<(swarm.clients + swarm.queues.clients) {
             var client = SimClient(
                 index: index,
@@ -114,7 +114,7 @@ package final class Simulation {
                 clock: makeClock(),
                 random: SeededRandom(seed: seeds.next())
             )
-            client.agent = QueueAgent(client: index, lines: lines)
+            client.agent = QueueAgent(client: index, lanes: lanes)
             clients.append(client)
         }
     }
@@ -157,23 +157,25 @@ package final class Simulation {
 
     private func handle(_ event: Event) {
         switch event {
-        case .turn(let node, let life): turn(nodes[node], life)
-        case .tick(let node, let life): tick(nodes[node], life)
+        case .turn(let node, let incarnation): turn(nodes[node], incarnation)
+        case .tick(let node, let incarnation): tick(nodes[node], incarnation)
         case .deliver(let from, let to, let generation, let frame): deliver(frame, from: from, to: to, generation)
         case .connectionIdle(let pair, let generation): checkIdle(pair, generation)
         case .connect(let pair): connect(pair)
-        case .diskDone(let node, let life, let batch): diskDone(nodes[node], life, batch)
-        case .snapshotWritten(let node, let life, let shard): snapshotWritten(nodes[node], life, shard)
-        case .snapshotInPlace(let node, let life, let shard): snapshotInPlace(nodes[node], life, shard)
-        case .bodiesRead(let node, let life, let shard, let read): bodiesRead(nodes[node], life, shard, read)
+        case .diskDone(let node, let incarnation, let batch): diskDone(nodes[node], incarnation, batch)
+        case .snapshotWritten(let node, let incarnation, let shard): snapshotWritten(nodes[node], incarnation, shard)
+        case .snapshotInPlace(let node, let incarnation, let shard): snapshotInPlace(nodes[node], incarnation, shard)
+        case .bodiesRead(let node, let incarnation, let shard, let read):
+            bodiesRead(nodes[node], incarnation, shard, read)
         case .restart(let node): restart(nodes[node])
         case .resume(let node): resume(nodes[node])
         case .client(let client): wake(client)
-        case .clientRequest(let node, let life, let operation): arrive(operation, at: nodes[node], life)
-        case .clientCancel(let node, let life, let operation): arriveCancel(operation, at: nodes[node], life)
+        case .clientRequest(let node, let incarnation, let operation): arrive(operation, at: nodes[node], incarnation)
+        case .clientCancel(let node, let incarnation, let operation):
+            arriveCancel(operation, at: nodes[node], incarnation)
         case .clientAnswer(let operation, let answer): answered(operation, answer)
         case .cacheClient(let client): wakeCacheClient(client)
-        case .cacheCall(let node, let life, let call): arriveCacheCall(call, at: nodes[node], life)
+        case .cacheCall(let node, let incarnation, let call): arriveCacheCall(call, at: nodes[node], incarnation)
         case .cacheAnswer(let call, let result): cacheAnswered(call, result)
         case .nemesis: nemesisActs()
         case .faultEnds(let fault): endFault(fault)

@@ -10,7 +10,7 @@ package struct QueueSwarm: Sendable {
     package var clients = 0
     package var limits = QueueLimits()
     package var consumerTTL: UInt64 = 2_000
-    /// A client publishes nothing more to a line with so many messages.
+    /// A client publishes nothing more to a lane with so many messages.
     package var backlog = 60
     package var thinkMin = Interval.milliseconds(20)
     package var thinkMax = Interval.milliseconds(200)

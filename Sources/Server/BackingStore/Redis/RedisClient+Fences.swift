@@ -121,7 +121,7 @@ extension RedisClient {
         } else {
             fence.isLost = false
             if !source.isAsked, let dataID = source.dataID, dataID != fence.dataID {
-                if let known = fence.dataID, !MemoryMark.isSameData(Array(known.utf8), Array(dataID.utf8)) {
+                if let known = fence.dataID, !BackingStoreMark.isSameData(Array(known.utf8), Array(dataID.utf8)) {
                     lose(shard, .restarted)
                 }
                 fence.dataID = dataID

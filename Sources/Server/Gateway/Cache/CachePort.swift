@@ -194,7 +194,7 @@ package enum CacheFailure: Error, Sendable, Equatable {
     /// Certainly a part of it was done, and not all.
     case partly(reason: String)
     /// Redis cannot be reached.
-    case memoryDown(reason: String)
+    case backingStoreDown(reason: String)
     /// This node does not serve the cache (`roles`).
     case disabled
 }

@@ -24,7 +24,8 @@ extension RefusalText {
                 code: "busy",
                 detail: "too much waits to be written back to the memory; nothing was done, try again shortly"
             )
-        case .memoryDown: self.init(code: "backend_down", detail: Self.memoryDown("the memory cannot be reached"))
+        case .backingStoreDown:
+            self.init(code: "backend_down", detail: Self.backingStoreDown("the memory cannot be reached"))
         }
     }
 
@@ -39,10 +40,10 @@ extension RefusalText {
                 detail: "\(reason); the outcome is unknown: read the key to see whether it was done"
             )
         case .partly(let reason): self.init(code: "partly_done", detail: "\(reason); the rest was done")
-        case .memoryDown(let reason): self.init(code: "backend_down", detail: Self.memoryDown(reason))
+        case .backingStoreDown(let reason): self.init(code: "backend_down", detail: Self.backingStoreDown(reason))
         case .disabled: self.init(code: "invalid", detail: "this node does not serve the cache (roles)")
         }
     }
 
-    private static func memoryDown(_ reason: String) -> String { "\(reason); nothing was done, try again" }
+    private static func backingStoreDown(_ reason: String) -> String { "\(reason); nothing was done, try again" }
 }

@@ -28,7 +28,7 @@ extension QueueService {
             let lanes = LaneMap(queue: name, lanes: Int(clamping: settings.lanes))
             // The first lane is there: what fails from here on leaves something behind.
             let begun = Self.begun("the queue's first lane was made", completion)
-            self.put(Array(lanes.lines.dropFirst()), settings, timeout, begun) {
+            self.put(Array(lanes.names.dropFirst()), settings, timeout, begun) {
                 self.provide(deadLettersOf: name, settings, timeout, begun) {
                     completion(.declared(created: created))
                 }
@@ -131,7 +131,7 @@ extension QueueService {
         _ timeout: Interval?,
         _ completion: @escaping Completion
     ) {
-        let lines = LaneMap(queue: name, lanes: Int(clamping: settings.lanes)).lines
+        let lines = LaneMap(queue: name, lanes: Int(clamping: settings.lanes)).names
         let isOne = old == 1 && settings.lanes == 1
         let begun = isOne ? completion : Self.begun("a part of its lanes was changed", completion)
         put(Array(lines[Int(clamping: old)...]), settings, timeout, completion) {
@@ -152,7 +152,7 @@ extension QueueService {
     /// The first lane goes last: as long as it is there, an interrupted deletion can be repeated.
     func delete(_ name: Name, _ timeout: Interval?, _ completion: @escaping Completion) {
         look(at: name, timeout, completion) { view in
-            let lines = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).lines
+            let lines = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names
             self.gather(lines.dropFirst().map { .delete($0) }, timeout) { responses in
                 let present = responses.filter { !$0.isNoQueue }
                 if let failure = present.failure(of: "the deletion") { return completion(.failed(failure)) }
@@ -195,7 +195,7 @@ extension QueueService {
     ) {
         look(at: name, timeout, completion) { view in
             let lanes = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes))
-            self.gather(lanes.lines.map(command), timeout) { responses in
+            self.gather(lanes.names.map(command), timeout) { responses in
                 completion(responses.failure(of: what).map { .failed($0) } ?? result(responses))
             }
         }
@@ -209,9 +209,9 @@ extension QueueService {
             let lanes = LaneMap(queue: redrive.queue, lanes: Int(clamping: view.settings.lanes))
             let parts = (0..<lanes.lanes).map { lane in
                 var part = redrive
-                part.queue = lanes.line(lane)
+                part.queue = lanes.name(of: lane)
                 if redrive.target.byteCount > 0 {
-                    part.target = LaneMap(queue: redrive.target, lanes: lanes.lanes).line(lane)
+                    part.target = LaneMap(queue: redrive.target, lanes: lanes.lanes).name(of: lane)
                 }
                 if redrive.rate > 0 { part.rate = max(1, redrive.rate / UInt64(lanes.lanes)) }
                 return part
@@ -244,7 +244,7 @@ extension QueueService {
     func cancel(_ name: Name, _ id: QueueMessageID, _ timeout: Interval?, _ completion: @escaping Completion) {
         look(at: name, timeout, completion) { view in
             guard UInt64(id.lane) < view.settings.lanes else { return completion(.cancelled(.notFound)) }
-            let line = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).line(Int(id.lane))
+            let line = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).name(of: Int(id.lane))
             self.port.submit(.queue(.cancelMessage(line, id.id)), timeout: timeout) { response in
                 guard case .messageCancelled(let outcome) = response.queueResponse else {
                     return completion(.failed(response.ofQueue))

@@ -90,7 +90,7 @@ private final class LanePublish {
         outstanding = groups.count
         for (lane, positions) in groups.sorted(by: { $0.key < $1.key }) {
             var part = publish
-            part.queue = map.line(lane)
+            part.queue = map.name(of: lane)
             part.messages = positions.map { publish.messages[$0] }
             part.lanes = UInt64(map.lanes)
             part.declares = publish.declares && lane == 0

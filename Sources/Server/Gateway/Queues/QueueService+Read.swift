@@ -8,7 +8,7 @@ extension QueueService {
     func stats(_ name: Name, _ timeout: Interval?, _ completion: @escaping Completion) {
         find(name, timeout, completion) { view in
             guard var view else { return completion(.stats(nil)) }
-            let lines = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).lines.dropFirst()
+            let lines = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names.dropFirst()
             self.views(of: Array(lines), timeout, completion) { others in
                 for other in others { view.add(other) }
                 completion(.stats(view))
@@ -63,7 +63,7 @@ extension QueueService {
         _ completion: @escaping Completion
     ) {
         look(at: name, timeout, completion) { view in
-            let lines = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).lines
+            let lines = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names
             var peek = Peek(lines: lines, state: state, limit: max(0, limit), timeout: timeout)
             guard let id else {
                 peek.todo = lines.indices.map { ($0, nil) }
@@ -151,7 +151,7 @@ extension QueueService {
     func message(_ name: Name, _ id: QueueMessageID, _ timeout: Interval?, _ completion: @escaping Completion) {
         look(at: name, timeout, completion) { view in
             guard UInt64(id.lane) < view.settings.lanes else { return completion(.message(nil)) }
-            let line = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).line(Int(id.lane))
+            let line = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).name(of: Int(id.lane))
             self.ask([.message(line, id.id)], timeout, completion) { answers in
                 completion(.message(answers.first?.peeked(in: Int(id.lane)).first))
             }
@@ -201,14 +201,14 @@ extension QueueService {
         var lanes: [Name: QueueView] = [:]
         for view in views where view.name.queue != view.name { lanes[view.name] = view }
         let wanted = queues.flatMap { view in
-            LaneMap(queue: view.name, lanes: Int(clamping: view.settings.lanes)).lines.dropFirst()
+            LaneMap(queue: view.name, lanes: Int(clamping: view.settings.lanes)).names.dropFirst()
         }
         self.views(of: wanted.filter { lanes[$0] == nil }, timeout, completion) { missing in
             for view in missing { lanes[view.name] = view }
             then(
                 queues.map { queue in
                     var whole = queue
-                    let lines = LaneMap(queue: queue.name, lanes: Int(clamping: queue.settings.lanes)).lines
+                    let lines = LaneMap(queue: queue.name, lanes: Int(clamping: queue.settings.lanes)).names
                     for line in lines.dropFirst() { if let lane = lanes[line] { whole.add(lane) } }
                     return whole
                 }

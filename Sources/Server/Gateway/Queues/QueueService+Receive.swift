@@ -83,7 +83,7 @@ final class Receiving {
 
     private func part(_ lane: Int, milliseconds: UInt64) -> Request {
         var part = receive
-        part.queue = lanes.line(lane)
+        part.queue = lanes.name(of: lane)
         part.lanes = UInt64(lanes.lanes)
         part.waitMilliseconds = milliseconds
         part.count = receive.count - min(taken, receive.count)

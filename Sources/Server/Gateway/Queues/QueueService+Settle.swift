@@ -26,10 +26,10 @@ extension QueueService {
         var parts: [(positions: [Int], command: QueueCommand)] = []
         for (lane, positions) in groups.sorted(by: { $0.key < $1.key }) where Int(lane) < QueueLimits.lanes {
             var part = settle
-            part.queue = map.line(Int(lane))
+            part.queue = map.name(of: Int(lane))
             let tag = Receipt.tag(of: part.queue)
             // The first lane is asked in any case: it knows whether there is such a queue.
-            let own = lane == 0 ? positions : positions.filter { settle.receipts[$0].line == tag }
+            let own = lane == 0 ? positions : positions.filter { settle.receipts[$0].tag == tag }
             guard !own.isEmpty else { continue }
             part.receipts = own.map { settle.receipts[$0] }
             parts.append((own, .settle(part)))

@@ -92,8 +92,8 @@ package final class QueueService {
     /// The shards of a queue's lanes, each once.
     func shards(of map: LaneMap) -> [ShardID] {
         var found: [ShardID] = []
-        for line in map.lines {
-            let shard = QueuePlacement.shard(ofLine: line, count: port.shardCount)
+        for line in map.names {
+            let shard = QueuePlacement.shard(ofLane: line, count: port.shardCount)
             if !found.contains(shard) { found.append(shard) }
         }
         return found

@@ -236,7 +236,7 @@ extension CacheFailure {
         switch failure {
         case .busy(let reason): self = .busy(reason: reason)
         case .unavailable(let reason): self = .unavailable(reason: reason)
-        case .memoryDown(let reason): self = .memoryDown(reason: reason)
+        case .backingStoreDown(let reason): self = .backingStoreDown(reason: reason)
         case .unknown(let reason): self = .unknown(reason: reason)
         }
     }

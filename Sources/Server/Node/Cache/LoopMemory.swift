@@ -38,7 +38,7 @@ final class LoopMemory {
         loop.hosted[Int(shard.rawValue)]?.replica.cacheStamp(now) ?? 0
     }
 
-    func step(_ shard: ShardID, _ input: MemoryInput) { loop.step(shard, .cache(.memory(input))) }
+    func step(_ shard: ShardID, _ input: BackingStoreInput) { loop.step(shard, .cache(.backingStore(input))) }
 
     /// Whether this node still leads as it did.
     func isCurrent(_ found: ShardMemory) -> Bool {
@@ -90,12 +90,12 @@ final class LoopMemory {
 
     func carry(_ hosted: HostedReplica, _ now: Instant) {
         let effects = hosted.effects
-        guard !effects.cacheFills.isEmpty || !effects.dirtyKeys.isEmpty || !effects.memoryWalks.isEmpty,
+        guard !effects.cacheFills.isEmpty || !effects.dirtyKeys.isEmpty || !effects.backingStoreWalks.isEmpty,
             let found = current(hosted, now)
         else { return }
         for fill in effects.cacheFills { found.fill(fill) }
         for key in effects.dirtyKeys { found.queue.note(key, now) }
-        for walk in effects.memoryWalks { MemoryWalker(loop, hosted.shard, found.epoch, walk).begin(self) }
+        for walk in effects.backingStoreWalks { MemoryWalker(loop, hosted.shard, found.epoch, walk).begin(self) }
         if !effects.dirtyKeys.isEmpty { pumpLater(hosted.shard) }
     }
 

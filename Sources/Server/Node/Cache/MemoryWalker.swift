@@ -11,9 +11,9 @@ final class MemoryWalker: Sendable {
     private let loop: ShardLoop
     private let shard: ShardID
     private let epoch: UInt64
-    private let walk: MemoryWalk
+    private let walk: BackingStoreWalk
 
-    init(_ loop: ShardLoop, _ shard: ShardID, _ epoch: UInt64, _ walk: MemoryWalk) {
+    init(_ loop: ShardLoop, _ shard: ShardID, _ epoch: UInt64, _ walk: BackingStoreWalk) {
         self.loop = loop
         self.shard = shard
         self.epoch = epoch
@@ -25,7 +25,7 @@ final class MemoryWalker: Sendable {
         case .count: count(owner, nil, 0)
         case .scan(let number, let count):
             // What stands there from before a FLUSHALL is not named; what has been written since is still held.
-            guard owner.state(shard)?.isMemoryToClear != true else { return end(owner, .page([], next: 0)) }
+            guard owner.state(shard)?.isBackingStoreToClear != true else { return end(owner, .page([], next: 0)) }
             let cursor = owner.walks.cursor(number, of: shard)
             owner.memory.scan(shard, cursor: cursor, count: count) { [self] result in
                 loop.later(shard, epoch) { found in
@@ -42,7 +42,7 @@ final class MemoryWalker: Sendable {
 
     /// Exact while nothing changes; a key that SCAN names twice is counted twice.
     private func count(_ owner: LoopMemory, _ cursor: MemoryCursor?, _ sum: UInt64) {
-        guard let state = owner.state(shard), !state.isMemoryToClear else { return end(owner, .count(0)) }
+        guard let state = owner.state(shard), !state.isBackingStoreToClear else { return end(owner, .count(0)) }
         owner.memory.scan(shard, cursor: cursor, count: Self.pageCount) { [self] result in
             loop.later(shard, epoch) { found in
                 switch result {
@@ -60,5 +60,7 @@ final class MemoryWalker: Sendable {
         }
     }
 
-    private func end(_ owner: LoopMemory, _ result: MemoryWalk.Result) { owner.step(shard, .walked(walk, result)) }
+    private func end(_ owner: LoopMemory, _ result: BackingStoreWalk.Result) {
+        owner.step(shard, .walked(walk, result))
+    }
 }

@@ -23,8 +23,8 @@ package struct ScanCursors {
     /// - Parameter place: as `CacheInquiry.scan` has it; zero: where the shard begins.
     package func cursor(_ shard: ShardID, _ place: UInt64) -> UInt64 {
         let start = UInt64(shard.rawValue) << (placeBits + 1)
-        guard place < CacheInquiry.memoryCursor else {
-            return start | 1 << placeBits | (place - CacheInquiry.memoryCursor)
+        guard place < CacheInquiry.backingStoreCursor else {
+            return start | 1 << placeBits | (place - CacheInquiry.backingStoreCursor)
         }
         return start | place >> (UInt64(CacheStore.cursorBits) - placeBits)
     }
@@ -41,7 +41,7 @@ package struct ScanCursors {
         let short = cursor & (1 << placeBits - 1)
         let isInMemory = cursor & 1 << placeBits != 0
         let place =
-            isInMemory ? CacheInquiry.memoryCursor + short : short << (UInt64(CacheStore.cursorBits) - placeBits)
+            isInMemory ? CacheInquiry.backingStoreCursor + short : short << (UInt64(CacheStore.cursorBits) - placeBits)
         return (ShardID(UInt16(shard)), place)
     }
 }

@@ -10,7 +10,7 @@ import Replica
 extension ShardMemory {
     /// The state as it is when this leader begins, or after Redis lost data: by versions, hence by age.
     func rescan(_ state: CacheState, _ now: Instant) {
-        knownChanges = state.memoryChanges
+        knownChanges = state.backingStoreChanges
         var dirty: [CacheKeyVersion] = []
         var flushed: [CacheKeyVersion] = []
         state.store.forEach { entry in
@@ -25,7 +25,7 @@ extension ShardMemory {
 
     /// Does what can be done now. Called after every change, and on each tick.
     func pump(_ state: CacheState, _ now: Instant) {
-        if state.memoryChanges != knownChanges { rescan(state, now) }
+        if state.backingStoreChanges != knownChanges { rescan(state, now) }
         if let said {
             if said.isApplied(state) {
                 self.said = nil
@@ -38,8 +38,8 @@ extension ShardMemory {
             if now >= until { raise(now) }
         case .raising: break
         case .raised:
-            if state.isMemoryToClear { clear(state, now) } else { clearing = .no }
-            if !state.isMemoryToClear { push(state.store, now) }
+            if state.isBackingStoreToClear { clear(state, now) } else { clearing = .no }
+            if !state.isBackingStoreToClear { push(state.store, now) }
         }
         let store = state.store
         clean.append(contentsOf: queue.settle { store.entry($0, hash: $0.hash) })

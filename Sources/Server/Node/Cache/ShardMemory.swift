@@ -49,7 +49,7 @@ final class ShardMemory {
     }
 
     struct SaidMark {
-        var mark: MemoryMark
+        var mark: BackingStoreMark
         /// Redis may have lost data.
         var isChange: Bool
         /// How many changes the log knew of before.
@@ -57,7 +57,7 @@ final class ShardMemory {
         var at: Instant
 
         func isApplied(_ state: CacheState) -> Bool {
-            state.memory == mark && (!isChange || state.memoryChanges > after)
+            state.backingStore == mark && (!isChange || state.backingStoreChanges > after)
         }
     }
 
@@ -86,11 +86,11 @@ final class ShardMemory {
         case .success(let met):
             fence = .raised
             fenceBackoff = .zero
-            let known = owner.state(shard)?.memory ?? MemoryMark()
-            let mark = MemoryMark(epoch: epoch, runID: Array(met.dataID.utf8))
+            let known = owner.state(shard)?.backingStore ?? BackingStoreMark()
+            let mark = BackingStoreMark(epoch: epoch, runID: Array(met.dataID.utf8))
             switch known.meeting(mark, previous: met.previous, hasServed: hasServed) {
             case _ where isLossUnsaid, .changed:
-                queue.memoryWasLost()
+                queue.backingStoreWasLost()
                 if hasServed { owner.step(shard, .lost) }
                 isLossUnsaid = false
                 say(mark, isChange: true, now)
@@ -118,14 +118,14 @@ final class ShardMemory {
         }
     }
 
-    func say(_ mark: MemoryMark, isChange: Bool, _ now: Instant) {
-        said = SaidMark(mark: mark, isChange: isChange, after: owner.state(shard)?.memoryChanges ?? 0, at: now)
+    func say(_ mark: BackingStoreMark, isChange: Bool, _ now: Instant) {
+        said = SaidMark(mark: mark, isChange: isChange, after: owner.state(shard)?.backingStoreChanges ?? 0, at: now)
         owner.step(shard, isChange ? .changed(mark) : .fenced(mark))
     }
 
     /// Redis lost data, or may have: everything that is held is written anew, and all that was read of it forgotten.
     func lost() {
-        queue.memoryWasLost()
+        queue.backingStoreWasLost()
         owner.step(shard, .lost)
         // Raising the fence removes the evidence, and its answer may be lost on the way.
         isLossUnsaid = true
@@ -167,7 +167,7 @@ final class ShardMemory {
         }
     }
 
-    private func answer(_ fill: CacheFill, _ fetch: MemoryFetch) { owner.step(shard, .fetched(fill, fetch)) }
+    private func answer(_ fill: CacheFill, _ fetch: BackingStoreFetch) { owner.step(shard, .fetched(fill, fetch)) }
 
     func noteFailure(_ reason: String) {
         guard !isFailing else { return }

@@ -262,7 +262,7 @@ package struct WriteBackQueue {
     }
 
     /// Redis may lack what it has confirmed: nothing of that may be said in the log any more.
-    package mutating func memoryWasLost() {
+    package mutating func backingStoreWasLost() {
         let confirmed = (proposed.map(\.entry) + unproposed).map(\.key)
         proposed.removeAll()
         unproposed.removeAll()

@@ -147,9 +147,9 @@ extension ShardLoop {
                 enqueue(.cacheNotice(shard, envelope), to: envelope.to.node)
             }
         }
-        for member in hosted.effects.accusations {
+        for member in hosted.effects.suspects {
             log.warning("a cache does not answer", metadata: ["member": "\(member)", "shard": "\(shard.rawValue)"])
-            submit(.cache(.accuse(member)), to: .system, timeout: nil) { _ in }
+            submit(.cache(.suspect(member)), to: .system, timeout: nil) { _ in }
         }
         if let view = hosted.effects.cacheView {
             for member in context.map.members where member.id != context.node {

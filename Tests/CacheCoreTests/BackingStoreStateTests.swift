@@ -4,11 +4,12 @@ import Primitives
 import Testing
 
 @Suite("The replicated state with another memory behind it")
-struct MemoryStateTests {
+struct BackingStoreStateTests {
     private let key = CacheKey("k")
     private let silent = LineData(value: [2], version: CacheVersion(index: 10, minor: 1))
 
-    /// The key was written at 10; the memory has it, the state does not hold it any longer; all was removed at 20.
+    /// The key was written at 10; the backing store has it, the state does not hold it any longer; all was removed at
+    /// 20.
     private func cleared() -> CacheState {
         var state = CacheState(isWrittenBack: true)
         let set = CacheOperation.set(value: [1], expiry: .never, condition: .always, wantsOld: false)
@@ -52,13 +53,13 @@ struct MemoryStateTests {
 
     @Test("a fence that the log does not know of means that its leader may have found the memory emptied")
     func meeting() {
-        func mark(_ epoch: UInt64, _ run: String = "a") -> MemoryMark {
-            MemoryMark(epoch: epoch, runID: Array(run.utf8))
+        func mark(_ epoch: UInt64, _ run: String = "a") -> BackingStoreMark {
+            BackingStoreMark(epoch: epoch, runID: Array(run.utf8))
         }
         let logged = mark(5)
-        #expect(MemoryMark().meeting(mark(1), previous: nil, hasServed: false) == .changed)
+        #expect(BackingStoreMark().meeting(mark(1), previous: nil, hasServed: false) == .changed)
         func isSame(_ earlier: String, _ later: String) -> Bool {
-            MemoryMark.isSameData(Array(earlier.utf8), Array(later.utf8))
+            BackingStoreMark.isSameData(Array(earlier.utf8), Array(later.utf8))
         }
         // A promoted server forgets after a while that it was a replica.
         #expect(isSame("run:replication", "run") && isSame("run", "run"))
@@ -80,16 +81,18 @@ struct MemoryStateTests {
         let set = CacheOperation.set(value: [1], expiry: .never, condition: .always, wantsOld: false)
         apply(.write(key, set, data: nil, token: 0), 21, &state)
         apply(.flushed([CacheKeyVersion(key, CacheVersion(index: 21))]), 22, &state)
-        let mark = MemoryMark(epoch: 3, runID: [1])
-        apply(.memoryFenced(mark), 23, &state)
-        #expect(state.memory == mark && state.memoryChanges == 0 && state.store.dirtyBytes == 0)
-        apply(.memoryChanged(mark), 24, &state)
-        #expect(state.memoryChanges == 1 && state.store.dirtyBytes > 0)
+        let mark = BackingStoreMark(epoch: 3, runID: [1])
+        apply(.backingStoreFenced(mark), 23, &state)
+        #expect(state.backingStore == mark && state.backingStoreChanges == 0 && state.store.dirtyBytes == 0)
+        apply(.backingStoreChanged(mark), 24, &state)
+        #expect(state.backingStoreChanges == 1 && state.store.dirtyBytes > 0)
     }
 
     @Test("a run id of any length can be logged and read again")
     func longRunID() throws {
-        let command = CacheCommand.memoryChanged(MemoryMark(epoch: 1, runID: Array(repeating: 7, count: 10_000)))
+        let command = CacheCommand.backingStoreChanged(
+            BackingStoreMark(epoch: 1, runID: Array(repeating: 7, count: 10_000))
+        )
         var writer = ByteWriter()
         command.encode(into: &writer)
         var reader = ByteReader(writer.bytes)

@@ -2,12 +2,12 @@
 package import CacheCore
 package import Primitives
 
-/// With Redis as memory: what the leader hears of it, and what it says in the log.
+/// With Redis as backing store: what the leader hears of it, and what it says in the log.
 extension Replica {
     /// Cluster time of the shard, in milliseconds; of a leader.
     package func cacheStamp(_ now: Instant) -> UInt64 { stampBase.stamp(at: now) }
 
-    mutating func memory(_ input: MemoryInput, _ now: Instant, _ effects: inout ReplicaEffects) {
+    mutating func backingStore(_ input: BackingStoreInput, _ now: Instant, _ effects: inout ReplicaEffects) {
         switch input {
         case .fetched(let fill, let fetch):
             guard fill.epoch == home.epoch else { return }
@@ -21,17 +21,17 @@ extension Replica {
             proposeInternal(.cache(.flushed(entries)), now, &effects)
             if !storeWaiters.isEmpty { noteStored(entries, &effects) }
         case .released(let entries): proposeInternal(.cache(.released(entries)), now, &effects)
-        case .changed(let mark): proposeInternal(.cache(.memoryChanged(mark)), now, &effects)
-        case .fenced(let mark): proposeInternal(.cache(.memoryFenced(mark)), now, &effects)
-        case .cleared(let version): proposeInternal(.cache(.memoryCleared(version)), now, &effects)
-        case .lost: home.memoryWasLost()
+        case .changed(let mark): proposeInternal(.cache(.backingStoreChanged(mark)), now, &effects)
+        case .fenced(let mark): proposeInternal(.cache(.backingStoreFenced(mark)), now, &effects)
+        case .cleared(let version): proposeInternal(.cache(.backingStoreCleared(version)), now, &effects)
+        case .lost: home.backingStoreWasLost()
         case .walked(let walk, let result):
             let response: Response
             switch result {
             case .count(let count): response = .cache(.count(UInt64(state.cache.store.count) &+ count))
             case .page(let keys, let next):
                 let fresh = keys.filter { !state.cache.holds($0) }
-                response = .cache(.page(fresh, next: next == 0 ? 0 : CacheInquiry.memoryCursor + next))
+                response = .cache(.page(fresh, next: next == 0 ? 0 : CacheInquiry.backingStoreCursor + next))
             case .failed(let reason): response = .unavailable(.notDone, reason: reason)
             }
             reply(.answer(response), walk.id, to: walk.node, &effects)
@@ -55,7 +55,7 @@ extension Replica {
         storeWaiters.append(waiter)
     }
 
-    /// What is not held, or not dirty, has reached the memory.
+    /// What is not held, or not dirty, has reached the backing store.
     private func isWaiting(_ waiter: StoreWaiter) -> Bool {
         state.cache.store.entry(waiter.key, hash: waiter.key.hash)?.isDirty ?? false
     }
@@ -90,7 +90,7 @@ extension Replica {
     }
 }
 
-/// A write of mode `through` that is committed, and not answered before the memory has it.
+/// A write of mode `through` that is committed, and not answered before the backing store has it.
 struct StoreWaiter: Sendable {
     var id: RequestID
     var node: NodeID
@@ -108,30 +108,30 @@ struct StoreWaiter: Sendable {
 }
 
 /// What a leader is told of Redis.
-package enum MemoryInput: Sendable {
-    case fetched(CacheFill, MemoryFetch)
+package enum BackingStoreInput: Sendable {
+    case fetched(CacheFill, BackingStoreFetch)
     /// Redis has confirmed these.
     case stored([CacheKeyVersion])
     /// The state need not keep these any longer.
     case released([CacheKeyVersion])
-    case changed(MemoryMark)
+    case changed(BackingStoreMark)
     /// It is what it was, behind a new fence.
-    case fenced(MemoryMark)
+    case fenced(BackingStoreMark)
     /// Everything up to this version was removed from Redis.
     case cleared(CacheVersion)
     /// It may have lost what it had: nothing that was granted of it may be kept.
     case lost
-    case walked(MemoryWalk, MemoryWalk.Result)
+    case walked(BackingStoreWalk, BackingStoreWalk.Result)
 }
 
-package enum MemoryFetch: Sendable {
+package enum BackingStoreFetch: Sendable {
     /// Nil: it has nothing.
     case found(LineData?)
     case unreachable
 }
 
 /// Keys of Redis that somebody asked for.
-package struct MemoryWalk: Sendable, Equatable {
+package struct BackingStoreWalk: Sendable, Equatable {
     package enum Kind: Sendable, Equatable {
         /// Those that the state does not hold.
         case count

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-/// What a shard's replicas know of the memory (Redis) that they write back to.
-package struct MemoryMark: Sendable, Equatable {
-    /// The latest epoch whose fence the memory is known to have had; zero: none yet.
+/// What a shard's replicas know of the backing store (Redis) that they write back to.
+package struct BackingStoreMark: Sendable, Equatable {
+    /// The latest epoch whose fence the backing store is known to have had; zero: none yet.
     package var epoch: UInt64
     /// Of the process that answered then, and of its data if it was a replica before; empty when it does not say.
     package var runID: [UInt8]
@@ -23,14 +23,14 @@ package struct MemoryMark: Sendable, Equatable {
         case changed
     }
 
-    /// Compares what the memory said with what the log says of it. Every fence that is raised is logged, so any other
-    /// than the one in the log means loss, or a leader that died before it could say what it had found: it may have
-    /// found the memory emptied.
+    /// Compares what the backing store said with what the log says of it. Every fence that is raised is logged, so any
+    /// other than the one in the log means loss, or a leader that died before it could say what it had found: it may
+    /// have found the backing store emptied.
     /// - Parameters:
     ///   - previous: the fence that was found; nil: none.
     ///   - met: what stands there now.
     ///   - hasServed: the same leader has raised this fence before.
-    package func meeting(_ met: MemoryMark, previous: UInt64?, hasServed: Bool) -> Meeting {
+    package func meeting(_ met: BackingStoreMark, previous: UInt64?, hasServed: Bool) -> Meeting {
         guard let previous, previous == (hasServed ? met.epoch : epoch), Self.isSameData(runID, met.runID) else {
             return .changed
         }

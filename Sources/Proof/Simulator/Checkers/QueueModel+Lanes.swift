@@ -4,8 +4,8 @@ import QueueCore
 
 /// Queues come and go, and messages are published to them.
 extension QueueModel {
-    /// Lines that this entry made: declared, published to, or the first dead letter's.
-    mutating func noteLines(_ step: Step) {
+    /// Lanes that this entry made: declared, published to, or the first dead letter's.
+    mutating func noteLanes(_ step: Step) {
         for case .declared(let name) in step.outcome.queueEffects.events {
             var settings = QueueSettings()
             var isUndeclared = true
@@ -14,72 +14,72 @@ extension QueueModel {
                 isUndeclared = false
             } else if let given = step.givenSettings {
                 settings.lanes = given.lanes
-            } else if let origin = lines.first(where: { $0.exists && Self.deadLetterLine(of: $0) == name }) {
+            } else if let origin = lanes.first(where: { $0.exists && Self.deadLetterLane(of: $0) == name }) {
                 settings.lanes = origin.settings.lanes
             }
-            let line = Line(
+            let lane = Lane(
                 name: name,
                 tag: Receipt.tag(of: name),
-                lane: LaneMap.parse(name)?.lane ?? 0,
+                number: LaneMap.parse(name)?.lane ?? 0,
                 settings: settings,
                 isUndeclared: isUndeclared
             )
-            lineIndex[name] = lines.count
-            lines.append(line)
+            laneIndex[name] = lanes.count
+            lanes.append(lane)
         }
     }
 
-    static func deadLetterLine(of line: Line) -> Name? {
-        guard line.settings.deadLetter.byteCount > 0 else { return nil }
-        return LaneMap(queue: line.settings.deadLetter, lanes: Int(line.settings.lanes)).line(Int(line.lane))
+    static func deadLetterLane(of lane: Lane) -> Name? {
+        guard lane.settings.deadLetter.byteCount > 0 else { return nil }
+        return LaneMap(queue: lane.settings.deadLetter, lanes: Int(lane.settings.lanes)).name(of: Int(lane.number))
     }
 
-    mutating func changeLine(_ step: Step, _ violations: inout ViolationLog) {
+    mutating func changeLane(_ step: Step, _ violations: inout ViolationLog) {
         switch (step.command, step.response) {
         case (.declare(let name, let settings), .declared(created: false)):
-            guard let line = line(name) else { return expect(false, "there was no such queue", step, &violations) }
-            let isFirst = lines[line].isUndeclared
-            expect(isFirst || lines[line].settings == settings, "the queue has other settings", step, &violations)
-            lines[line].settings = settings
-            lines[line].isUndeclared = false
+            guard let lane = lane(name) else { return expect(false, "there was no such queue", step, &violations) }
+            let isFirst = lanes[lane].isUndeclared
+            expect(isFirst || lanes[lane].settings == settings, "the queue has other settings", step, &violations)
+            lanes[lane].settings = settings
+            lanes[lane].isUndeclared = false
         case (.update(let name, let settings), .updated):
-            guard let line = line(name) else { return }
-            expect(settings.lanes >= lines[line].settings.lanes, "lanes were lowered", step, &violations)
-            var raised = lines[line].settings
+            guard let lane = lane(name) else { return }
+            expect(settings.lanes >= lanes[lane].settings.lanes, "lanes were lowered", step, &violations)
+            var raised = lanes[lane].settings
             raised.lanes = settings.lanes
-            if raised != settings { lines[line].isUndeclared = false }
-            lines[line].settings = settings
+            if raised != settings { lanes[lane].isUndeclared = false }
+            lanes[lane].settings = settings
         case (.delete(let name), .deleted(let messages)):
             probes.append(.queueDeleted)
-            guard let line = line(name) else { return }
-            endAll(line, messages, step, &violations)
-            lines[line].exists = false
+            guard let lane = lane(name) else { return }
+            endAll(lane, messages, step, &violations)
+            lanes[lane].exists = false
         case (.purge(let name), .purged(let messages)):
             probes.append(.queuePurged)
-            guard let line = line(name) else { return }
-            endAll(line, messages, step, &violations)
+            guard let lane = lane(name) else { return }
+            endAll(lane, messages, step, &violations)
         case (.pause(let name, let side), .pausedOrResumed): setPaused(name, side, true)
         case (.resume(let name, let side), .pausedOrResumed): setPaused(name, side, false)
         case (.cancelMessage(let name, let id), .messageCancelled(let outcome)):
             cancel(id, name, outcome, step, &violations)
-        case (_, .refused(.noQueue(let name))): expect(line(name) == nil, "\(name) is there", step, &violations)
+        case (_, .refused(.noQueue(let name))): expect(lane(name) == nil, "\(name) is there", step, &violations)
         default: break
         }
     }
 
-    private mutating func endAll(_ line: Int, _ count: UInt64, _ step: Step, _ violations: inout ViolationLog) {
-        let live = lines[line].live
+    private mutating func endAll(_ lane: Int, _ count: UInt64, _ step: Step, _ violations: inout ViolationLog) {
+        let live = lanes[lane].live
         expect(UInt64(live.count) == count, "\(live.count) messages were there", step, &violations)
         for position in live { end(position, .purged) }
-        if lines[line].redrive != nil { lines[line].redrive = nil }
+        if lanes[lane].redrive != nil { lanes[lane].redrive = nil }
     }
 
     private mutating func setPaused(_ name: Name, _ side: QueueSide, _ isPaused: Bool) {
-        guard let line = line(name) else { return }
+        guard let lane = lane(name) else { return }
         if isPaused { probes.append(.queuePaused) }
         switch side {
-        case .publish: lines[line].isPublishPaused = isPaused
-        case .consume: lines[line].isConsumePaused = isPaused
+        case .publish: lanes[lane].isPublishPaused = isPaused
+        case .consume: lanes[lane].isConsumePaused = isPaused
         }
     }
 
@@ -90,7 +90,7 @@ extension QueueModel {
         _ step: Step,
         _ violations: inout ViolationLog
     ) {
-        let position = index[id].flatMap { messages[$0].isLive && lines[messages[$0].line].name == name ? $0 : nil }
+        let position = index[id].flatMap { messages[$0].isLive && lanes[messages[$0].lane].name == name ? $0 : nil }
         let expected: CancelOutcome =
             position.map { messages[$0].place == .inFlight ? .inFlight : .cancelled } ?? .notFound
         expect(outcome == expected, "the message is \(expected)", step, &violations)
@@ -111,10 +111,10 @@ extension QueueModel {
     // MARK: Publishing
 
     mutating func publish(_ publish: Publish, _ step: Step, _ violations: inout ViolationLog) {
-        let line = line(publish.queue)
+        let lane = lane(publish.queue)
         switch step.response {
-        case .published(let ids): stored(publish, ids, line, step, &violations)
-        case .refused(let refusal): refused(publish, refusal, line, step, &violations)
+        case .published(let ids): stored(publish, ids, lane, step, &violations)
+        case .refused(let refusal): refused(publish, refusal, lane, step, &violations)
         default: expect(step.response == nil, "it was a publish", step, &violations)
         }
     }
@@ -122,40 +122,40 @@ extension QueueModel {
     private mutating func stored(
         _ publish: Publish,
         _ ids: [Published],
-        _ line: Int?,
+        _ lane: Int?,
         _ step: Step,
         _ violations: inout ViolationLog
     ) {
-        guard let line else { return violations.report(.queueRules, report("there is no such queue", step)) }
+        guard let lane else { return violations.report(.queueRules, report("there is no such queue", step)) }
         expect(!(publish.guardedBy?.isStale ?? false), "its lock token is stale", step, &violations)
         expect(
-            publish.lanes == 0 || publish.lanes == lines[line].settings.lanes,
-            "the queue has \(lines[line].settings.lanes) lanes",
+            publish.lanes == 0 || publish.lanes == lanes[lane].settings.lanes,
+            "the queue has \(lanes[lane].settings.lanes) lanes",
             step,
             &violations
         )
-        if let key = publish.producer, let known = result(key, line) {
+        if let key = publish.producer, let known = result(key, lane) {
             probes.append(.publishRepeated)
             let expected = known.map { Published(id: $0, isDuplicate: true) }
             violations.expect(ids == expected, .queueDedup, report("this sequence was \(expected)", step))
             return
         }
-        expect(!lines[line].isPublishPaused, "publishing is paused", step, &violations)
-        let expected = identify(publish, line, step)
+        expect(!lanes[lane].isPublishPaused, "publishing is paused", step, &violations)
+        let expected = identify(publish, lane, step)
         violations.expect(ids == expected, .queueDedup, report("it should be \(expected)", step))
         for (message, published) in zip(publish.messages, ids) {
             if published.isDuplicate {
                 probes.append(.publishRepeated)
             } else {
-                store(message, published.id, line, step)
+                store(message, published.id, lane, step)
             }
         }
-        if let key = publish.producer { remember(key, ids.map(\.id), line) }
+        if let key = publish.producer { remember(key, ids.map(\.id), lane) }
     }
 
-    private mutating func store(_ message: PublishMessage, _ id: MessageID, _ line: Int, _ step: Step) {
-        let settings = lines[line].settings
-        var stored = Message(id: id, content: message, published: step.stamp, line: line)
+    private mutating func store(_ message: PublishMessage, _ id: MessageID, _ lane: Int, _ step: Step) {
+        let settings = lanes[lane].settings
+        var stored = Message(id: id, content: message, published: step.stamp, lane: lane)
         switch message.schedule {
         case .immediately: break
         case .after(let milliseconds): stored.due = step.stamp + UInt64(clamping: milliseconds)
@@ -168,21 +168,21 @@ extension QueueModel {
         let ttl = message.ttlMilliseconds > 0 ? message.ttlMilliseconds : settings.ttlMilliseconds
         if ttl > 0 { stored.expires = step.stamp + ttl }
         if message.dedup.byteCount > 0, settings.dedupMilliseconds > 0 {
-            lines[line].dedup[message.dedup] = (id, step.stamp + settings.dedupMilliseconds)
+            lanes[lane].dedup[message.dedup] = (id, step.stamp + settings.dedupMilliseconds)
         }
         probes.append(.messagePublished)
         begin(stored)
     }
 
     /// What the ids have to be: new ones, but for application ids that are known.
-    private func identify(_ publish: Publish, _ line: Int, _ step: Step) -> [Published] {
+    private func identify(_ publish: Publish, _ lane: Int, _ step: Step) -> [Published] {
         var own: [(name: Name, id: MessageID)] = []
         return publish.messages.enumerated().map { ordinal, message in
             let id = MessageID(entry: step.outcome.index, ordinal: ordinal)
-            guard message.dedup.byteCount > 0, lines[line].settings.dedupMilliseconds > 0 else {
+            guard message.dedup.byteCount > 0, lanes[lane].settings.dedupMilliseconds > 0 else {
                 return Published(id: id)
             }
-            if let known = lines[line].dedup[message.dedup], known.expires > step.stamp {
+            if let known = lanes[lane].dedup[message.dedup], known.expires > step.stamp {
                 return Published(id: known.id, isDuplicate: true)
             }
             if let earlier = own.first(where: { $0.name == message.dedup }) {
@@ -193,23 +193,23 @@ extension QueueModel {
         }
     }
 
-    private func result(_ key: ProducerSequence, _ line: Int) -> [MessageID]? {
-        lines[line].producers[key.producer]?.results.first { $0.sequence == key.sequence }?.ids
+    private func result(_ key: ProducerSequence, _ lane: Int) -> [MessageID]? {
+        lanes[lane].producers[key.producer]?.results.first { $0.sequence == key.sequence }?.ids
     }
 
-    private mutating func remember(_ key: ProducerSequence, _ ids: [MessageID], _ line: Int) {
-        var producer = lines[line].producers[key.producer] ?? Producer()
+    private mutating func remember(_ key: ProducerSequence, _ ids: [MessageID], _ lane: Int) {
+        var producer = lanes[lane].producers[key.producer] ?? Producer()
         producer.results.append((key.sequence, ids))
         if producer.results.count > QueueLimits.rememberedResults {
             producer.floor = max(producer.floor, producer.results.removeFirst().sequence)
         }
-        lines[line].producers[key.producer] = producer
+        lanes[lane].producers[key.producer] = producer
     }
 
     private mutating func refused(
         _ publish: Publish,
         _ refusal: QueueError,
-        _ line: Int?,
+        _ lane: Int?,
         _ step: Step,
         _ violations: inout ViolationLog
     ) {
@@ -217,24 +217,24 @@ extension QueueModel {
         case .fenced:
             probes.append(.publishFenced)
             expect(publish.guardedBy?.isStale ?? false, "its lock token is good", step, &violations)
-        case .noQueue: expect(line == nil, "the queue is there", step, &violations)
-        case .lanes(let lanes):
+        case .noQueue: expect(lane == nil, "the queue is there", step, &violations)
+        case .lanes(let count):
             probes.append(.wrongLanes)
-            expect(line.map { lines[$0].settings.lanes == lanes } ?? false, "that is wrong", step, &violations)
-        case .paused: expect(line.map { lines[$0].isPublishPaused } ?? false, "it is not paused", step, &violations)
+            expect(lane.map { lanes[$0].settings.lanes == count } ?? false, "that is wrong", step, &violations)
+        case .paused: expect(lane.map { lanes[$0].isPublishPaused } ?? false, "it is not paused", step, &violations)
         case .full:
             probes.append(.queueFull)
-            guard let line, lines[line].settings.overflow == .reject else { return }
-            let fresh = zip(publish.messages, identify(publish, line, step)).filter { !$1.isDuplicate }.map(\.0)
-            let held = undelivered(line)
+            guard let lane, lanes[lane].settings.overflow == .reject else { return }
+            let fresh = zip(publish.messages, identify(publish, lane, step)).filter { !$1.isDuplicate }.map(\.0)
+            let held = undelivered(lane)
             let isFull =
-                (lines[line].settings.maxLength > 0
-                    && held.count + UInt64(fresh.count) > lines[line].settings.maxLength)
-                || (lines[line].settings.maxBytes > 0
-                    && held.bytes + fresh.reduce(0) { $0 + UInt64($1.storedBytes) } > lines[line].settings.maxBytes)
+                (lanes[lane].settings.maxLength > 0
+                    && held.count + UInt64(fresh.count) > lanes[lane].settings.maxLength)
+                || (lanes[lane].settings.maxBytes > 0
+                    && held.bytes + fresh.reduce(0) { $0 + UInt64($1.storedBytes) } > lanes[lane].settings.maxBytes)
             expect(isFull, "there are only \(held)", step, &violations)
         case .staleSequence:
-            let floor = publish.producer.flatMap { key in line.flatMap { lines[$0].producers[key.producer]?.floor } }
+            let floor = publish.producer.flatMap { key in lane.flatMap { lanes[$0].producers[key.producer]?.floor } }
             expect((publish.producer?.sequence ?? 0) <= floor ?? 0, "the sequence is not old", step, &violations)
         case .limit, .invalid, .emptyBody, .tooLarge: break
         default: expect(false, "a publish cannot be refused so", step, &violations)
@@ -242,9 +242,9 @@ extension QueueModel {
     }
 
     /// What counts against a queue's length and bytes.
-    func undelivered(_ line: Int) -> (count: UInt64, bytes: UInt64) {
+    func undelivered(_ lane: Int) -> (count: UInt64, bytes: UInt64) {
         var held: (count: UInt64, bytes: UInt64) = (0, 0)
-        for position in lines[line].live where messages[position].place != .dead {
+        for position in lanes[lane].live where messages[position].place != .dead {
             held.count += 1
             held.bytes += UInt64(messages[position].content.storedBytes)
         }
@@ -252,10 +252,10 @@ extension QueueModel {
     }
 
     /// A publish that was let in has to fit.
-    func isOverfull(_ line: Int) -> Bool {
-        let settings = lines[line].settings
+    func isOverfull(_ lane: Int) -> Bool {
+        let settings = lanes[lane].settings
         guard settings.maxLength > 0 || settings.maxBytes > 0 else { return false }
-        let held = undelivered(line)
+        let held = undelivered(lane)
         return (settings.maxLength > 0 && held.count > settings.maxLength)
             || (settings.maxBytes > 0 && held.bytes > settings.maxBytes)
     }

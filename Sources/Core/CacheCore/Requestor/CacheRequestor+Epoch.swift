@@ -64,7 +64,7 @@ extension CacheRequestor {
         }
     }
 
-    // MARK: Reigns
+    // MARK: Epochs
 
     /// EpochSync. What an earlier home granted is let go of before this one is told so.
     mutating func synchronise(

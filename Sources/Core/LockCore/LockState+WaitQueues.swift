@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 
-// Waiting lines: entering, leaving, and moving forward.
+// Wait queues: entering, leaving, and moving forward.
 
 extension LockState {
-    /// Moves every line that may have become able to move. A granted set leaves several lines, and so makes more work.
-    mutating func moveLines(_ context: ApplyContext, into effects: inout LockEffects) {
+    /// Moves every wait queue that may have become able to move. A granted set leaves several wait queues, and so makes
+    /// more work.
+    mutating func advanceWaitQueues(_ context: ApplyContext, into effects: inout LockEffects) {
         var position = 0
         while position < dirty.count {
             let object = dirty[position]
@@ -17,14 +18,14 @@ extension LockState {
         dirty.removeAll(keepingCapacity: true)
     }
 
-    /// The request at the head of the line, if it can be granted: it alone may be.
+    /// The request at the head of the wait queue, if it can be granted: it alone may be.
     func grantableHead(of object: Slot) -> Slot? {
         let detail = objects[object].detail
         guard detail != noSlot, details[detail].firstPlace != noSlot else { return nil }
         let wait = places[details[detail].firstPlace].wait
         var place = waits[wait].firstPlace
         while place != noSlot {
-            guard !places[place].isInLine || isGrantable(place) else { return nil }
+            guard !places[place].isQueued || isGrantable(place) else { return nil }
             place = places[place].nextInWait
         }
         return wait
@@ -46,7 +47,7 @@ extension LockState {
         var place = waits[wait].firstPlace
         while place != noSlot {
             let record = places[place]
-            leaveLine(place)
+            leaveWaitQueue(place)
             var hold = record.hold
             if record.isConversion {
                 setMode(hold, record.mode, context, into: &effects)
@@ -90,8 +91,8 @@ extension LockState {
 
     // Entering
 
-    /// Puts a new place into its object's line: conversions behind the last conversion, the rest at the tail.
-    mutating func enterLine(_ place: Slot) {
+    /// Puts a new place into its object's wait queue: conversions behind the last conversion, the rest at the tail.
+    mutating func enterWaitQueue(_ place: Slot) {
         let detail = detail(of: places[place].object)
         let previous = places[place].isConversion ? details[detail].lastConversion : details[detail].lastPlace
         let next = previous == noSlot ? details[detail].firstPlace : places[previous].next
@@ -104,7 +105,7 @@ extension LockState {
         if details[detail].waiterCount == 1 { countContention(places[place].object, 1) }
     }
 
-    /// The object's line has begun or ended.
+    /// The object's wait queue has begun or ended.
     private mutating func countContention(_ object: Slot, _ change: Int32) {
         var hold = objects[object].firstHold
         while hold != noSlot {
@@ -115,8 +116,8 @@ extension LockState {
 
     // Leaving
 
-    mutating func leaveLine(_ place: Slot) {
-        guard places[place].isInLine else { return }
+    mutating func leaveWaitQueue(_ place: Slot) {
+        guard places[place].isQueued else { return }
         let detail = objects[places[place].object].detail
         let previous = places[place].previous
         let next = places[place].next
@@ -127,18 +128,18 @@ extension LockState {
         if details[detail].waiterCount == 0 { countContention(places[place].object, -1) }
     }
 
-    /// Takes a request out of its lines and answers it; the lines will be moved.
+    /// Takes a request out of its wait queues and answers it; the wait queues will be moved.
     mutating func endWait(_ wait: Slot, _ response: LockResponse, into effects: inout LockEffects) {
         var place = waits[wait].firstPlace
         while place != noSlot {
-            leaveLine(place)
+            leaveWaitQueue(place)
             dirty.append(places[place].object)
             place = places[place].nextInWait
         }
         removeWait(wait, response, into: &effects)
     }
 
-    /// Frees a wait whose places have left their lines.
+    /// Frees a wait whose places have left their wait queues.
     private mutating func removeWait(_ wait: Slot, _ response: LockResponse, into effects: inout LockEffects) {
         let record = waits[wait]
         var place = record.firstPlace

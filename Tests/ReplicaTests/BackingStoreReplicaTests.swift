@@ -5,7 +5,7 @@ import Replica
 import Testing
 
 /// A shard whose cache has Redis as its memory, with a home that serves one node.
-private struct MemoryShard {
+private struct BackingStoreShard {
     static let member = CacheMember(node: SoloReplica.node, incarnation: 1)
     static let key = CacheKey("k")
 
@@ -39,7 +39,7 @@ private struct MemoryShard {
     }
 
     @discardableResult
-    mutating func memory(_ input: MemoryInput) -> ReplicaEffects { solo.step(.cache(.memory(input))) }
+    mutating func backingStore(_ input: BackingStoreInput) -> ReplicaEffects { solo.step(.cache(.backingStore(input))) }
 
     var version: CacheVersion? { entry?.version }
     var entry: CacheEntry? { solo.replica.state.cache.store.entry(Self.key, hash: Self.key.hash) }
@@ -54,38 +54,38 @@ extension ReplicaEffects {
 }
 
 @Suite("A replica with Redis as the cache's memory")
-struct MemoryReplicaTests {
+struct BackingStoreReplicaTests {
     private static let done = RoutedReply.answer(.cache(.done))
 
     @Test("who asks for a write to be stored is answered when Redis has it, or a later one")
     func stored() throws {
-        var shard = try MemoryShard()
+        var shard = try BackingStoreShard()
         let effects = shard.set("1")
-        #expect(effects.written == [.done] && effects.dirtyKeys == [MemoryShard.key])
+        #expect(effects.written == [.done] && effects.dirtyKeys == [BackingStoreShard.key])
         let first = try #require(shard.version)
-        #expect(shard.solo.ask(.cache(.stored(MemoryShard.key, first))).replies.isEmpty)
+        #expect(shard.solo.ask(.cache(.stored(BackingStoreShard.key, first))).replies.isEmpty)
         _ = shard.set("2")
         let second = try #require(shard.version)
-        #expect(shard.memory(.stored([CacheKeyVersion(CacheKey("other"), second)])).replies.isEmpty)
-        #expect(shard.memory(.stored([CacheKeyVersion(MemoryShard.key, second)])).answers == [Self.done])
+        #expect(shard.backingStore(.stored([CacheKeyVersion(CacheKey("other"), second)])).replies.isEmpty)
+        #expect(shard.backingStore(.stored([CacheKeyVersion(BackingStoreShard.key, second)])).answers == [Self.done])
         #expect(shard.entry?.isDirty == false)
-        #expect(shard.solo.ask(.cache(.stored(MemoryShard.key, second))).answers == [Self.done])
+        #expect(shard.solo.ask(.cache(.stored(BackingStoreShard.key, second))).answers == [Self.done])
     }
 
     @Test("a home whose machine stood still serves nobody before its node has another lease")
     func stoodStill() throws {
-        var shard = try MemoryShard()
+        var shard = try BackingStoreShard()
         #expect(shard.set("1").written == [.done])
         shard.solo.step(.stoodStill)
         #expect(shard.solo.replica.home.phase == .idle)
-        #expect(shard.request(.read(MemoryShard.key, number: 1)).cacheNotices.isEmpty)
+        #expect(shard.request(.read(BackingStoreShard.key, number: 1)).cacheNotices.isEmpty)
         shard.solo.pass(milliseconds: 1_000)
         #expect(shard.solo.replica.home.phase == .idle)
     }
 
     @Test("on a full disk a write is refused because of the disk, and a removal is carried out")
     func fullDisk() throws {
-        var shard = try MemoryShard()
+        var shard = try BackingStoreShard()
         #expect(shard.set("1").written == [.done])
         shard.solo.step(.storageShort(.space))
         let reasons = shard.set("2").cacheNotices.map { envelope -> String in
@@ -97,68 +97,73 @@ struct MemoryReplicaTests {
 
     @Test("who waits for Redis too long is told to ask again")
     func waits() throws {
-        var shard = try MemoryShard()
+        var shard = try BackingStoreShard()
         _ = shard.set("1")
         let version = try #require(shard.version)
-        #expect(shard.solo.ask(.cache(.stored(MemoryShard.key, version))).replies.isEmpty)
+        #expect(shard.solo.ask(.cache(.stored(BackingStoreShard.key, version))).replies.isEmpty)
         #expect(shard.solo.pass(milliseconds: 4_000).replies.isEmpty)
         #expect(shard.solo.pass(milliseconds: 2_000).answers == [.interrupted])
     }
 
     @Test("a key that is not held is fetched once, and what Redis says counts; unreachable is an error, not absent")
     func fetched() throws {
-        var shard = try MemoryShard()
-        let asked = shard.request(.read(MemoryShard.key, number: 1))
+        var shard = try BackingStoreShard()
+        let asked = shard.request(.read(BackingStoreShard.key, number: 1))
         let fill = try #require(asked.cacheFills.first)
         #expect(asked.cacheNotices.isEmpty)
-        let refused = shard.memory(.fetched(fill, .unreachable)).cacheNotices.map(\.notice)
+        let refused = shard.backingStore(.fetched(fill, .unreachable)).cacheNotices.map(\.notice)
         #expect(
             refused == [
-                .refused(MemoryShard.key, number: 1, isWrite: false, .memoryDown(reason: "the memory does not answer"))
+                .refused(
+                    BackingStoreShard.key,
+                    number: 1,
+                    isWrite: false,
+                    .backingStoreDown(reason: "the memory does not answer")
+                )
             ]
         )
         let again = try #require(shard.write(.add(1)).cacheFills.first)
         var late = again
         late.epoch.round += 1
-        #expect(shard.memory(.fetched(late, .found(nil))).cacheNotices.isEmpty)
+        #expect(shard.backingStore(.fetched(late, .found(nil))).cacheNotices.isEmpty)
         let data = LineData(value: Array("41".utf8), version: CacheVersion(index: 1))
-        #expect(shard.memory(.fetched(again, .found(data))).written == [.count(42)])
+        #expect(shard.backingStore(.fetched(again, .found(data))).written == [.count(42)])
     }
 
     @Test("what is released is fetched again, and is counted and scanned in Redis")
     func released() throws {
-        var shard = try MemoryShard()
+        var shard = try BackingStoreShard()
         _ = shard.set("5")
         _ = shard.set("1", CacheKey("held"))
-        let version = CacheKeyVersion(MemoryShard.key, try #require(shard.version))
-        shard.memory(.released([version]))
+        let version = CacheKeyVersion(BackingStoreShard.key, try #require(shard.version))
+        shard.backingStore(.released([version]))
         #expect(shard.entry != nil)
-        shard.memory(.stored([version]))
-        shard.memory(.released([version]))
+        shard.backingStore(.stored([version]))
+        shard.backingStore(.released([version]))
         #expect(shard.entry == nil)
-        let count = try #require(shard.solo.ask(.cache(.count)).memoryWalks.first)
-        #expect(shard.memory(.walked(count, .count(1))).answers == [.answer(.cache(.count(2)))])
+        let count = try #require(shard.solo.ask(.cache(.count)).backingStoreWalks.first)
+        #expect(shard.backingStore(.walked(count, .count(1))).answers == [.answer(.cache(.count(2)))])
         let page = shard.solo.ask(.cache(.scan(cursor: 0, count: 10))).answers
-        #expect(page == [.answer(.cache(.page([CacheKey("held")], next: CacheInquiry.memoryCursor)))])
+        #expect(page == [.answer(.cache(.page([CacheKey("held")], next: CacheInquiry.backingStoreCursor)))])
         let walk = try #require(
-            shard.solo.ask(.cache(.scan(cursor: CacheInquiry.memoryCursor, count: 10))).memoryWalks.first
+            shard.solo.ask(.cache(.scan(cursor: CacheInquiry.backingStoreCursor, count: 10))).backingStoreWalks.first
         )
-        let found = shard.memory(.walked(walk, .page([CacheKey("held"), MemoryShard.key], next: 0))).answers
-        #expect(found == [.answer(.cache(.page([MemoryShard.key], next: 0)))])
+        let found = shard.backingStore(.walked(walk, .page([CacheKey("held"), BackingStoreShard.key], next: 0))).answers
+        #expect(found == [.answer(.cache(.page([BackingStoreShard.key], next: 0)))])
         #expect(shard.write(.add(1)).cacheFills.count == 1)
     }
 
     @Test("when Redis lost data all lines are taken back, and everything that is held is dirty again")
     func lost() throws {
-        var shard = try MemoryShard()
+        var shard = try BackingStoreShard()
         _ = shard.set("5")
-        shard.memory(.stored([CacheKeyVersion(MemoryShard.key, try #require(shard.version))]))
+        shard.backingStore(.stored([CacheKeyVersion(BackingStoreShard.key, try #require(shard.version))]))
         let epoch = shard.solo.replica.home.epoch
-        shard.memory(.lost)
+        shard.backingStore(.lost)
         #expect(shard.solo.replica.home.phase == .idle)
         let begun = shard.solo.pass(milliseconds: 20).cacheNotices.map(\.epoch)
         #expect(!begun.isEmpty && begun.allSatisfy { $0 != epoch })
-        shard.memory(.changed(MemoryMark(epoch: 1, runID: [1])))
+        shard.backingStore(.changed(BackingStoreMark(epoch: 1, runID: [1])))
         #expect(shard.entry?.isDirty == true)
     }
 
@@ -169,16 +174,16 @@ struct MemoryReplicaTests {
             $0.maxDirtyCacheBytes = 300
             $0.maxCacheBytes = 1
         }
-        let view = CacheView(version: 1, members: [MemoryShard.member])
-        solo.step(.cache(.membership(view, own: MemoryShard.member, leaseEnd: .distantFuture)))
+        let view = CacheView(version: 1, members: [BackingStoreShard.member])
+        solo.step(.cache(.membership(view, own: BackingStoreShard.member, leaseEnd: .distantFuture)))
         for _ in 0..<100 where solo.replica.home.phase == .idle { solo.pass(milliseconds: 10) }
-        var shard = try MemoryShard()
+        var shard = try BackingStoreShard()
         shard.solo = solo
         shard.request(.synchronised(view: view))
         let value = String(repeating: "x", count: 100)
         #expect(shard.set(value).written == [.done])
         #expect(shard.set(value, CacheKey("b")).written == [.refused(.tooDirty)])
-        shard.memory(.stored([CacheKeyVersion(MemoryShard.key, try #require(shard.version))]))
+        shard.backingStore(.stored([CacheKeyVersion(BackingStoreShard.key, try #require(shard.version))]))
         #expect(shard.set(value, CacheKey("b")).written == [.done])
     }
 }

@@ -8,7 +8,7 @@ import Primitives
 /// to them. The few ids that come back take a heap. A message that leaves other than from the front only lowers
 /// `live`: its id stays behind and is passed over when it comes up. Nothing outside can see those leftovers, so they
 /// are not part of the replicated state.
-struct IDLine: Sendable {
+struct ReadyList: Sendable {
     /// Ids that are packed. Has none once the front has passed it.
     private struct Stretch: Sendable {
         var ids: PackedIDs
@@ -22,14 +22,14 @@ struct IDLine: Sendable {
         }
     }
 
-    /// Which messages are in the line: those for which `MessageStore.isOffered` says so.
+    /// Which messages are in the ready list: those for which `MessageStore.isOffered` says so.
     struct Key {
         var queue: Slot
         var tenant: Int
         var priority: Int
     }
 
-    /// Ids that are in the line.
+    /// Ids that are in the ready list.
     private(set) var live = 0
     private var stretches: [Stretch] = []
     /// After the stretches.
@@ -41,7 +41,7 @@ struct IDLine: Sendable {
     private var last: UInt64 = 0
     private var heap: [UInt64] = []
 
-    /// The id must not be in the line.
+    /// The id must not be in the ready list.
     mutating func insert(_ id: UInt64, _ store: borrowing MessageStore) {
         live += 1
         guard stored == 0 || id > last else {
@@ -49,13 +49,13 @@ struct IDLine: Sendable {
             siftUp(heap.count - 1)
             return
         }
-        if tail.count >= store.table.layout.lineIDs { packTail(store.table.layout) }
+        if tail.count >= store.table.layout.readyListIDs { packTail(store.table.layout) }
         tail.append(id)
         stored += 1
         last = id
     }
 
-    /// A message that was in the line is no more.
+    /// A message that was in the ready list is no more.
     mutating func leave(_ store: borrowing MessageStore, _ key: Key) {
         live -= 1
         if live == 0 {
@@ -65,7 +65,7 @@ struct IDLine: Sendable {
         }
     }
 
-    /// The lowest id that is in the line; leftovers before it are let go.
+    /// The lowest id that is in the ready list; leftovers before it are let go.
     mutating func first(_ store: borrowing MessageStore, _ key: Key) -> UInt64? {
         guard live > 0 else { return nil }
         while true {
@@ -126,10 +126,10 @@ struct IDLine: Sendable {
         stretch < stretches.count ? stretches[stretch].id(at: place) : tail[place]
     }
 
-    /// A short line keeps its memory: queues that are nearly empty are emptied with every message.
+    /// A short ready list keeps its memory: queues that are nearly empty are emptied with every message.
     private mutating func clear() {
         guard stretches.isEmpty, tail.capacity <= 64, heap.capacity <= 64 else {
-            self = IDLine()
+            self = ReadyList()
             return
         }
         tail.removeAll(keepingCapacity: true)
@@ -138,12 +138,12 @@ struct IDLine: Sendable {
         stored = 0
     }
 
-    /// Makes room in a full tail: of what has left the line, or by packing it.
+    /// Makes room in a full tail: of what has left the ready list, or by packing it.
     private mutating func packTail(_ layout: IndexLayout) {
         if head == stretches.count, offset > 0 {
             tail.removeFirst(offset)
             offset = 0
-            guard tail.count * 2 > layout.lineIDs else { return }
+            guard tail.count * 2 > layout.readyListIDs else { return }
         }
         let stretch = Self.pack(tail, layout)
         tail.removeAll(keepingCapacity: true)
@@ -219,14 +219,14 @@ struct IDLine: Sendable {
     private mutating func rebuild(_ store: borrowing MessageStore, _ key: Key) {
         let ids = offered(store, key)
         let live = live
-        self = IDLine()
+        self = ReadyList()
         for id in ids { insert(id, store) }
-        // The message that is about to join may have left an id behind by an earlier life in this line. It is counted
-        // when it joins; one id too many is passed over like any that stayed behind.
+        // The message that is about to join may have left an id behind by an earlier stay in this ready list. It is
+        // counted when it joins; one id too many is passed over like any that stayed behind.
         self.live = live
     }
 
-    /// All ids that are in the line, in order.
+    /// All ids that are in the ready list, in order.
     private func offered(_ store: borrowing MessageStore, _ key: Key) -> [UInt64] {
         var ids: [UInt64] = []
         for id in heap where store.isOffered(id, key) { ids.append(id) }
@@ -247,15 +247,15 @@ struct IDLine: Sendable {
         return unique
     }
 
-    /// What is wrong with the line; nil when nothing is.
+    /// What is wrong with the ready list; nil when nothing is.
     func fault(_ store: borrowing MessageStore, _ key: Key) -> String? {
-        guard offered(store, key).count == live else { return "a line lacks ids" }
+        guard offered(store, key).count == live else { return "a ready list lacks ids" }
         let packed = stretches.dropFirst(head).reduce(tail.count) { $0 + $1.count }
-        guard packed - offset == stored, head <= stretches.count else { return "a line counts its ids wrongly" }
+        guard packed - offset == stored, head <= stretches.count else { return "a ready list counts its ids wrongly" }
         for stretch in stretches.dropFirst(head) {
             let size = stretch.bits.map { $0.count } ?? PackedColumn.padding
             guard stretch.ids.isSound, size == stretch.ids.column.byteCount(stretch.count) + PackedColumn.padding else {
-                return "a stretch of a line is packed wrongly"
+                return "a stretch of a ready list is packed wrongly"
             }
         }
         return nil

@@ -6,7 +6,7 @@ import Testing
 
 /// A home whose memory is another server: a log that lags behind, write-backs and releases at any time, and fills and
 /// acknowledgements that take their time. One node asks, and is compared with a plain table.
-private struct MemoryWorld {
+private struct BackingStoreWorld {
     static let member = CacheMember(node: NodeID(1), incarnation: 1)
     static let keys = ["a", "b", "c"].map { CacheKey($0) }
 
@@ -189,14 +189,14 @@ private struct MemoryWorld {
 }
 
 @Suite("A home with Redis as memory")
-struct MemoryHomeTests {
+struct BackingStoreHomeTests {
     private static let key = CacheKey("k")
 
     @Test("whatever is written back, released and filled while requests are under way, answers are those of one table")
     func random() {
         var fills = 0
         for seed in 0..<200 as Range<UInt64> {
-            var world = MemoryWorld(seed: seed)
+            var world = BackingStoreWorld(seed: seed)
             for _ in 0..<300 { world.step(true) }
             for _ in 0..<3_000 where !(world.expectedAnswers.isEmpty && world.expectedValues.isEmpty) {
                 world.step(false)
@@ -219,7 +219,7 @@ struct MemoryHomeTests {
 
     @Test("operations behind a plain SET meet its value, and nobody asks the memory for what it replaces")
     func led() {
-        var world = MemoryWorld(seed: 1)
+        var world = BackingStoreWorld(seed: 1)
         var effects = HomeEffects()
         func write(_ earlier: CacheOperation, _ operation: CacheOperation, _ number: UInt64) -> HomeRequest {
             let write = CacheWrite(
@@ -232,14 +232,14 @@ struct MemoryHomeTests {
             )
             return .write(CacheKey("\(number)"), write)
         }
-        world.home.receive(MemoryWorld.member, write(set("41"), .add(1), 1), world.context, into: &effects)
+        world.home.receive(BackingStoreWorld.member, write(set("41"), .add(1), 1), world.context, into: &effects)
         #expect(effects.fills.isEmpty && effects.proposals.count == 1)
         world.expectedAnswers[1] = [.done, .count(42)]
         world.carry(effects)
         world.applyNext()
         #expect(world.expectedAnswers.isEmpty && world.wrong.isEmpty)
         effects = HomeEffects()
-        world.home.receive(MemoryWorld.member, write(.add(1), .append([0x30]), 2), world.context, into: &effects)
+        world.home.receive(BackingStoreWorld.member, write(.add(1), .append([0x30]), 2), world.context, into: &effects)
         #expect(effects.fills.count == 1 && effects.proposals.isEmpty)
     }
 
@@ -252,9 +252,9 @@ struct MemoryHomeTests {
         #expect(state.holds(Self.key) && state.store.dirtyCount == 1)
         _ = apply(&state, .flushed([version]), 3)
         #expect(state.holds(Self.key) && state.store.dirtyCount == 0)
-        let mark = MemoryMark(epoch: 4, runID: [1, 2])
-        _ = apply(&state, .memoryChanged(mark), 4)
-        #expect(state.store.dirtyCount == 1 && state.memory == mark && state.memoryChanges == 1)
+        let mark = BackingStoreMark(epoch: 4, runID: [1, 2])
+        _ = apply(&state, .backingStoreChanged(mark), 4)
+        #expect(state.store.dirtyCount == 1 && state.backingStore == mark && state.backingStoreChanges == 1)
         _ = apply(&state, .flushed([version]), 5)
         _ = apply(&state, .released([version]), 6)
         #expect(!state.holds(Self.key) && state.current(Self.key) == nil)
@@ -301,30 +301,30 @@ struct MemoryHomeTests {
         let old = LineData(value: [1], version: CacheVersion(index: 3))
         #expect(state.current(found: old, stamp: 1).value == [1])
         _ = apply(&state, .removeAll, 5)
-        #expect(state.isMemoryToClear && state.current(found: old, stamp: 1).value == nil)
+        #expect(state.isBackingStoreToClear && state.current(found: old, stamp: 1).value == nil)
         let new = LineData(value: [2], version: CacheVersion(index: 6), remaining: 70)
         #expect(state.current(found: new, stamp: 1) == CacheCurrent(value: [2], version: new.version, expiresAt: 71))
-        _ = apply(&state, .memoryCleared(CacheVersion(index: 4)), 7)
-        #expect(state.isMemoryToClear)
-        _ = apply(&state, .memoryCleared(CacheVersion(index: 5)), 8)
-        #expect(!state.isMemoryToClear && state.current(found: old, stamp: 1).value == nil)
+        _ = apply(&state, .backingStoreCleared(CacheVersion(index: 4)), 7)
+        #expect(state.isBackingStoreToClear)
+        _ = apply(&state, .backingStoreCleared(CacheVersion(index: 5)), 8)
+        #expect(!state.isBackingStoreToClear && state.current(found: old, stamp: 1).value == nil)
 
-        _ = apply(&state, .memoryChanged(MemoryMark(epoch: 9, runID: [7])), 9)
+        _ = apply(&state, .backingStoreChanged(BackingStoreMark(epoch: 9, runID: [7])), 9)
         var writer = ByteWriter(capacity: 64)
         state.encode(into: &writer)
         var reader = ByteReader(writer.bytes)
         let copy = try CacheState(decoding: &reader)
         try reader.expectEnd()
-        #expect(copy.digest == state.digest && copy.memory == state.memory && copy.clearedThrough == 5)
-        #expect(copy.memoryChanges == 1)
+        #expect(copy.digest == state.digest && copy.backingStore == state.backingStore && copy.clearedThrough == 5)
+        #expect(copy.backingStoreChanges == 1)
     }
 
     @Test("commands about the memory are read as they were written")
     func codec() throws {
         let entries = [CacheKeyVersion(Self.key, CacheVersion(index: 3, minor: 2))]
         let commands: [CacheCommand] = [
-            .flushed(entries), .released(entries), .memoryChanged(MemoryMark(epoch: 7, runID: [1, 2, 3])),
-            .memoryCleared(CacheVersion(index: 9)),
+            .flushed(entries), .released(entries), .backingStoreChanged(BackingStoreMark(epoch: 7, runID: [1, 2, 3])),
+            .backingStoreCleared(CacheVersion(index: 9)),
         ]
         for command in commands {
             var writer = ByteWriter(capacity: 64)
