@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
-import Gateway
 import Primitives
 import RESP
 import Synchronization
 import Testing
+
+@testable import Gateway
 
 @Suite("Commands of the cache")
 struct CacheCommandTests {
@@ -58,7 +59,7 @@ struct CacheCommandTests {
             ("SET a 5", "+OK/"), ("DELIFEQ a 4", ":0/"), ("GET a", "$1/5/"), ("DELIFEQ a 5", ":1/"),
             ("DELIFEQ a 5", ":0/"), ("EXISTS a", ":0/"),
             ("DELIFEQ a", "-ERR wrong number of arguments for 'delifeq' command/"),
-            ("SET a 4 IFVERSION 3.0", "-ERR '3.0' is no version; LINE and ETags show them as 1205 or 1205.3/"),
+            ("SET a 4 IFVERSION 3.0", "-ERR '3.0' is not a version; versions look like 1205 or 1205.3/"),
         ])
     }
 
@@ -71,14 +72,14 @@ struct CacheCommandTests {
                 ("SET a 1 TOKEN 8 NAMESPACE n DURABILITY through LOCK l", "+OK/"),
                 (
                     "SET a 1 DURABILITY maybe",
-                    "-ERR 'maybe' is no DURABILITY; it must be REPLICATED, THROUGH, LOCAL, VOLATILE/"
+                    "-ERR 'maybe' is not a DURABILITY; use one of REPLICATED, THROUGH, LOCAL, VOLATILE/"
                 ),
                 (
                     "SET a 1 LOCK l",
                     "-ERR LOCK and TOKEN come together: SET key value LOCK name TOKEN t [NAMESPACE ns]/"
                 ),
                 ("SET a 1 LOCK l TOKEN x", "-ERR value is not an integer or out of range/"),
-                ("SET a 1 LOCK \"\" TOKEN 1", "-ERR name must not be empty/"),
+                ("SET a 1 LOCK \"\" TOKEN 1", "-ERR LOCK must not be empty/"),
             ],
             world
         )
@@ -154,7 +155,7 @@ struct CacheCommandTests {
             ("GETRANGE a x 1", "-ERR value is not an integer or out of range/"), ("SETRANGE a 5 _____", ":10/"),
             ("GET a", "$10/Hello_____/"), ("SETRANGE b 3 x", ":4/"), ("SETRANGE c 3 \"\"", ":0/"),
             ("EXISTS c", ":0/"), ("SETRANGE a -1 x", "-ERR offset is out of range/"),
-            ("SETRANGE a 99999999999 x", "-\(RefusalText(CacheRefusal.tooLong).line)/"),
+            ("SETRANGE a 99999999999 x", "-\(Problem(CacheRefusal.tooLong).line)/"),
             ("TYPE a", "+string/"), ("TYPE x", "+none/"),
         ])
         #expect(try CacheTalk().say([Array("SETRANGE".utf8), [1, 0], [0x32], [0xff]]) == Array(":3\r\n".utf8))
@@ -228,7 +229,7 @@ struct CacheCommandTests {
         #expect(try talk.say("KEYS \(longest)") == "*0/")
         #expect(try talk.say("KEYS \(longest)a") == "-ERR a pattern has at most 8192 bytes/")
         #expect(try talk.say("SCAN 0 MATCH \(longest)a") == "-ERR a pattern has at most 8192 bytes/")
-        let refusal = "-ERR at most 1024 prefixes of at most 4096 bytes/"
+        let refusal = "-ERR a client may track 1024 prefixes of at most 4096 bytes/"
         let prefix = String(repeating: "p", count: 4_096)
         #expect(try talk.say("CLIENT TRACKING on BCAST PREFIX \(prefix)p") == refusal)
         let many = (0..<1_025).map { "PREFIX \($0 + 10_000)" }.joined(separator: " ")
@@ -264,7 +265,7 @@ struct CacheCommandTests {
         #expect(figures.hasSuffix("$5/lines/%4/$1/I/:0/$1/S/:0/$1/E/:0/$1/M/:2/$11/transitions/%1/$2/SM/:7/"))
         #expect(try talk.say("CACHE.FLUSH") == ":4/")
         #expect(try talk.say("CACHE.FLUSH all") == ":9/")
-        #expect(try talk.say("CACHE.FLUSH some") == "-ERR syntax error/")
+        #expect(try talk.say("CACHE.FLUSH some") == "-ERR syntax error: unknown option 'some'/")
         #expect(try talk.say("CACHE.EVICT a|SET a 1|CACHE.EVICT a") == ":0/+OK/:1/")
     }
 
@@ -290,12 +291,12 @@ struct CacheCommandTests {
         world.cache.failure = nil
         for refusal in CacheRefusal.allCases {
             world.cache.refusal = refusal
-            #expect(try talk.say("SET a 1") == "-" + RefusalText(refusal).line + "/")
+            #expect(try talk.say("SET a 1") == "-" + Problem(refusal).line + "/")
         }
-        #expect(RefusalText(.outOfMemory).line == "OOM command not allowed when used memory > 'maxmemory'.")
-        #expect(RefusalText(CacheRefusal.fenced).firstWord == "FENCED")
-        #expect(RefusalText(.tooDirty).firstWord == "BUSY")
-        #expect(RefusalText(.backingStoreDown).firstWord == "BACKENDDOWN")
+        #expect(Problem(.outOfMemory).line == "OOM command not allowed when used memory > 'maxmemory'.")
+        #expect(Problem(CacheRefusal.fenced).firstWord == "FENCED")
+        #expect(Problem(.tooDirty).firstWord == "BUSY")
+        #expect(Problem(.backingStoreDown).firstWord == "BACKENDDOWN")
         let errors = world.observer.counts.withLock { $0.errors }
         #expect(errors.contains("BACKENDDOWN") && errors.contains("OOM"))
     }

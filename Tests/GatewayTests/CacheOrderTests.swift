@@ -146,7 +146,7 @@ struct CacheOrderTests {
         #expect(try talk.say("SET a 3 DURABILITY local|SET a 4 PX 1000|SET a 5 KEEPTTL") == "+OK/+OK/+OK/")
         #expect(talk.cache.hits == 2)
         #expect(talk.cache.calls.count == 3)
-        #expect(try talk.say("SET a 6 DURABILITY volatil").hasPrefix("-ERR 'volatil' is no DURABILITY"))
+        #expect(try talk.say("SET a 6 DURABILITY volatil").hasPrefix("-ERR 'volatil' is not a DURABILITY"))
         #expect(try talk.say("SET a 6 DURABILITY volatile|GET a") == "+OK/$1/6/")
     }
 

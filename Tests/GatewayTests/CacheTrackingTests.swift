@@ -268,7 +268,7 @@ struct CacheTrackingTests {
         #expect(try listener.heard() == Self.told("a"))
         #expect(
             try listener.say("SUBSCRIBE news")
-                == "-ERR the one channel that can be subscribed to is __redis__:invalidate/"
+                == "-ERR the only channel that can be subscribed to is __redis__:invalidate/"
         )
     }
 

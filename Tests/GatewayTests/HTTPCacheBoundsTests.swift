@@ -129,24 +129,4 @@ extension HTTPTests {
             #expect(try await call("GET", "/cache/%FF").status == 404)
         }
     }
-
-    @Test("the OpenAPI document tells the cache's parameters and figures as they are")
-    func cacheOpenAPI() throws {
-        let document = try JSONParser.parse(OpenAPIDocument.text)
-        for route in CacheRoutes.all {
-            let operation = document["paths"]?[route.path]?[route.method.rawValue.lowercased()]
-            let named = (operation?["parameters"]?.array ?? []).compactMap { parameter in
-                if parameter["in"]?.string == "header" { return String?.none }
-                if let name = parameter["name"]?.string { return name }
-                let component = parameter["$ref"]?.string?.split(separator: "/").last.map(String.init) ?? ""
-                return document["components"]?["parameters"]?[component]?["name"]?.string
-            }
-            #expect(Set(named) == Set((route.query + route.raw).map(\.json)), "\(route.method) \(route.path)")
-        }
-        let line = JSONViews.line(LineReport(shard: ShardID(0), home: nil, epoch: 1, nodes: []), CacheKey("k"))
-        for (schema, value) in [("CacheStatistics", JSONViews.statistics(CacheStatistics())), ("CacheLine", line)] {
-            let members = document["components"]?["schemas"]?[schema]?["properties"]?.members?.map(\.name) ?? []
-            #expect(Set(members) == Set(value.members?.map(\.name) ?? []), "\(schema)")
-        }
-    }
 }

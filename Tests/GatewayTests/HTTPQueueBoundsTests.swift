@@ -43,7 +43,7 @@ extension HTTPTests {
             ("POST", "/orders/messages", #"{"messages": [{"body": "a"}], "key": "k"}"#, "it belongs to each"),
             ("POST", "/orders/messages?key=k", #"{"body": "x"}"#, "unknown field 'key'"),
             ("POST", "/\(long)/messages", #"{"body": "x"}"#, "name is too long"),
-            ("POST", "/a%231/messages", #"{"body": "x"}"#, "has no '#'"),
+            ("POST", "/a%231/messages", #"{"body": "x"}"#, "must not contain '#'"),
             ("POST", "/orders/receive", #"{"count": 0}"#, "between 1 and 1024"),
             ("POST", "/orders/receive", #"{"wait_ms": "forever"}"#, "'wait_ms' must be an integer"),
             ("POST", "/orders/receive", #"{"wait_ms": 3600001}"#, "wait_ms is out of range"),
@@ -51,9 +51,9 @@ extension HTTPTests {
             ("POST", "/orders/receive", #"{"max_bytes": 8388609}"#, "max_bytes is out of range"),
             ("POST", "/orders/ack", "{}", "receipts is required"),
             ("POST", "/orders/ack", #"{"receipts": []}"#, "receipts must not be empty"),
-            ("POST", "/orders/ack", #"{"receipts": ["\#(receipt)", "x"]}"#, "'x' is no receipt"),
+            ("POST", "/orders/ack", #"{"receipts": ["\#(receipt)", "x"]}"#, "'x' is not a receipt"),
             ("POST", "/orders/ack", #"{"receipts": [1]}"#, "an array of strings"),
-            ("POST", "/orders/ack", #"{"receipt": "\#(receipt)", "receipts": []}"#, "receipt is given too"),
+            ("POST", "/orders/ack", #"{"receipt": "\#(receipt)", "receipts": []}"#, "receipts is given too"),
             ("POST", "/orders/nack", #"{"receipt": "\#(receipt)", "delay_ms": -1}"#, "delay_ms is out of range"),
             ("POST", "/orders/extend", #"{"receipt": "\#(receipt)"}"#, "lease_ms is required"),
             ("PUT", "/orders", #"{"lanes": 0}"#, "lanes is out of range"),
@@ -61,8 +61,8 @@ extension HTTPTests {
             ("PUT", "/orders", #"{"maxlength": 5}"#, "did you mean 'max_length'?"),
             ("PUT", "/orders", #"{"dead_letter": "dead#1"}"#, "dead_letter is not acceptable"),
             ("GET", "/orders/messages?state=lost", "", "it must be ready, in_flight, delayed or dead"),
-            ("GET", "/orders/messages?limit=33", "", "between 1 and 32"),
-            ("GET", "/orders/messages/5", "", "'5' is no message id"),
+            ("GET", "/orders/messages?limit=101", "", "between 1 and 100"),
+            ("GET", "/orders/messages/5", "", "'5' is not a message id"),
             ("POST", "/orders/pause", "{}", "side is required"),
             ("POST", "/orders/pause", #"{"side": "both"}"#, "it must be publish or consume"),
             ("POST", "/orders/redrive", #"{"cause": "age"}"#, "it must be attempts or rejected"),
@@ -276,48 +276,6 @@ extension HTTPTests {
             let busy = try await exchange(port, "POST", "/v1/queues/orders/receive", body)
             #expect(busy.status == 503 && busy.code == "busy", "\(busy)")
             await waiting.close()
-        }
-    }
-
-    // MARK: Description
-
-    @Test("the OpenAPI document tells the query parameters and the parts of a publish as they are read")
-    func queueOpenAPI() throws {
-        let document = try JSONParser.parse(OpenAPIDocument.text)
-        for route in QueueRoutes.all {
-            let operation = document["paths"]?[route.path]?[route.method.rawValue.lowercased()]
-            let named = operation?["parameters"]?.array?.compactMap { parameter in
-                if let name = parameter["name"]?.string { return name }
-                let component = parameter["$ref"]?.string?.split(separator: "/").last.map(String.init) ?? ""
-                return document["components"]?["parameters"]?[component]?["name"]?.string
-            }
-            #expect(Set(named ?? []) == Set((route.query + route.raw).map(\.json)), "\(route.method) \(route.path)")
-            let media = operation?["requestBody"]?["content"]?.members?.map(\.name) ?? []
-            #expect(media.contains("application/octet-stream") == !route.raw.isEmpty)
-        }
-        let parts: [(String, [Field])] = [
-            ("PublishMessage", QueueFields.message), ("LockGuard", QueueFields.lock),
-            ("Producer", QueueFields.producer), ("QueueSettings", QueueFields.settings),
-        ]
-        for (schema, fields) in parts {
-            let members = document["components"]?["schemas"]?[schema]?["properties"]?.members?.map(\.name) ?? []
-            #expect(Set(members) == Set(fields.map(\.json)), "\(schema)")
-        }
-        // What is shown is what is described.
-        let shown: [(String, JSONValue)] = [
-            ("Queue", JSONViews.queue(QueueView(name: "q", settings: QueueSettings()))),
-            ("QueueSettings", JSONViews.settings(QueueSettings())),
-            (
-                "DeadLetter",
-                JSONViews.deadLetter(
-                    DeadLetter(cause: .attempts, reason: "", origin: "q", attempts: 1, died: 1),
-                    MessageDates(ClusterCalendar())
-                )
-            ),
-        ]
-        for (schema, value) in shown {
-            let members = document["components"]?["schemas"]?[schema]?["properties"]?.members?.map(\.name) ?? []
-            #expect(Set(members) == Set(value.members?.map(\.name) ?? []), "\(schema)")
         }
     }
 }

@@ -190,7 +190,7 @@ struct HTTPTests {
             ),
             (
                 "POST", "/v1/locks/a/acquire", #"{"session": "s", "mode": "big"}"#, 400, "bad_request",
-                "'big' is no mode"
+                "'big' is not a valid mode"
             ),
             (
                 "POST", "/v1/locks/a/acquire", #"{"session": "s", "session": "t"}"#, 400, "bad_request",
@@ -207,7 +207,7 @@ struct HTTPTests {
             ("POST", "/v1/cluster/transfer", #"{"target": "node-9"}"#, 404, "not_found", "node-9"),
             ("POST", "/v1/cluster/transfer", #"{"shard": 3}"#, 409, "not_leader", "ask node 'node-1'"),
             ("POST", "/v1/cluster/transfer", #"{"target": "node-8"}"#, 409, "not_replica", "'node-8' keeps no copy"),
-            ("POST", "/v1/cluster/transfer", #"{"target": "node-0"}"#, 409, "leads_already", "'node-0' is the leader"),
+            ("POST", "/v1/cluster/transfer", #"{"target": "node-0"}"#, 409, "leads_already", "'node-0' is already the"),
             ("POST", "/v1/sessions", String(repeating: " ", count: 70_000), 413, "too_large", "65536 bytes"),
         ]
         try await withServer(ports: LoopPorts()) { port in
@@ -371,9 +371,8 @@ struct HTTPTests {
         // Bodies: the documented members are those that are read.
         for route in HTTPRouteTable.routes where !route.body.isEmpty {
             let operation = document["paths"]?[route.path]?[route.method.rawValue.lowercased()]
-            let reference = operation?["requestBody"]?["content"]?["application/json"]?["schema"]?["$ref"]?.string ?? ""
-            let name = reference.split(separator: "/").last.map(String.init) ?? ""
-            let members = document["components"]?["schemas"]?[name]?["properties"]?.members?.map(\.name) ?? []
+            let schema = operation?["requestBody"]?["content"]?["application/json"]?["schema"]
+            let members = schema?["properties"]?.members?.map(\.name) ?? []
             #expect(Set(members) == Set(route.body.map(\.json)), "\(route.path)")
         }
         // References lead somewhere.

@@ -47,13 +47,14 @@ struct QueueAdministrationTests {
 
     @Test("a queue and its dead-letter queue may be declared in either order, again and again", arguments: [1, 4])
     func declarationOrder(lanes: UInt64) {
-        var jobs = QueueSettingsChange()
+        var jobs = QueueSettings()
         jobs.lanes = lanes
         jobs.deadLetter = "{jobs}.dead"
-        var letters = QueueSettingsChange()
+        var letters = QueueSettings()
+        letters.lanes = 0
         letters.maxLength = 1_000
         let declarations = [
-            QueueOperation.declare("jobs", jobs.declaration), .declare("{jobs}.dead", letters.declaration),
+            QueueOperation.declare("jobs", jobs), .declare("{jobs}.dead", letters),
         ]
         for order in [declarations, declarations.reversed()] {
             let bench = QueueBench()
@@ -65,7 +66,7 @@ struct QueueAdministrationTests {
                 #expect(settings?.maxLength == 1_000 && settings?.lanes == lanes)
             }
             letters.maxLength = 5
-            guard case .exists = bench.perform(.declare("{jobs}.dead", letters.declaration))?.refusal else {
+            guard case .exists = bench.perform(.declare("{jobs}.dead", letters))?.refusal else {
                 return #expect(Bool(false))
             }
             letters.maxLength = 1_000
@@ -82,9 +83,7 @@ struct QueueAdministrationTests {
     func update() {
         let bench = QueueBench()
         bench.declare("orders", lanes: 2, deadLetter: "{orders}.dead")
-        var change = QueueSettingsChange()
-        change.lanes = 5
-        change.maxLength = 9
+        var change: QueueSettingsChange = { ($0.lanes, $0.maxLength) = (5, 9) }
         guard case .updated(let settings) = bench.perform(.update("orders", change)) else {
             return #expect(Bool(false))
         }
@@ -92,9 +91,9 @@ struct QueueAdministrationTests {
         for line in LaneMap(queue: "orders", lanes: 5).names { #expect(bench.port.view(line)?.settings == settings) }
         #expect(bench.port.view("{orders}.dead#4")?.settings.lanes == 5)
         #expect(bench.port.view("{orders}.dead")?.settings.lanes == 5)
-        change.lanes = 4
+        change = { $0.lanes = 4 }
         #expect(bench.perform(.update("orders", change))?.refusal == .lanesLowered(from: 5))
-        change.lanes = 5_000
+        change = { $0.lanes = 5_000 }
         #expect(bench.perform(.update("orders", change))?.refusal == .invalid("a queue has 1 to 1024 lanes"))
         #expect(bench.perform(.update("none", change))?.refusal == .noQueue("none"))
     }

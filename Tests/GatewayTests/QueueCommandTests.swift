@@ -84,7 +84,7 @@ struct QueueCommandTests {
         #expect(failed["attempts"] == .integer(2) && failed["cause"]?.string == "nacked")
         _ = try talk.ask("QUEUE.DECLARE", "other")
         let foreign = try talk.ask("QUEUE.ACK", "other", try #require(failed["receipt"]?.string))
-        #expect(foreign == .error("STALE the receipt is of another queue; nothing was done"))
+        #expect(foreign == .error("STALE the receipt belongs to another queue; nothing was done"))
         let forged = String(third.dropLast()) + "f"
         let never = "no delivery ever had the receipt"
         #expect(try talk.ask("QUEUE.ACK", "q", forged) == .error("STALE \(never); nothing was done"))
@@ -188,7 +188,9 @@ struct QueueCommandTests {
         #expect(got["due"]?.int != nil)
         let receipt = try receipt(talk)
         let taken = try talk.ask("QUEUE.CANCEL", "q", ready)
-        #expect(taken == .error("INFLIGHT a consumer has the message; it was not cancelled"))
+        #expect(
+            taken == .error("INFLIGHT a consumer has the message; it was not cancelled; try again if it comes back")
+        )
         #expect(try talk.ask("QUEUE.CANCEL", "q", delayed) == .integer(1))
         #expect(try talk.ask("QUEUE.CANCEL", "q", delayed) == .integer(0))
         #expect(try talk.ask("QUEUE.GET", "q", delayed) == .null)
@@ -252,17 +254,17 @@ struct QueueCommandTests {
             ("QUEUE.PUBLISH \(long) x", "ERR name is too long (limit 512 bytes)"),
             ("QUEUE.PUBLISH \"\" x", "ERR name must not be empty"),
             ("QUEUE.PUBLISH \"\\xff\" x", "ERR name is not valid UTF-8"),
-            ("QUEUE.PUBLISH q#1 x", "ERR name is not acceptable: a queue's name has no '#'"),
+            ("QUEUE.PUBLISH q#1 x", "ERR name is not acceptable: a queue's name must not contain '#'"),
             ("QUEUE.PUBLISH q x DELAY -1", "ERR value of DELAY is out of range; it must be between 0 and 31622400000"),
             ("QUEUE.PUBLISH q x DELAY 31622400001", "ERR value of DELAY is out of range"),
             ("QUEUE.PUBLISH q x DELAY soon", "ERR value of DELAY is not an integer"),
             ("QUEUE.PUBLISH q x AT -1", "ERR value of AT is out of range"),
             ("QUEUE.PUBLISH q x AT 99999999999999", "ERR value of AT is out of range"),
             ("QUEUE.PUBLISH q x DELAY 1 AT 1", "ERR AT is not acceptable: DELAY is given too"),
-            ("QUEUE.PUBLISH q x AT 1 DELAY 1", "ERR DELAY is not acceptable: AT is given too"),
+            ("QUEUE.PUBLISH q x AT 1 DELAY 1", "ERR AT is not acceptable: DELAY is given too"),
             ("QUEUE.PUBLISH q x PRIORITY 10", "ERR value of PRIORITY is out of range; it must be between 0 and 9"),
             ("QUEUE.PUBLISH q x KEY", "ERR syntax error: KEY needs a value"),
-            ("QUEUE.PUBLISH q x KEY \"\"", "ERR KEY must not be empty"),
+            ("QUEUE.PUBLISH q x LOCK \"\" TOKEN 1", "ERR LOCK must not be empty"),
             ("QUEUE.PUBLISH q x KEY \(long)", "ERR KEY is too long (limit 512 bytes)"),
             ("QUEUE.PUBLISH q x KEY a KEY b", "ERR syntax error: KEY is given twice"),
             ("QUEUE.PUBLISH q x KEYS a", "ERR syntax error: unknown option 'KEYS'; did you mean 'KEY'?"),
@@ -271,29 +273,29 @@ struct QueueCommandTests {
             ("QUEUE.PUBLISH q x HEADER \"\" v", "ERR HEADER is not acceptable: a header has no name"),
             ("QUEUE.PUBLISH q x LOCK l", "ERR TOKEN is required"),
             ("QUEUE.PUBLISH q x TOKEN 1", "ERR LOCK is required"),
-            ("QUEUE.PUBLISH q x PRODUCER p", "ERR PRODUCER is not acceptable: SEQUENCE is missing"),
+            ("QUEUE.PUBLISH q x PRODUCER p", "ERR SEQUENCE is required"),
             ("QUEUE.PUBLISH q x SEQUENCE 1", "ERR PRODUCER is required"),
             ("QUEUE.RECEIVE q COUNT 0", "ERR value of COUNT is out of range; it must be between 1 and 1024"),
             ("QUEUE.RECEIVE q WAIT 3600001", "ERR value of WAIT is out of range"),
             ("QUEUE.RECEIVE q LEASE 0", "ERR value of LEASE is out of range; it must be between 1 and 43200000"),
             ("QUEUE.RECEIVE q MAXBYTES 8388609", "ERR value of MAXBYTES is out of range"),
-            ("QUEUE.ACK q nonsense", "ERR receipt is not acceptable: 'nonsense' is no receipt"),
-            ("QUEUE.ACK q \(receipt) DELAY 1", "ERR receipt is not acceptable: 'DELAY' is no receipt"),
+            ("QUEUE.ACK q nonsense", "ERR receipt is not acceptable: 'nonsense' is not a receipt"),
+            ("QUEUE.ACK q \(receipt) DELAY 1", "ERR receipt is not acceptable: 'DELAY' is not a receipt"),
             ("QUEUE.ACK q \(receipt.dropLast())G", "ERR receipt is not acceptable"),
             ("QUEUE.NACK q \(receipt) DELAY -5", "ERR value of DELAY is out of range"),
             ("QUEUE.NACK q \(receipt) REASON \(long)\(long)", "ERR REASON is too long (limit 1024 bytes)"),
             ("QUEUE.EXTEND q \(receipt) LEASE -1", "ERR value of LEASE is out of range"),
             ("QUEUE.EXTEND q \(receipt) \(receipt) \(receipt)", "ERR LEASE is required"),
-            ("QUEUE.GET q 1205", "ERR id is not acceptable: '1205' is no message id, such as 1205-0"),
+            ("QUEUE.GET q 1205", "ERR id is not acceptable: '1205' is not a message id such as 1205-0"),
             ("QUEUE.CANCEL q 1-4096", "ERR id is not acceptable"),
-            ("QUEUE.PEEK q STATE GONE", "ERR 'GONE' is no STATE; it must be READY, INFLIGHT, DELAYED or DEAD"),
+            ("QUEUE.PEEK q STATE GONE", "ERR 'GONE' is not a valid STATE; it must be READY, INFLIGHT, DELAYED or DEAD"),
             ("QUEUE.PEEK q COUNT 101", "ERR value of COUNT is out of range"),
-            ("QUEUE.PAUSE q BOTH", "ERR 'BOTH' is no side; it must be PUBLISH or CONSUME"),
+            ("QUEUE.PAUSE q BOTH", "ERR 'BOTH' is not a valid side; it must be PUBLISH or CONSUME"),
             ("QUEUE.DECLARE q LANES 0", "ERR value of LANES is out of range; it must be between 1 and 1024"),
-            ("QUEUE.DECLARE q OVERFLOW drop", "ERR 'drop' is no OVERFLOW; it must be REJECT or DROPOLDEST"),
+            ("QUEUE.DECLARE q OVERFLOW drop", "ERR 'drop' is not a valid OVERFLOW; it must be REJECT or DROPOLDEST"),
             ("QUEUE.DECLARE q DEDUP 86400001", "ERR value of DEDUP is out of range"),
-            ("QUEUE.UPDATE q", "ERR wrong number"), ("QUEUE.REDRIVE q TO a#1", "ERR TO is not acceptable"),
-            ("QUEUE.REDRIVE q CAUSE age", "ERR 'age' is no CAUSE; it must be ATTEMPTS or REJECTED"),
+            ("QUEUE.UPDATE", "ERR wrong number"), ("QUEUE.REDRIVE q TO a#1", "ERR TO is not acceptable"),
+            ("QUEUE.REDRIVE q CAUSE age", "ERR 'age' is not a valid CAUSE; it must be ATTEMPTS or REJECTED"),
             ("QUEUE.CONSUMER OPN q c", "ERR syntax error: unknown option 'OPN'; did you mean 'OPEN'?"),
             ("QUEUE.CONSUMER OPEN q c TTL 5", "ERR value of TTL is out of range"),
             ("QUEUE.CONSUMER CLOSE q c x", "ERR syntax error: unknown option 'x'"),

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import Gateway
 import LockCore
 import NIOCore
 import NIOEmbedded
@@ -7,6 +6,8 @@ import Primitives
 import QueueCore
 import Replica
 import Testing
+
+@testable import Gateway
 
 /// A queue service over state machines of its own.
 struct QueueBench {
@@ -90,12 +91,12 @@ struct QueueServiceTests {
             return .queue(QueueAnswer(.refused(.lanes(lanes))))
         }
         guard case .failed(let response) = bench.publish("q", "a") else { return #expect(Bool(false)) }
-        #expect(RefusalText(response)?.code == "busy")
+        #expect(Problem(response)?.code == "busy")
         #expect(bench.port.submitted.count == 4)
         guard case .failed(let other) = bench.perform(.receive(Receive(queue: "r"))) else {
             return #expect(Bool(false))
         }
-        #expect(RefusalText(other)?.code == "busy")
+        #expect(Problem(other)?.code == "busy")
     }
 
     @Test("a batch over several lanes is put together in its order, and a key keeps its lane")
@@ -249,8 +250,7 @@ struct QueueServiceTests {
         bench.declare("q", lanes: 1)
         let other = QueueService(port: bench.port)
         _ = bench.perform(.receive(Receive(queue: "q")), by: other)
-        var change = QueueSettingsChange()
-        change.lanes = 4
+        let change: QueueSettingsChange = { $0.lanes = 4 }
         guard case .updated(let settings) = bench.perform(.update("q", change)) else { return #expect(Bool(false)) }
         #expect(settings.lanes == 4)
         for number in 0..<8 { bench.publish("q", "\(number)") }

@@ -168,7 +168,10 @@ struct RESPCommandTests {
                 "ERR value of WAIT is not an integer or out of range"
             ),
             ("LOCK.ACQUIRE a SESSION s WAIT soon", "ERR value of WAIT is not an integer or out of range"),
-            ("LOCK.ACQUIRE a SESSION s MODE big", "ERR 'big' is no MODE; it must be SHARED, UPDATE or EXCLUSIVE"),
+            (
+                "LOCK.ACQUIRE a SESSION s MODE big",
+                "ERR 'big' is not a valid MODE; it must be SHARED, UPDATE or EXCLUSIVE"
+            ),
             ("LOCK.ACQUIRE a SESSION s SESSION t", "ERR syntax error: SESSION is given twice"),
             ("LOCK.ACQUIRE a SESSION s SEQ 0", "ERR value of SEQ is out of range"),
             ("LOCK.ACQUIRE a SESSION s PRIORITY 9223372036854775808", "ERR value of PRIORITY is not an integer"),
@@ -223,7 +226,7 @@ struct RESPCommandTests {
             (.lock(.refused(.sessionExists(session))), "SESSIONEXISTS "),
             (.lock(.refused(.staleSequence)), "STALESEQ "),
             (.lock(.refused(.cancelled)), "CANCELLED "),
-            (.lock(.refused(.sessionEnded(.expired))), "SESSIONENDED the session was expired"),
+            (.lock(.refused(.sessionEnded(.expired))), "SESSIONENDED the session expired"),
             (.lock(.refused(.invalid("no"))), "ERR no"), (.busy(reason: "full"), "BUSY full"),
             (.unavailable(.notDone, reason: "no leader"), "UNAVAILABLE no leader; nothing was done"),
             (.unavailable(.unknown, reason: "lost"), "UNKNOWN lost; the outcome is unknown"),

@@ -32,7 +32,7 @@ package enum LockMode: UInt8, Sendable, CaseIterable {
     case exclusive = 3
 }
 
-package enum ObjectKind: UInt8, Sendable {
+package enum ObjectKind: UInt8, Sendable, CaseIterable {
     case lock = 1
     case semaphore = 2
     case election = 3

@@ -13,7 +13,7 @@ extension AsyncRequests {
 
     /// What the node may answer from its own memory is no call.
     func perform(_ request: CacheRequest, on loop: any EventLoop, completion: @escaping (CacheResult) -> Void) {
-        guard let port = cache(loop) else { return completion(.failed(RefusalText(CacheFailure.disabled))) }
+        guard let port = cache(loop) else { return completion(.failed(Problem(CacheFailure.disabled))) }
         if case .read(let key) = request, let read = port.held(key) { return completion(.read(read)) }
         CacheService(port, timeout: timeout).perform(request, completion: completion)
     }

@@ -72,14 +72,14 @@ package struct AsyncRequests: Sendable {
     /// For what does not wait, and so is not cancelled. `completion` is called exactly once, on one of the loops,
     /// possibly before this returns.
     func begin(
-        _ operation: HTTPOperation,
+        _ operation: ServiceRequest,
         from origin: (any EventLoop)? = nil,
-        completion: @escaping @Sendable (HTTPOutcome) -> Void
+        completion: @escaping @Sendable (ServiceResult) -> Void
     ) {
         enter(from: origin) { loop in
             switch operation {
-            case .cluster(let request):
-                port(loop).submit(request, timeout: timeout) { completion(.cluster($0)) }
+            case .lock(let request):
+                port(loop).submit(request, timeout: timeout) { completion(.lock($0)) }
             case .queue(let operation):
                 queues.service(port(loop)).perform(operation, timeout: timeout) { completion(.queue($0)) }
             case .cache(let request): perform(request, on: loop) { completion(.cache($0)) }
@@ -90,124 +90,78 @@ package struct AsyncRequests: Sendable {
     /// Submits on one of the loops and waits for the answer. When the task is cancelled or `signal` fires, a wait
     /// leaves the waiting line; the answer (`cancelled`, or what came before) is still returned.
     package func submit(_ request: Request, until signal: DisconnectSignal? = nil) async -> Response {
-        let loop = nextLoop()
-        let call = Call()
-        let port = port
-        let timeout = timeout
-        let cancel: @Sendable () -> Void = {
-            loop.execute {
-                let handle = call.state.withLock { state -> RequestHandle? in
-                    state.isCancelled = true
-                    return state.handle
-                }
-                if let handle { port(loop).cancel(handle) }
-            }
-        }
-        let registration = signal?.register(cancel)
-        defer { if let registration { signal?.unregister(registration) } }
-        return await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                loop.execute {
-                    let port = port(loop)
-                    let handle = port.submit(request, timeout: timeout) { continuation.resume(returning: $0) }
-                    let isCancelled = call.state.withLock { state in
-                        state.handle = handle
-                        return state.isCancelled
-                    }
-                    if isCancelled { port.cancel(handle) }
-                }
-            }
-        } onCancel: {
-            cancel()
+        await cancellable(until: signal) { loop, answer in
+            let port = port(loop)
+            let handle = port.submit(request, timeout: timeout, completion: answer)
+            return { port.cancel(handle) }
         }
     }
 
-    private final class Call: Sendable {
-        struct State: Sendable {
-            var handle: RequestHandle?
-            var isCancelled = false
-        }
-
-        let state = Mutex(State())
-    }
-
-    /// The same for a queue operation. A receive whose caller has gone leaves its lines and gives back what arrives.
+    /// Does the same for a queue. A receive whose caller has gone stops waiting and gives back what arrives.
     package func perform(_ operation: QueueOperation, until signal: DisconnectSignal? = nil) async -> QueueResult {
-        let loop = nextLoop()
-        let call = PendingQueueCall()
-        let (port, queues, timeout) = (port, queues, timeout)
-        let cancel: @Sendable () -> Void = {
-            loop.execute {
-                let pending = call.state.withLock { state -> NIOLoopBound<QueueCall>? in
-                    state.isCancelled = true
-                    return state.call
-                }
-                if let pending { queues.service(port(loop)).cancel(pending.value) }
-            }
-        }
-        let registration = signal?.register(cancel)
-        defer { if let registration { signal?.unregister(registration) } }
-        return await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                loop.execute {
-                    let service = queues.service(port(loop))
-                    let made = service.perform(operation, timeout: timeout) { continuation.resume(returning: $0) }
-                    guard made.isCancellable else { return }
-                    let bound = NIOLoopBound(made, eventLoop: loop)
-                    let isCancelled = call.state.withLock { state in
-                        state.call = bound
-                        return state.isCancelled
-                    }
-                    if isCancelled { service.cancel(made) }
-                }
-            }
-        } onCancel: {
-            cancel()
+        await cancellable(until: signal) { loop, answer in
+            let service = queues.service(port(loop))
+            let call = service.perform(operation, timeout: timeout, completion: answer)
+            return { service.cancel(call) }
         }
     }
 
-    private final class PendingQueueCall: Sendable {
-        struct State: Sendable {
-            var call: NIOLoopBound<QueueCall>?
-            var isCancelled = false
+    /// `start` runs on a loop and returns what cancels the work that it began.
+    private func cancellable<Answer: Sendable>(
+        until signal: DisconnectSignal?,
+        _ start: @escaping @Sendable (any EventLoop, @escaping (Answer) -> Void) -> () -> Void
+    ) async -> Answer {
+        let work = LoopWork(nextLoop())
+        let registration = signal?.register(work.cancel)
+        defer { if let registration { signal?.unregister(registration) } }
+        return await withTaskCancellationHandler {
+            await withCheckedContinuation { continuation in
+                work.start { loop in start(loop) { continuation.resume(returning: $0) } }
+            }
+        } onCancel: {
+            work.cancel()
         }
-
-        let state = Mutex(State())
     }
 
     /// Events of the namespace until the stream is no longer read. At most `bound` wait for a slow reader; the
     /// stream ends when there would be more, since a gap must not pass unseen.
     package func events(namespace: Name, names: [Name], bound: Int = 4_096) -> AsyncStream<LockEvent> {
-        let loop = nextLoop()
-        let port = port
-        return AsyncStream(bufferingPolicy: .bufferingOldest(bound)) { continuation in
-            let watch = Watching()
-            continuation.onTermination = { _ in
-                loop.execute {
-                    let handle = watch.state.withLock { state in
-                        state.hasEnded = true
-                        return state.handle
-                    }
-                    if let handle { port(loop).unwatch(handle) }
-                }
-            }
-            loop.execute {
-                guard !watch.state.withLock({ $0.hasEnded }) else { return }
-                let handle = port(loop).watch(namespace: namespace, names: names) { event in
+        AsyncStream(bufferingPolicy: .bufferingOldest(bound)) { continuation in
+            let work = LoopWork(nextLoop())
+            continuation.onTermination = { _ in work.cancel() }
+            work.start { loop in
+                let port = port(loop)
+                let handle = port.watch(namespace: namespace, names: names) { event in
                     if case .dropped = continuation.yield(event) { continuation.finish() }
                 }
-                watch.state.withLock { $0.handle = handle }
+                return { port.unwatch(handle) }
             }
         }
     }
+}
 
-    private final class Watching: Sendable {
-        struct State: Sendable {
-            var handle: WatchHandle?
-            var hasEnded = false
+/// Any thread may cancel this work on a loop, even before it has started there.
+private final class LoopWork: Sendable {
+    private let loop: any EventLoop
+    private let state = Mutex<(isCancelled: Bool, stop: NIOLoopBound<() -> Void>?)>((false, nil))
+
+    init(_ loop: any EventLoop) { self.loop = loop }
+
+    func start(_ body: @escaping @Sendable (any EventLoop) -> () -> Void) {
+        loop.execute { [self] in
+            let stop = NIOLoopBound(body(loop), eventLoop: loop)
+            if state.withLock({ $0.isCancelled }) { stop.value() } else { state.withLock { $0.stop = stop } }
         }
+    }
 
-        let state = Mutex(State())
+    func cancel() {
+        loop.execute { [self] in
+            let stop = state.withLock { state in
+                state.isCancelled = true
+                return state.stop.take()
+            }
+            stop?.value()
+        }
     }
 }
 

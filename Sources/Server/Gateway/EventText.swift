@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import LockCore
 import Primitives
+import RESP
 
-/// A lock event as front ends tell it.
-struct EventText: Equatable, Sendable {
-    /// `lock` or `session`.
+/// Front ends tell a lock event in these words.
+struct EventText: Viewable {
+    /// The kind is `lock` or `session`.
     var kind: String
     var event: String
     var namespace: String
@@ -14,14 +15,28 @@ struct EventText: Equatable, Sendable {
     var token: UInt64?
     var reason: String?
 
+    static let view = View<Self>.record([
+        Member("event", \.event), Member("namespace", \.namespace), Member("name", ifAny: \.name),
+        Member("session", ifAny: \.session), Member("mode", ifAny: \.mode), Member("token", ifAny: \.token),
+        Member("reason", ifAny: \.reason),
+    ])
+
+    /// What an event lacks is null in its push, except for the reason, which is left out.
+    func push(into writer: inout RESPWriter) {
+        writer.push(reason == nil ? 7 : 8)
+        for text in [kind, event, namespace, name, session, mode] { writer.optional(text) }
+        if let token { writer.integer(token) } else { writer.null() }
+        if let reason { writer.bulk(reason) }
+    }
+
     init(_ event: LockEvent) {
         switch event {
         case .granted(let namespace, let name, let session, let mode, let token):
-            self.init("granted", namespace.text, name.text, session.name.text, mode.text, token)
+            self.init("granted", namespace.text, name.text, session.name.text, mode.word, token)
         case .released(let namespace, let name, let session):
             self.init("released", namespace.text, name.text, session.name.text)
         case .queued(let namespace, let name, let session, let mode):
-            self.init("queued", namespace.text, name.text, session.name.text, mode.text)
+            self.init("queued", namespace.text, name.text, session.name.text, mode.word)
         case .broken(let namespace, let name, let reason):
             self.init("broken", namespace.text, name.text, reason: reason)
         case .deadlock(let namespace, let cycle, let victim):
@@ -31,14 +46,14 @@ struct EventText: Equatable, Sendable {
                 namespace.text,
                 edge?.name.text,
                 edge?.session.name.text,
-                edge?.mode.text,
-                reason: RefusalText.cycle(cycle)
+                edge?.mode.word,
+                reason: cycle.text
             )
         case .sessionOpened(let session):
             self.init("opened", session.namespace.text, nil, session.name.text)
             kind = "session"
         case .sessionEnded(let session, let end):
-            self.init(end.text, session.namespace.text, nil, session.name.text)
+            self.init(end.word, session.namespace.text, nil, session.name.text)
             kind = "session"
         }
     }

@@ -75,7 +75,7 @@ package enum CacheResult: Sendable, Equatable {
     case statistics(CacheStatistics)
     case flushed(Int)
     case evicted(Bool)
-    case failed(RefusalText)
+    indirect case failed(Problem)
 
     /// What it may take in memory while it waits for its turn, roughly.
     var weight: Int {

@@ -28,7 +28,7 @@ package final class CacheService {
             port.read(key, CacheReadOptions(timeout: timeout)) { result in
                 switch result {
                 case .found(let read): completion(.read(read))
-                case .failed(let failure): completion(.failed(RefusalText(failure)))
+                case .failed(let failure): completion(.failed(Problem(failure)))
                 }
             }
         case .write(let key, let operation, let options):
@@ -40,7 +40,7 @@ package final class CacheService {
         case .count: port.count { completion(Self.result($0) { .count($0) }) }
         case .removeAll:
             port.removeAll { failure in
-                completion(failure.map { .failed(RefusalText($0)) } ?? .removedAll)
+                completion(failure.map { .failed(Problem($0)) } ?? .removedAll)
             }
         case .inspect(let key): port.inspect(key) { completion(Self.result($0) { .line($0) }) }
         case .statistics: completion(.statistics(port.statistics))
@@ -59,9 +59,9 @@ package final class CacheService {
         options.timeout = options.timeout ?? timeout
         port.write(key, operation, options) { result in
             switch result {
-            case .answered(.refused(let refusal), _): completion(.failed(RefusalText(refusal)))
+            case .answered(.refused(let refusal), _): completion(.failed(Problem(refusal)))
             case .answered(let answer, let version): completion(.written(answer, version: version))
-            case .failed(let failure): completion(.failed(RefusalText(failure)))
+            case .failed(let failure): completion(.failed(Problem(failure)))
             }
         }
     }
@@ -88,7 +88,7 @@ package final class CacheService {
     ) -> CacheResult {
         switch result {
         case .success(let value): body(value)
-        case .failure(let failure): .failed(RefusalText(failure))
+        case .failure(let failure): .failed(Problem(failure))
         }
     }
 }
@@ -134,12 +134,12 @@ private final class ReadBatch {
     private func answered(_ index: Int, _ result: CacheReadResult) {
         guard !hasEnded else { return }
         switch result {
-        case .failed(let failure): return end(.failed(RefusalText(failure)))
+        case .failed(let failure): return end(.failed(Problem(failure)))
         case .found(let read):
             bytes += read.value?.count ?? 0
             guard bytes <= CacheService.readBytes else {
                 let text = "the values are more than \(CacheService.readBytes) bytes together; ask for fewer keys"
-                return end(.failed(RefusalText(code: "too_large", detail: text)))
+                return end(.failed(Problem(.tooLarge, text)))
             }
             reads[index] = read
         }
@@ -186,7 +186,7 @@ private final class KeyWalk {
 
     private func received(_ result: Result<CachePage, CacheFailure>) {
         switch result {
-        case .failure(let failure): completion(.failed(RefusalText(failure)))
+        case .failure(let failure): completion(.failed(Problem(failure)))
         case .success(let page):
             for key in page.keys where pattern.matches(key.bytes) && seen.insert(key).inserted {
                 bytes += key.bytes.count
@@ -196,7 +196,7 @@ private final class KeyWalk {
                 let text =
                     "KEYS answers at most \(CacheService.listedKeys) keys of "
                     + "\(CacheService.listedBytes) bytes; use SCAN"
-                return completion(.failed(RefusalText(code: "too_large", detail: text)))
+                return completion(.failed(Problem(.tooLarge, text)))
             }
             if page.next == 0 { completion(.keys(keys)) } else { next(page.next) }
         }

@@ -38,7 +38,7 @@ final class CacheWriteBatch {
 private struct Tally {
     /// A failure that is told for all keys that met it.
     struct Failed {
-        var reason: RefusalText
+        var reason: Problem
         var keys: [CacheKey]
     }
 
@@ -50,17 +50,17 @@ private struct Tally {
 
     mutating func add(_ key: CacheKey, _ result: CacheWriteResult) {
         switch result {
-        case .answered(.refused(let reason), _): Self.add(key, RefusalText(reason), &undone)
+        case .answered(.refused(let reason), _): Self.add(key, Problem(reason), &undone)
         case .failed(.unknown(let reason)), .failed(.partly(let reason)):
-            Self.add(key, RefusalText(code: "unknown", detail: reason), &unknown)
-        case .failed(let failure): Self.add(key, RefusalText(failure), &undone)
+            Self.add(key, Problem(.unknown, reason), &unknown)
+        case .failed(let failure): Self.add(key, Problem(failure), &undone)
         case .answered(let answer, let version):
             written.append(CacheWritten(answer, version))
             if case .count(let count) = answer { removed += count }
         }
     }
 
-    private static func add(_ key: CacheKey, _ reason: RefusalText, _ list: inout [Failed]) {
+    private static func add(_ key: CacheKey, _ reason: Problem, _ list: inout [Failed]) {
         if let place = list.firstIndex(where: { $0.reason == reason }) {
             list[place].keys.append(key)
         } else {
@@ -70,20 +70,20 @@ private struct Tally {
 
     /// Nil when each was answered. That something may have been done outranks that something was, and that outranks
     /// why something was not: what a code says has to hold for all keys.
-    func failure(of count: Int) -> RefusalText? {
+    func failure(of count: Int) -> Problem? {
         let failed = unknown + undone
         guard let first = failed.first else { return nil }
         guard count > 1 else {
-            return unknown.isEmpty ? first.reason : RefusalText(CacheFailure.unknown(reason: first.reason.detail))
+            return unknown.isEmpty ? first.reason : Problem(CacheFailure.unknown(reason: first.reason.detail))
         }
         let done = "\(written.count) of \(count) keys were carried out" + (removed > 0 ? " (\(removed) removed)" : "")
         if written.isEmpty, unknown.isEmpty, failed.count == 1 {
-            return RefusalText(code: first.reason.code, detail: "\(first.reason.detail); \(done)")
+            return Problem(first.reason.kind, "\(first.reason.detail); \(done)")
         }
         let open = unknown.map { "unknown, read them to see: \(KeyList.text($0.keys)) (\($0.reason.detail))" }
         let not = undone.map { "not done: \(KeyList.text($0.keys)) (\($0.reason.line))" }
-        let code = !unknown.isEmpty ? "unknown" : written.isEmpty ? first.reason.code : "partly_done"
-        return RefusalText(code: code, detail: ([done] + open + not).joined(separator: "; "))
+        let kind = !unknown.isEmpty ? .unknown : written.isEmpty ? first.reason.kind : .partlyDone
+        return Problem(kind, ([done] + open + not).joined(separator: "; "))
     }
 }
 

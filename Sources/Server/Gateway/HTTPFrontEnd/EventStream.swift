@@ -50,7 +50,7 @@ struct EventStream: Sendable {
             group.addTask {
                 for await event in services.requests.events(namespace: namespace, names: names) {
                     let text = EventText(event)
-                    send(Self.frame(text.kind, JSONViews.event(text)), to: source)
+                    send(Self.frame(text.kind, text.json), to: source)
                 }
                 // Unless nobody wants them any more, they end because too many were not taken in time.
                 if !Task.isCancelled { disconnect() }
@@ -109,7 +109,7 @@ struct EventStream: Sendable {
         for member in new.members {
             let before = old.members.first { $0.name == member.name }
             guard before?.isConnected != member.isConnected else { continue }
-            chunks.append(frame("membership", JSONViews.member(member)))
+            chunks.append(frame("membership", member.json))
         }
         return chunks
     }

@@ -76,7 +76,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         guard case .route(let route, let parameters) = HTTPRouteTable.find(head.method.rawValue, path: path) else {
             return nil
         }
-        if case .local = route.action { return nil }
+        if route.isLocal { return nil }
         return Request(head: head, route: route, parameters: parameters, query: query)
     }
 
@@ -108,17 +108,17 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
 
     /// False, and nothing done, when the request may wait for others or its answer may be long.
     private func begin(_ request: Request, _ table: HTTPRouteTable, _ context: ChannelHandlerContext) -> Bool {
-        let (call, operation): (HTTPCall, HTTPOperation)
+        let (call, operation): (Arguments, ServiceRequest)
         do throws(Problem) {
             let headers = request.head.headers
-            call = try table.call(
+            call = try table.arguments(
                 request.route,
                 request.parameters,
                 try HTTPBody(request.body, of: request.route, contentType: headers.joined("content-type")),
                 request.query,
                 HTTPFields(conditionsOf: headers)
             )
-            operation = try table.operation(of: request.route, call)
+            operation = try request.route.request(call)
         } catch {
             // After this read: if the connection ends with the answer, all that has come must have been looked at.
             context.eventLoop.assumeIsolated().execute {
@@ -135,7 +135,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
                 table.keep(outcome, of: operation, signal) { outcome in
                     loop.enter {
                         handler.value.send(request, table.services) { () throws(Problem) in
-                            try table.answer(to: operation, outcome, of: request.route, call)
+                            try request.route.answer(outcome, call)
                         }
                     }
                 }

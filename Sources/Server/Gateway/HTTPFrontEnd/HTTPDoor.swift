@@ -65,8 +65,8 @@ private struct HTTPDoorResponder: HTTPResponder {
     private func answer(_ path: String, isVerbose: Bool, _ check: ReadinessCheck) -> HTTPReply {
         let answer =
             switch path {
-            case "/livez": isVerbose ? NodeRoutes.verbose("livez", []) : NodeRoutes.plain("ok\n")
-            case "/readyz" where isVerbose: NodeRoutes.verbose("readyz", [check])
+            case "/livez": isVerbose ? NodeOperations.verbose("livez", []) : NodeOperations.plain("ok\n")
+            case "/readyz" where isVerbose: NodeOperations.verbose("readyz", [check])
             default: nil as HTTPAnswer?
             }
         return answer?.reply ?? Problem.notReady(["\(check.name) \(check.failure ?? "")"]).reply

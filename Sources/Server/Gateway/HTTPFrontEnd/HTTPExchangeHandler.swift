@@ -211,12 +211,7 @@ final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelHandler {
             case .invalidMethod: "; they follow a request that was answered, whose Content-Length may be too small"
             default: ""
             }
-        let problem = Problem(
-            400,
-            "malformed_http",
-            "Malformed HTTP",
-            "the bytes are not an HTTP/1.1 request (\(error))\(hint)"
-        )
+        let problem = Problem(.malformedHTTP, "the bytes are not an HTTP/1.1 request (\(error))\(hint)")
         observer.errorReplied(.http, code: problem.code)
         for part in problem.closingAnswer {
             switch part {

@@ -173,27 +173,21 @@ struct HTTPGatewayResponder: HTTPResponder {
         } catch is NIOTooManyBytesError {
             throw .tooLarge(limit)
         } catch {
-            var problem = Problem(400, "bad_request", "Bad request", "the body did not arrive whole")
+            var problem = Problem(.badRequest, "the body did not arrive whole")
             problem.closesConnection = true
             throw problem
         }
     }
 
     private func render(_ answer: HTTPAnswer, _ context: HTTPGatewayContext) async throws(Problem) -> Response {
-        guard case .events(let namespace, let name) = answer else {
+        guard case .events(let namespace, let names) = answer else {
             return answer.reply.map { Response($0) } ?? Response(Problem.unanswered.reply)
         }
         let channel = context.channel
-        let watched = try checked { () throws(BadRequest) in
-            (
-                namespace: try RequestBuilder.namespace(namespace),
-                names: try name.map { text throws(BadRequest) in [try RequestBuilder.name(text)] } ?? []
-            )
-        }
         let stream = EventStream(
             services: services,
-            namespace: watched.namespace,
-            names: watched.names,
+            namespace: namespace,
+            names: names,
             place: try services.longRequests.take(),
             signal: await context.signal(),
             disconnect: { channel.close(promise: nil) }

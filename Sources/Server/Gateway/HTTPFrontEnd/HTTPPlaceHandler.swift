@@ -55,7 +55,7 @@ final class HTTPPlaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
     }
 
     private func refuse(_ context: ChannelHandlerContext) {
-        let problem = Problem.busy("\(limit) HTTP connections are open at this node already")
+        let problem = Problem.crowded("\(limit) HTTP connections are open at this node already")
         observer.errorReplied(.http, code: problem.code)
         for part in problem.closingAnswer { context.write(wrapOutboundOut(part), promise: nil) }
         context.flush()

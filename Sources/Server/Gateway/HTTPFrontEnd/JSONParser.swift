@@ -65,9 +65,9 @@ package struct JSONParser {
 
     private mutating func value(level: Int) throws(JSONError) -> JSONValue {
         skipBlanks()
-        guard level <= depth else { throw error("nested deeper than \(depth) levels") }
+        guard level <= depth else { throw error("it is nested deeper than \(depth) levels") }
         values += 1
-        guard values <= Self.maximumValues else { throw error("more than \(Self.maximumValues) values") }
+        guard values <= Self.maximumValues else { throw error("it has more than \(Self.maximumValues) values") }
         guard index < bytes.count else { throw error("it ends too early") }
         switch bytes[index] {
         case UInt8(ascii: "{"): return try object(level: level)
@@ -77,12 +77,12 @@ package struct JSONParser {
         case UInt8(ascii: "f"): return try word("false", .bool(false))
         case UInt8(ascii: "n"): return try word("null", .null)
         case UInt8(ascii: "-"), 0x30...0x39: return try number()
-        default: throw error("unexpected character")
+        default: throw error("a character is out of place")
         }
     }
 
     private mutating func word(_ text: String, _ value: JSONValue) throws(JSONError) -> JSONValue {
-        guard bytes[index...].starts(with: text.utf8) else { throw error("unexpected word") }
+        guard bytes[index...].starts(with: text.utf8) else { throw error("a word is unknown") }
         index += text.utf8.count
         return value
     }
@@ -99,7 +99,7 @@ package struct JSONParser {
             }
             let name = try string()
             guard members.count < Self.maximumMembers else {
-                throw error("more than \(Self.maximumMembers) members in one object")
+                throw error("an object has more than \(Self.maximumMembers) members")
             }
             // By bytes: names that only look the same are different names.
             guard !members.contains(where: { $0.name.utf8.elementsEqual(name.utf8) }) else {
@@ -132,25 +132,25 @@ package struct JSONParser {
         _ = accept("-")
         let digits = index
         skipDigits()
-        guard index > digits, bytes[digits] != 0x30 || index == digits + 1 else { throw error("malformed number") }
+        guard index > digits, bytes[digits] != 0x30 || index == digits + 1 else { throw error("a number is malformed") }
         var isInteger = true
         if accept(".") {
             isInteger = false
             let fraction = index
             skipDigits()
-            guard index > fraction else { throw error("malformed number") }
+            guard index > fraction else { throw error("a number is malformed") }
         }
         if accept("e") || accept("E") {
             isInteger = false
             if !accept("+") { _ = accept("-") }
             let exponent = index
             skipDigits()
-            guard index > exponent else { throw error("malformed number") }
+            guard index > exponent else { throw error("a number is malformed") }
         }
         let text = String(decoding: bytes[start..<index], as: UTF8.self)
         if isInteger, let value = Int64(text) { return .integer(value) }
         if isInteger, let value = UInt64(text) { return .unsigned(value) }
-        guard let value = Double(text) else { throw error("malformed number") }
+        guard let value = Double(text) else { throw error("a number is malformed") }
         return .double(value)
     }
 
@@ -179,7 +179,7 @@ package struct JSONParser {
                 text.append(contentsOf: bytes[start..<index])
             }
         }
-        throw error("a string has no end")
+        throw error("a string is not closed")
     }
 
     private mutating func skipPlain() {
@@ -205,14 +205,14 @@ package struct JSONParser {
         case UInt8(ascii: "u"):
             var code = UInt32(try unit())
             if (0xd800..<0xdc00).contains(code) {
-                guard accept("\\"), accept("u") else { throw error("half of a surrogate pair") }
+                guard accept("\\"), accept("u") else { throw error("a surrogate pair is incomplete") }
                 let low = UInt32(try unit())
-                guard (0xdc00..<0xe000).contains(low) else { throw error("half of a surrogate pair") }
+                guard (0xdc00..<0xe000).contains(low) else { throw error("a surrogate pair is incomplete") }
                 code = 0x10000 + (code - 0xd800) << 10 + (low - 0xdc00)
             }
-            guard let scalar = Unicode.Scalar(code) else { throw error("half of a surrogate pair") }
+            guard let scalar = Unicode.Scalar(code) else { throw error("a surrogate pair is incomplete") }
             text.append(contentsOf: String(scalar).utf8)
-        default: throw error("unknown escape")
+        default: throw error("an escape is unknown")
         }
     }
 

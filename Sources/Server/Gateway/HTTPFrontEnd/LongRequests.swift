@@ -14,7 +14,7 @@ final class LongRequests: Sendable {
     /// Throws `busy` when all places are taken.
     func take() throws(Problem) -> Place {
         guard let place = allowance.take(1) else {
-            throw .busy("\(allowance.limit) requests wait or stream events at this node already")
+            throw .crowded("\(allowance.limit) requests wait or stream events at this node already")
         }
         return place
     }
@@ -31,7 +31,9 @@ final class LargeBodies: Sendable {
     /// Throws `busy` when that many bytes are not left. The body has not been read then, so the connection closes.
     func take(_ bytes: Int) throws(Problem) -> Allowance.Part {
         guard let part = allowance.take(bytes) else {
-            var problem = Problem.busy("\(allowance.limit) bytes of large bodies are on their way at this node already")
+            var problem = Problem.crowded(
+                "\(allowance.limit) bytes of large bodies are on their way at this node already"
+            )
             problem.closesConnection = true
             throw problem
         }
@@ -73,12 +75,7 @@ final class Allowance: Sendable {
 }
 
 extension Problem {
-    static func busy(_ reason: String) -> Problem {
-        Problem(
-            503,
-            "busy",
-            "Busy",
-            "\(reason); nothing was done, try again shortly or at another node"
-        ).retrying(afterSeconds: 1)
+    static func crowded(_ reason: String) -> Problem {
+        Problem(.busy, "\(reason); nothing was done, try again shortly or at another node")
     }
 }

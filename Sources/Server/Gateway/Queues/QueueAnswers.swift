@@ -60,7 +60,7 @@ extension [Response] {
                 failure = response
             }
         }
-        guard let failure, done > 0, let text = RefusalText(failure.ofQueue) else { return failure?.ofQueue }
+        guard let failure, done > 0, let text = Problem(failure.ofQueue) else { return failure?.ofQueue }
         return .unavailable(.unknown, reason: "\(what) was done in \(done) of \(count) lanes, then: \(text.detail)")
     }
 }

@@ -38,41 +38,8 @@ package enum QueueOperation: Sendable {
     case consumer(Name, Name)
 }
 
-/// Settings of a queue that a request names; nil for those it does not.
-package struct QueueSettingsChange: Sendable, Equatable {
-    package var lanes: UInt64?
-    package var leaseMilliseconds: UInt64?
-    package var maxAttempts: UInt64?
-    package var deadLetter: Name?
-    package var maxLength: UInt64?
-    package var maxBytes: UInt64?
-    package var overflow: Overflow?
-    package var ttlMilliseconds: UInt64?
-    package var dedupMilliseconds: UInt64?
-
-    package init() {}
-
-    /// The settings of a queue that is declared so.
-    package var declaration: QueueSettings {
-        var settings = applied(to: QueueSettings())
-        settings.lanes = lanes ?? 0
-        return settings
-    }
-
-    package func applied(to settings: QueueSettings) -> QueueSettings {
-        var result = settings
-        if let lanes { result.lanes = lanes }
-        if let leaseMilliseconds { result.leaseMilliseconds = leaseMilliseconds }
-        if let maxAttempts { result.maxAttempts = maxAttempts }
-        if let deadLetter { result.deadLetter = deadLetter }
-        if let maxLength { result.maxLength = maxLength }
-        if let maxBytes { result.maxBytes = maxBytes }
-        if let overflow { result.overflow = overflow }
-        if let ttlMilliseconds { result.ttlMilliseconds = ttlMilliseconds }
-        if let dedupMilliseconds { result.dedupMilliseconds = dedupMilliseconds }
-        return result
-    }
-}
+/// A change sets the settings that a request names and leaves the others.
+package typealias QueueSettingsChange = @Sendable (inout QueueSettings) -> Void
 
 /// What became of a `QueueOperation`.
 package enum QueueResult: Sendable {
@@ -99,7 +66,7 @@ package enum QueueResult: Sendable {
     case consumerClosed(returned: UInt64)
     case consumerResumed([SettleOutcome], returned: UInt64)
     indirect case consumer(ConsumerView?)
-    /// Refused, busy or without an answer: `RefusalText(response)` puts it into words.
+    /// Refused, busy or without an answer: `Problem(response)` puts it into words.
     indirect case failed(Response)
 }
 

@@ -39,7 +39,7 @@ extension QueueService {
     /// Of an operation that has begun to take effect, nobody may be told that nothing was done.
     private static func begun(_ what: String, _ completion: @escaping Completion) -> Completion {
         { result in
-            guard case .failed(let response) = result, let text = RefusalText(response) else {
+            guard case .failed(let response) = result, let text = Problem(response) else {
                 return completion(result)
             }
             let reason = "\(what), then: \(text.detail); repeat it to complete it"
@@ -91,21 +91,20 @@ extension QueueService {
                 return self.declare(other, plain, timeout, carryOn)
             }
             guard view.settings.lanes < settings.lanes else { return then() }
-            var change = QueueSettingsChange()
-            change.lanes = settings.lanes
-            self.update(other, change, timeout, depth: 1, carryOn)
+            self.update(other, { $0.lanes = settings.lanes }, timeout, depth: 1, carryOn)
         }
     }
 
     func update(
         _ name: Name,
-        _ change: QueueSettingsChange,
+        _ change: @escaping QueueSettingsChange,
         _ timeout: Interval?,
         depth: Int = 0,
         _ completion: @escaping Completion
     ) {
         look(at: name, timeout, completion) { view in
-            let settings = change.applied(to: view.settings)
+            var settings = view.settings
+            change(&settings)
             guard settings.lanes >= view.settings.lanes else {
                 let refusal = QueueError.lanesLowered(from: view.settings.lanes)
                 return completion(.failed(.queue(QueueAnswer(.refused(refusal)))))
@@ -133,7 +132,7 @@ extension QueueService {
     ) {
         let lines = LaneMap(queue: name, lanes: Int(clamping: settings.lanes)).names
         let isOne = old == 1 && settings.lanes == 1
-        let begun = isOne ? completion : Self.begun("a part of its lanes was changed", completion)
+        let begun = isOne ? completion : Self.begun("some of its lanes were changed", completion)
         put(Array(lines[Int(clamping: old)...]), settings, timeout, completion) {
             self.put(Array(lines[..<Int(clamping: old)].dropFirst()), settings, timeout, begun) {
                 self.port.submit(.queue(.update(name, settings)), timeout: timeout) { response in

@@ -142,7 +142,7 @@ private final class LanePublish {
         guard let failure = failures.first else { return completion(.published(done)) }
         let unknown = failures.first { if case .unavailable(.unknown, _) = $0 { true } else { false } }
         if let unknown { return completion(.failed(unknown)) }
-        guard !done.isEmpty, let text = RefusalText(failure.ofQueue) else {
+        guard !done.isEmpty, let text = Problem(failure.ofQueue) else {
             return completion(.failed(failure.ofQueue))
         }
         let reason = "\(done.count) of \(stored.count) messages were stored, the others not: \(text.detail)"

@@ -84,7 +84,7 @@ extension QueueService {
         then: @escaping (MessagePlace) -> Void
     ) {
         guard peek.state != .ready else { return then(MessagePlace(time: 0, id: id.id)) }
-        let gone = QueueError.invalid("message \(id) is not \(peek.state.word) any more: begin again without it")
+        let gone = QueueError.invalid("message \(id) is no longer \(peek.state.word): begin again without it")
         let refusal = QueueResult.failed(.queue(QueueAnswer(.refused(gone))))
         guard Int(id.lane) < peek.lines.count else { return completion(refusal) }
         ask([.message(peek.lines[Int(id.lane)], id.id)], peek.timeout, completion) { answers in

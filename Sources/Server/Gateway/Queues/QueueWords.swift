@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import QueueCore
 
-/// How front ends name the states and causes of messages.
-extension MessageState {
+// Front ends name the states and causes of messages by these words.
+extension MessageState: Worded {
     var word: String {
         switch self {
         case .ready: "ready"
@@ -13,7 +13,7 @@ extension MessageState {
     }
 }
 
-extension ReturnCause {
+extension ReturnCause: Worded {
     var word: String {
         switch self {
         case .none: "none"
@@ -28,7 +28,7 @@ extension ReturnCause {
     }
 }
 
-extension DeadCause {
+extension DeadCause: Worded {
     var word: String {
         switch self {
         case .attempts: "attempts"
@@ -37,7 +37,7 @@ extension DeadCause {
     }
 }
 
-extension SettleOutcome {
+extension SettleOutcome: Worded {
     var word: String {
         switch self {
         case .done: "done"
@@ -53,17 +53,21 @@ extension SettleOutcome {
         switch self {
         case .done, .gone: nil
         case .stale: "the delivery has ended: its lease ran out, or it was settled or given back"
-        case .foreign: "the receipt is of another queue"
+        case .foreign: "the receipt belongs to another queue"
         case .forged: "no delivery ever had the receipt"
         }
     }
 }
 
-extension Overflow {
+extension Overflow: Worded {
     var word: String {
         switch self {
         case .reject: "reject"
         case .dropOldest: "drop_oldest"
         }
     }
+}
+
+extension QueueSide: Worded {
+    var word: String { self == .publish ? "publish" : "consume" }
 }

@@ -2,9 +2,9 @@
 import CacheCore
 import RESP
 
-/// Commands about many keys, or about what nodes hold.
+/// These commands concern all keys.
 extension CacheCommandParser {
-    func node() throws(CacheMistake) -> CacheCall {
+    func node() throws(CacheMistake) -> ParsedCacheCommand {
         switch id {
         case .scan: return try scan()
         case .keys: return .init(.keys(try pattern(1)), .plain)
@@ -14,18 +14,12 @@ extension CacheCommandParser {
                 throw .syntax
             }
             return .init(.removeAll, .plain)
-        case .line: return .init(.inspect(try key(1)), .plain)
-        case .cacheStats: return .init(.statistics, .plain)
-        case .cacheFlush:
-            guard arguments.count == 1 || arguments.count == 2 && equals(1, "ALL") else { throw .syntax }
-            return .init(.flush(everywhere: arguments.count == 2), .plain)
-        case .cacheEvict: return .init(.evict(try key(1)), .plain)
         default: throw .other("ERR '\(name)' cannot be answered here")
         }
     }
 
     /// `SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]`.
-    private func scan() throws(CacheMistake) -> CacheCall {
+    private func scan() throws(CacheMistake) -> ParsedCacheCommand {
         guard let cursor = unsigned(1) else { throw .cursor }
         var scan = CacheScan(cursor: cursor)
         var place = 2
@@ -47,7 +41,7 @@ extension CacheCommandParser {
         return .init(.scan(scan), .plain)
     }
 
-    /// A longer one is not of this world: each key is matched with all of it.
+    /// The length is bounded because each key is matched against the whole pattern.
     private func pattern(_ index: Int) throws(CacheMistake) -> KeyPattern {
         guard arguments[index].count <= 2 * CacheLimits.keyBytes else {
             throw .other("ERR a pattern has at most \(2 * CacheLimits.keyBytes) bytes")
@@ -59,15 +53,7 @@ extension CacheCommandParser {
 
     private func unsigned(_ index: Int) -> UInt64? {
         let bytes = arguments[index]
-        guard !bytes.isEmpty, bytes.count <= 20 else { return nil }
-        var value: UInt64 = 0
-        for byte in bytes {
-            guard byte >= 0x30, byte <= 0x39 else { return nil }
-            let (product, overflow) = value.multipliedReportingOverflow(by: 10)
-            let (sum, overflowed) = product.addingReportingOverflow(UInt64(byte - 0x30))
-            if overflow || overflowed { return nil }
-            value = sum
-        }
-        return value
+        guard bytes.count <= 20, bytes.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }) else { return nil }
+        return UInt64(String(decoding: bytes, as: UTF8.self))
     }
 }

@@ -24,13 +24,13 @@ enum CacheMistake: Error, Equatable {
         switch self {
         case .arity(let command): "ERR wrong number of arguments for '\(command)' command"
         case .syntax: "ERR syntax error"
-        case .notInteger: RefusalText(CacheRefusal.notInteger).line
+        case .notInteger: Problem(CacheRefusal.notInteger).line
         case .expireTime(let command): "ERR invalid expire time in '\(command)' command"
         case .offset: "ERR offset is out of range"
         case .cursor: "ERR invalid cursor"
         case .overflow: "ERR decrement would overflow"
-        case .keyTooLong: RefusalText(CacheRefusal.keyTooLong).line
-        case .valueTooLong: RefusalText(CacheRefusal.tooLong).line
+        case .keyTooLong: Problem(CacheRefusal.keyTooLong).line
+        case .valueTooLong: Problem(CacheRefusal.tooLong).line
         case .confined(let id):
             "ERR Can't execute '\(CommandTable.shared[id].name.lowercased())': only (P|S)SUBSCRIBE / "
                 + "(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
@@ -40,7 +40,7 @@ enum CacheMistake: Error, Equatable {
 }
 
 /// A command of the cache: what it asks for, and what its answer looks like.
-struct CacheCall {
+struct ParsedCacheCommand {
     var request: CacheRequest
     var shape: CacheShape
 
@@ -63,7 +63,7 @@ struct CacheCommandParser {
 
     var now: Int64 { clock() }
 
-    func call() throws(CacheMistake) -> CacheCall {
+    func call() throws(CacheMistake) -> ParsedCacheCommand {
         switch id {
         case .get: return .init(.read(try key(1)), .value)
         case .set: return try set()
@@ -98,7 +98,7 @@ struct CacheCommandParser {
 
     // MARK: Whole values
 
-    private func whole() throws(CacheMistake) -> CacheCall {
+    private func whole() throws(CacheMistake) -> ParsedCacheCommand {
         switch id {
         case .setnx:
             let change = CacheOperation.set(
@@ -128,7 +128,7 @@ struct CacheCommandParser {
         }
     }
 
-    private func getAndExpire() throws(CacheMistake) -> CacheCall {
+    private func getAndExpire() throws(CacheMistake) -> ParsedCacheCommand {
         var options = SetOptions()
         try options.read(self, from: 2, .getex)
         let key = try key(1)
@@ -138,7 +138,7 @@ struct CacheCommandParser {
         return .init(.write(key, .expire(expiry, condition: .always, wantsValue: true), CacheWriteOptions()), .old)
     }
 
-    private func set() throws(CacheMistake) -> CacheCall {
+    private func set() throws(CacheMistake) -> ParsedCacheCommand {
         var options = SetOptions()
         if arguments.count > 3 { try options.read(self, from: 3, .set) }
         let expiry = try options.expiry?.change(self) ?? (options.keepsExpiry ? .keep : .never)
@@ -154,7 +154,7 @@ struct CacheCommandParser {
 
     // MARK: Several keys
 
-    private func several() throws(CacheMistake) -> CacheCall {
+    private func several() throws(CacheMistake) -> ParsedCacheCommand {
         switch id {
         case .del, .unlink:
             let writes = try keys(1).map { CacheWrite($0, .remove(condition: .always, wantsOld: false)) }
@@ -187,7 +187,7 @@ struct CacheCommandParser {
 
     // MARK: Parts and expiry
 
-    private func setRange() throws(CacheMistake) -> CacheCall {
+    private func setRange() throws(CacheMistake) -> ParsedCacheCommand {
         let key = try key(1)
         let offset = try integer(2)
         guard offset >= 0 else { throw .offset }
@@ -197,7 +197,7 @@ struct CacheCommandParser {
         )
     }
 
-    private func expiry() throws(CacheMistake) -> CacheCall {
+    private func expiry() throws(CacheMistake) -> ParsedCacheCommand {
         guard id != .persist else {
             return .init(try write(.expire(.never, condition: .hasOne, wantsValue: false)), .count)
         }

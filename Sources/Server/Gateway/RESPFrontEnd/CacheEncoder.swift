@@ -7,6 +7,8 @@ import RESP
 enum CacheShape: Equatable {
     /// As the kind of the answer says.
     case plain
+    /// The catalogue says how this command is answered.
+    case catalogued(CommandID)
     // Of a read.
     case value
     case length
@@ -38,7 +40,7 @@ struct CacheEncoder {
     /// Milliseconds since 1970.
     let clock: @Sendable () -> Int64
 
-    /// Returns the first word of the error when it wrote one.
+    /// Returns the error instead of writing when the answer is one.
     func write(_ result: CacheResult, _ shape: CacheShape, into writer: inout RESPWriter) -> String? {
         switch result {
         case .read(let value): read(value, shape, into: &writer)
@@ -55,13 +57,8 @@ struct CacheEncoder {
         case .keys(let found): keys(found, into: &writer)
         case .count(let count): writer.integer(count)
         case .removedAll: writer.simple("OK")
-        case .line(let report): line(report, into: &writer)
-        case .statistics(let statistics): self.statistics(statistics, into: &writer)
-        case .flushed(let lines): writer.integer(lines)
-        case .evicted(let wasHeld): writer.integer(wasHeld ? 1 : 0)
-        case .failed(let refusal):
-            writer.error(refusal.line)
-            return refusal.firstWord
+        case .line, .statistics, .flushed, .evicted: return Problem.unanswered.line
+        case .failed(let problem): return problem.line
         }
         return nil
     }
@@ -74,13 +71,13 @@ struct CacheEncoder {
         case .type: writer.simple(read.value == nil ? "none" : "string")
         case .range(let start, let end):
             writer.bulk(read.value.map { Self.range($0, start, end) } ?? [])
-        case .timeToLive(let isSeconds): writer.integer(life(read, from: 0, isSeconds))
-        case .expiry(let isSeconds): writer.integer(life(read, from: clock(), isSeconds))
+        case .timeToLive(let isSeconds): writer.integer(lifetime(read, from: 0, isSeconds))
+        case .expiry(let isSeconds): writer.integer(lifetime(read, from: clock(), isSeconds))
         default: bulk(read.value, into: &writer)
         }
     }
 
-    private func life(_ read: CacheRead, from start: Int64, _ isSeconds: Bool) -> Int {
+    private func lifetime(_ read: CacheRead, from start: Int64, _ isSeconds: Bool) -> Int {
         guard read.value != nil else { return -2 }
         guard let remaining = read.remaining else { return -1 }
         let (sum, overflow) = start.addingReportingOverflow(Int64(clamping: remaining))
@@ -126,7 +123,7 @@ struct CacheEncoder {
         case (.count(let count), _): writer.integer(Int(count))
         case (.value(let value, _), _): bulk(value, into: &writer)
         case (.number(let text), _): writer.bulk(text)
-        case (.refused(let refusal), _): writer.error(RefusalText(refusal).line)
+        case (.refused(let refusal), _): writer.error(Problem(refusal).line)
         }
     }
 
@@ -143,38 +140,5 @@ struct CacheEncoder {
     private func keys(_ keys: [CacheKey], into writer: inout RESPWriter) {
         writer.array(keys.count)
         for key in keys { writer.bulk(key.bytes) }
-    }
-
-    // MARK: Views
-
-    private func line(_ report: LineReport, into writer: inout RESPWriter) {
-        writer.map(4)
-        writer.pair("shard", UInt64(report.shard.rawValue))
-        writer.bulk("home")
-        writer.optional(report.home)
-        writer.pair("epoch", report.epoch)
-        writer.bulk("nodes")
-        writer.array(report.nodes.count)
-        for node in report.nodes {
-            writer.map(5)
-            writer.pair("node", node.node)
-            writer.pair("reachable", node.isReachable ? 1 : 0)
-            writer.pair("state", node.state.letter)
-            writer.bulk("version")
-            writer.optional(node.version?.description)
-            writer.bulk("lease_ms")
-            if let left = node.leaseRemaining { writer.integer(left) } else { writer.null() }
-        }
-    }
-
-    private func statistics(_ statistics: CacheStatistics, into writer: inout RESPWriter) {
-        let figures = statistics.figures
-        writer.map(2 + figures.count)
-        for figure in figures { writer.pair(figure.name, figure.value) }
-        for (name, group) in [("lines", statistics.linesByState), ("transitions", statistics.moves)] {
-            writer.bulk(name)
-            writer.map(group.count)
-            for figure in group { writer.pair(figure.name, figure.value) }
-        }
     }
 }

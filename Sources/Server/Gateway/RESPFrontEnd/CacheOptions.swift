@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import LockCore
+import NIOCore
 import Primitives
 import RESP
 
@@ -144,19 +145,19 @@ struct SetOptions {
         case .ifDifferent: condition = .differs(try parser.value(place))
         case .ifVersion:
             guard let version = CacheVersion(parser.text(place)) else {
-                throw .other("ERR '\(parser.text(place))' is no version; LINE and ETags show them as 1205 or 1205.3")
+                throw .other("ERR '\(parser.text(place))' is not a version; versions look like 1205 or 1205.3")
             }
             condition = .version(version)
         case .durability:
             guard let found = CacheDurability(word: parser.text(place)) else {
                 let words = CacheDurability.allCases.map { $0.word.uppercased() }
                 throw .other(
-                    "ERR '\(parser.text(place))' is no DURABILITY; it must be \(words.joined(separator: ", "))"
+                    "ERR '\(parser.text(place))' is not a DURABILITY; use one of \(words.joined(separator: ", "))"
                 )
             }
             durability = found
-        case .lock: lockName = try Self.fenceName(.name, parser, place)
-        case .namespace: lockNamespace = try Self.fenceName(.namespace, parser, place)
+        case .lock: lockName = try Self.read(PublishOperations.lockName, parser.bytes(place))
+        case .namespace: lockNamespace = try Self.read(CommonFields.namespace, parser.bytes(place))
         case .token:
             let token = try parser.integer(place)
             guard token >= 0 else { throw .notInteger }
@@ -164,17 +165,8 @@ struct SetOptions {
         }
     }
 
-    private static func fenceName(
-        _ field: Field,
-        _ parser: CacheCommandParser,
-        _ place: Int
-    ) throws(CacheMistake) -> Name {
-        do throws(BadRequest) {
-            let text = try Argument.text(parser.arguments[place], field)
-            return field == .namespace ? try RequestBuilder.namespace(text) : try RequestBuilder.name(text)
-        } catch {
-            throw .other("ERR " + error.message(.resp))
-        }
+    private static func read<Value>(_ field: Field<Value>, _ bytes: [UInt8]) throws(CacheMistake) -> Value {
+        do { return try field.read(.bytes(ByteBuffer(bytes: bytes))) } catch { throw .other(error.respLine) }
     }
 
     /// Nil when none was named.

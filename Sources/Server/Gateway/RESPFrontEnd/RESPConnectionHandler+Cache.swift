@@ -71,20 +71,22 @@ extension RESPConnectionHandler {
 
     // MARK: Through the queue
 
-    func mayStart(_ next: Lane, _ call: CacheCall) -> Bool { mayStart(next) && flights.allows(call.request) }
+    func mayStart(_ next: Ordering, _ call: ParsedCacheCommand) -> Bool {
+        mayStart(next) && flights.allows(call.request)
+    }
 
     /// Begins the first slot that has not been started; its state is already "in flight".
-    func start(_ call: CacheCall, _ lane: Lane) {
+    func start(_ call: ParsedCacheCommand, _ order: Ordering) {
         guard let cacheService else { return }
         let number = headNumber + UInt64(started)
-        if lane.bytes > 0 {
+        if order.bytes > 0 {
             let position = queue.index(queue.startIndex, offsetBy: started)
-            queue[position].promisedBytes = lane.bytes
-            promisedBytes += lane.bytes
+            queue[position].promisedBytes = order.bytes
+            promisedBytes += order.bytes
         }
         started += 1
         unanswered += 1
-        self.lane = lane
+        self.order = order
         let request = call.request
         let shape = call.shape
         flights.begin(request)
@@ -108,8 +110,10 @@ extension RESPConnectionHandler {
     /// Values were asked for, so that many of them are no sign of a slow reader.
     func write(_ result: CacheResult, _ shape: CacheShape) {
         let before = writer.buffer.readableBytes
-        if let code = CacheEncoder(clock: services.wallClock).write(result, shape, into: &writer) {
-            services.observer.errorReplied(.resp, code: code)
+        if case .catalogued(let id) = shape {
+            write(.cache(result), as: table[id].operations[0])
+        } else if let problem = CacheEncoder(clock: services.wallClock).write(result, shape, into: &writer) {
+            writeError(problem)
         }
         solicitedBytes += writer.buffer.readableBytes - before
     }

@@ -4,7 +4,7 @@ import NIOCore
 import RESP
 import Synchronization
 
-// `CLIENT TRACKING` and its kin, and the one channel of SUBSCRIBE, with Redis' replies.
+// `CLIENT TRACKING` and its kin, and the only channel of SUBSCRIBE, with Redis' replies.
 
 extension RESPConnectionHandler {
     /// Nil: none of these. The texts on wrong arity are Redis', unlike those of our own commands.
@@ -96,7 +96,7 @@ extension RESPConnectionHandler {
     private func checkPrefixes(_ prefixes: [[UInt8]]) throws(CacheMistake) {
         let limit = RequestLimits.watches
         guard prefixes.count <= limit, prefixes.allSatisfy({ $0.count <= CacheLimits.keyBytes }) else {
-            throw .other("ERR at most \(limit) prefixes of at most \(CacheLimits.keyBytes) bytes")
+            throw .other("ERR a client may track \(limit) prefixes of at most \(CacheLimits.keyBytes) bytes")
         }
         let only = "Prefixes for a single client must not overlap."
         func overlap(_ first: [UInt8], _ second: [UInt8]) -> Bool {
@@ -166,7 +166,7 @@ extension RESPConnectionHandler {
     func subscribeToInvalidations(_ command: RESPCommand) {
         let channels = (1..<command.count).map { command.text($0) }
         guard channels.allSatisfy({ $0 == Self.invalidationChannel }) else {
-            return writeError("ERR the one channel that can be subscribed to is \(Self.invalidationChannel)")
+            return writeError("ERR the only channel that can be subscribed to is \(Self.invalidationChannel)")
         }
         isListening = true
         for channel in channels { writeSubscription("subscribe", channel) }

@@ -71,7 +71,7 @@ extension RESPConnectionHandler {
         writer.bulk(description.name.lowercased())
         writer.map(arguments.isEmpty ? 3 : 4)
         writer.pair("summary", description.summary)
-        writer.pair("since", description.since)
+        writer.pair("since", "0.1.0")
         writer.pair("group", description.family.rawValue)
         guard !arguments.isEmpty else { return }
         writer.bulk("arguments")

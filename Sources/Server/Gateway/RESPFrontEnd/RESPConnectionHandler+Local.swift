@@ -42,9 +42,9 @@ extension RESPConnectionHandler {
         case .info: return info(command)
         case .subscribe: subscribeToInvalidations(command)
         case .unsubscribe: unsubscribeFromInvalidations(command)
-        case .lockWatch: watching(command) { arguments throws(BadRequest) in try watch(arguments) }
-        case .lockUnwatch: watching(command) { arguments throws(BadRequest) in try unwatch(arguments) }
-        case .queueUnsubscribe: watching(command) { arguments throws(BadRequest) in try unsubscribe(arguments) }
+        case .lockWatch: run(command, watch)
+        case .lockUnwatch: run(command, unwatch)
+        case .queueUnsubscribe: run(command, unsubscribe)
         default: writeError("ERR '\(table[id].name)' cannot be answered here")
         }
         return nil
@@ -66,10 +66,7 @@ extension RESPConnectionHandler {
         "ERR AUTH <password> called without any password configured for the default user. "
         + "Are you sure your configuration is correct?"
 
-    func arityError(_ id: CommandID) {
-        let bad = BadRequest.wrongArity(command: table[id].name.lowercased(), usage: table[id].usage)
-        writeError("ERR " + bad.message(.resp))
-    }
+    func arityError(_ id: CommandID) { writeError(table[id].arityError) }
 
     func unknownSubcommand(_ command: RESPCommand, _ known: [String]) {
         let word = String(command.text(1).prefix(64))
@@ -78,12 +75,8 @@ extension RESPConnectionHandler {
         writeError("ERR unknown subcommand '\(word)' of \(name); it has \(known.joined(separator: ", "))\(hint)")
     }
 
-    private func watching(_ command: RESPCommand, _ body: (RESPArguments) throws(BadRequest) -> Void) {
-        do throws(BadRequest) {
-            try command.withArguments(body)
-        } catch {
-            writeError("ERR " + error.message(.resp))
-        }
+    private func run(_ command: RESPCommand, _ body: (RESPCommand) throws -> Void) {
+        do { try body(command) } catch { writeError(error.respLine) }
     }
 
     private func select(_ command: RESPCommand) {
@@ -167,7 +160,7 @@ extension RESPConnectionHandler {
     /// What `redis-benchmark` and client libraries ask before they begin.
     private func config(_ command: RESPCommand) {
         guard command.text(1).uppercased() == "GET", command.count > 2 else {
-            return writeError("ERR CONFIG has only GET; settings are given at start-up (syncline config docs)")
+            return writeError("ERR CONFIG supports only GET; settings are given at start-up (syncline config docs)")
         }
         let configuration = services.configuration
         let known: [(String, String)] = [

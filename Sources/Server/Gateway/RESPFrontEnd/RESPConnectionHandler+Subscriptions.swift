@@ -6,21 +6,11 @@ import RESP
 import Replica
 import Synchronization
 
-/// What `QUEUE.SUBSCRIBE` asks for.
-struct SubscriptionTerms {
-    var queue: Name
-    /// Messages that may be unsettled on the connection at once.
-    var credit: Int
-    /// Zero takes the queue's.
-    var leaseMilliseconds: UInt64 = 0
-    /// Empty for none.
-    var consumer: Name = ""
-}
-
 /// A queue whose messages are pushed to the connection: there is always one receive waiting for it while it has
 /// credit left and the client takes what it is sent.
 final class Subscription {
-    let terms: SubscriptionTerms
+    /// The count of this receive is the credit: so many messages may be unsettled at once.
+    let terms: Receive
     var unsettled = 0
     /// The receive that waits.
     var call: QueueCall?
@@ -29,7 +19,7 @@ final class Subscription {
     var retry: Scheduled<Void>?
     var hasEnded = false
 
-    init(_ terms: SubscriptionTerms) { self.terms = terms }
+    init(_ terms: Receive) { self.terms = terms }
 }
 
 extension RESPConnectionHandler {
@@ -52,11 +42,11 @@ extension RESPConnectionHandler {
     // MARK: Commands
 
     /// The queue was asked for, so that a subscription to nothing is an error at once.
-    func subscribe(_ terms: SubscriptionTerms, _ view: QueueView?) {
+    func subscribe(_ terms: Receive, _ view: QueueView?) {
         guard writer.version == .three else {
             return writeError("ERR QUEUE.SUBSCRIBE pushes messages, which needs RESP3; say HELLO 3 first")
         }
-        guard view != nil else { return writeError(RefusalText(QueueError.noQueue(terms.queue)).line) }
+        guard view != nil else { return writeError(Problem(refused: .noQueue(terms.queue)).line) }
         guard !subscriptions.contains(where: { $0.terms.queue == terms.queue }) else {
             return writeError("ERR the connection is subscribed to '\(terms.queue)'; QUEUE.UNSUBSCRIBE it first")
         }
@@ -70,8 +60,8 @@ extension RESPConnectionHandler {
         pump(subscription)
     }
 
-    func unsubscribe(_ arguments: RESPArguments) throws(BadRequest) {
-        let queue = try QueueCommandParser.queue(arguments)
+    func unsubscribe(_ command: RESPCommand) throws {
+        let queue = try QueueOperations.name.read(.bytes(command.argument(1)))
         if let position = subscriptions.firstIndex(where: { $0.terms.queue == queue }) {
             end(subscriptions.remove(at: position))
         }
@@ -131,12 +121,11 @@ extension RESPConnectionHandler {
         guard !subscription.hasEnded, !subscription.isReceiving, subscription.retry == nil, !isClosing, mayPush else {
             return
         }
-        let free = subscription.terms.credit - subscription.unsettled
+        let free = Int(subscription.terms.count) - subscription.unsettled
         guard free > 0 else { return awaitLease(subscription) }
-        var receive = Receive(queue: subscription.terms.queue, consumer: subscription.terms.consumer)
+        var receive = subscription.terms
         receive.count = UInt64(min(free, Self.batchCount))
         receive.maxBytes = Self.batchBytes
-        receive.leaseMilliseconds = subscription.terms.leaseMilliseconds
         receive.waitMilliseconds = Self.pollMilliseconds
         subscription.isReceiving = true
         let call = queues.perform(.receive(receive), timeout: services.configuration.requestTimeout) { result in
@@ -174,7 +163,7 @@ extension RESPConnectionHandler {
 
     private func push(_ message: ReceivedMessage, _ subscription: Subscription) {
         let lease = TimeAmount.milliseconds(Int64(clamping: message.delivery.leaseMilliseconds))
-        QueueEncoder.push(message, of: subscription.terms.queue, into: &writer)
+        DeliveryEncoder.push(message, of: subscription.terms.queue, into: &writer)
         subscription.unsettled += 1
         unsettled[message.delivery.receipt] = Unsettled(
             queue: subscription.terms.queue,
@@ -191,8 +180,8 @@ extension RESPConnectionHandler {
             end(subscription)
             subscriptions.removeAll { $0 === subscription }
             noteSubscriptions()
-            let reason = RefusalText(response)?.line ?? "ERR"
-            QueueEncoder.pushEnd(of: subscription.terms.queue, reason: reason, into: &writer)
+            let reason = Problem(response)?.line ?? "ERR"
+            DeliveryEncoder.pushEnd(of: subscription.terms.queue, reason: reason, into: &writer)
             schedulePushFlush()
         }
     }

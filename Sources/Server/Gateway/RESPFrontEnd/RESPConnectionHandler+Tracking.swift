@@ -180,7 +180,7 @@ extension RESPConnectionHandler: CacheTracker {
     // MARK: On and off
 
     func beginTracking(_ terms: TrackingTerms) {
-        guard let cache else { return writeError(RefusalText(CacheFailure.disabled).line) }
+        guard let cache else { return writeError(Problem(CacheFailure.disabled).line) }
         var terms = terms
         if terms.isBroadcast {
             // No prefix means every key, which is one that is empty.

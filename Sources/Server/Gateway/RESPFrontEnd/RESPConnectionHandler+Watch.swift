@@ -12,26 +12,18 @@ extension RESPConnectionHandler {
         var handle: WatchHandle
     }
 
-    /// Namespace and names of `LOCK.WATCH` and `LOCK.UNWATCH`. `NAMESPACE ns` counts only in front of a name.
-    private func watchArguments(_ arguments: RESPArguments, needsName: Bool) throws(BadRequest) -> (Name, [Name]) {
-        var start = 1
-        var namespace = Name.defaultNamespace
-        if arguments.count >= (needsName ? 4 : 3), Argument.equals(arguments[1], "NAMESPACE") {
-            namespace = try RequestBuilder.namespace(Argument.text(arguments[2], .namespace))
-            start = 3
-        }
-        var names: [Name] = []
-        for index in start..<arguments.count {
-            names.append(try RequestBuilder.name(Argument.text(arguments[index], .name)))
-        }
-        return (namespace, names)
+    /// Reads the arguments of `LOCK.WATCH` and `LOCK.UNWATCH`. `NAMESPACE ns` counts only in front of a name.
+    private func watchArguments(_ command: RESPCommand, needsName: Bool) throws -> (Name, [Name]) {
+        let isNamed = command.count >= (needsName ? 4 : 3) && command.text(1).uppercased() == "NAMESPACE"
+        let namespace = isNamed ? try CommonFields.namespace.read(.bytes(command.argument(2))) : .defaultNamespace
+        return (namespace, try command[(isNamed ? 3 : 1)..<command.count].map(LockOperations.name.read))
     }
 
-    func watch(_ arguments: RESPArguments) throws(BadRequest) {
+    func watch(_ command: RESPCommand) throws {
         guard writer.version == .three else {
             return writeError("ERR LOCK.WATCH pushes messages, which needs RESP3; say HELLO 3 first")
         }
-        let (namespace, names) = try watchArguments(arguments, needsName: true)
+        let (namespace, names) = try watchArguments(command, needsName: true)
         let new = names.filter { name in !watches.contains { $0.namespace == namespace && $0.name == name } }
         guard watches.count + new.count <= RequestLimits.watches else {
             return writeError("LIMIT a connection may watch \(RequestLimits.watches) names; unwatch some first")
@@ -43,9 +35,9 @@ extension RESPConnectionHandler {
         writer.integer(watches.count)
     }
 
-    func unwatch(_ arguments: RESPArguments) throws(BadRequest) {
-        let (namespace, names) = try watchArguments(arguments, needsName: false)
-        let all = arguments.count == 1
+    func unwatch(_ command: RESPCommand) throws {
+        let (namespace, names) = try watchArguments(command, needsName: false)
+        let all = command.count == 1
         watches.removeAll { watch in
             guard all || (watch.namespace == namespace && (names.isEmpty || names.contains(watch.name))) else {
                 return false
@@ -63,7 +55,7 @@ extension RESPConnectionHandler {
 
     private func push(_ event: LockEvent) {
         guard entry != nil, !isClosing else { return }
-        ResponseEncoder.push(event, into: &writer)
+        EventText(event).push(into: &writer)
         if writer.buffer.readableBytes - solicitedBytes > services.configuration.outboundBytes {
             cutOff("reads pushed events too slowly")
         } else {

@@ -9,10 +9,10 @@ import Replica
 /// One client connection of the RESP front end: bytes in, replies out, in order.
 ///
 /// Every command takes a slot in `queue`. Commands that go to the cluster may be in flight together when their order
-/// is certain to be kept (see `Lane`); all others start when everything before them is answered. Replies are encoded
+/// is certain to be kept (see `Ordering`); the others start when all before them are answered. Replies are encoded
 /// when their turn comes, and written once per read or batch of answers.
 ///
-/// Confined to the channel's event loop. Split by concern: `+Pipeline` (slots), `+Limits` (timeouts and
+/// It stays on the channel's event loop. It is split into `+Input`, `+Pipeline` (slots), `+Limits` (timeouts and
 /// back-pressure), `+Local` (commands the connection answers itself), `+Cache` (keys and values), `+Transactions`,
 /// `+Closing`, `+Watch`, `+Subscriptions` and `+Tracking` (pushes).
 package final class RESPConnectionHandler: ChannelDuplexHandler {
@@ -22,7 +22,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
 
     /// What fills a slot's turn.
     enum Reply {
-        case response(Response, ResponseEncoder.Shape)
+        case response(Response, RESPOperation)
         indirect case queue(QueueResult, QueueShape)
         indirect case cache(CacheResult, CacheShape)
         case error(String)
@@ -31,11 +31,20 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         case text(String)
     }
 
+    /// The shape says who writes the answer to a queue command, and what else the connection does with it.
+    enum QueueShape {
+        case plain(RESPOperation)
+        /// Deliveries that nobody takes are given back to this queue.
+        case receive(RESPOperation, Name)
+        indirect case settle(RESPOperation, Settle)
+        indirect case subscribe(Receive)
+    }
+
     enum SlotState {
         /// Parsed, waiting for those before it.
-        indirect case request(Request, Lane, ResponseEncoder.Shape)
-        indirect case operation(QueueOperation, Lane, QueueShape)
-        indirect case cache(CacheCall, Lane)
+        indirect case request(Request, Ordering, RESPOperation)
+        indirect case operation(QueueOperation, Ordering, QueueShape)
+        indirect case cache(ParsedCacheCommand, Ordering)
         case local(RESPCommand)
         /// Given to the cluster, or to something else that answers later; with what is to be cancelled, if anything.
         case inFlight(Cancellable?)
@@ -76,9 +85,9 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var countedNumber: UInt64 = 0
     /// Slots from the head that are in flight or answered.
     var started = 0
-    /// Slots in flight, and the lane they share.
+    /// Slots in flight, and the order they share.
     var unanswered = 0
-    var lane: Lane?
+    var order: Ordering?
     /// Bytes that receives in flight may answer.
     var promisedBytes = 0
     /// Bytes of `writer` that the client asked for as messages: too many of these are no sign of a slow reader.
@@ -261,7 +270,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
             case .inFlight(.wait(let handle)): port.cancel(handle)
             case .inFlight(.receive(let call, _)): queues.cancel(call)
             // Delivered, and never sent.
-            case .answered(.queue(.received(let messages), .receive(let queue))):
+            case .answered(.queue(.received(let messages), .receive(_, let queue))):
                 giveBack(messages.map(\.delivery.receipt), of: queue)
             default: break
             }

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The page at `/` says what this server is and lists its routes.
+enum IndexPage {
+    static func html(_ identity: ServerIdentity) -> String {
+        let rows = HTTPRouteTable.routes.map { route in
+            let isLink = route.method == .get && !route.path.contains("{") && route.path != "/v1/events"
+            let path = isLink ? "<a href=\"\(route.path)\">\(route.path)</a>" : route.path
+            return "<tr><td>\(route.method.rawValue)</td><td><code>\(path)</code></td></tr>"
+        }
+        return """
+            <!doctype html><html lang="en"><head><meta charset="utf-8"><title>Syncline</title>
+            <style>body{font:16px/1.5 system-ui,sans-serif;margin:2rem auto;max-width:44rem;padding:0 1rem}\
+            td{padding:.1rem 1rem .1rem 0}code{font-size:.95em}</style></head><body>
+            <h1>Syncline \(escape(identity.version))</h1>
+            <p>This is node <b>\(escape(identity.nodeName))</b>. It serves locks, queues and a coherent
+            cache. The RESP port (7700 by default) takes any Redis client; the routes below speak
+            JSON, values of the cache are raw bytes, and all are described by
+            <a href="/openapi.json">/openapi.json</a>.</p>
+            <table>\(rows.joined(separator: "\n"))</table></body></html>
+
+            """
+    }
+
+    private static func escape(_ text: String) -> String {
+        text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing("\"", with: "&quot;")
+    }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+import Primitives
+
+extension MemberStatus: Viewable {
+    static let view = View.record(members, named: "Member")
+    private static let members: [Member<Self>] = [
+        Member("name", \.name),
+        Member("address", \.address, "Peers reach the node here."),
+        Member("client_address", \.clientAddress, "It is null until the node has been met."),
+        Member("http_address", \.httpAddress),
+        Member("self", \.isSelf),
+        Member("connected", { $0.isSelf || $0.isConnected }),
+    ]
+}
+
+extension ShardStatus: Viewable {
+    static let view = View.record(members, named: "Shard")
+    private static let members: [Member<Self>] = [
+        Member("shard", \.shard),
+        Member("role", \.role, "This node has this role in the shard's Raft group."),
+        Member("term", \.term),
+        Member("leader", \.leader),
+        Member("replicas", \.replicas),
+        Member("first_index", \.firstIndex),
+        Member("last_index", \.lastIndex),
+        Member("commit_index", \.commitIndex),
+        Member("applied_index", \.appliedIndex),
+        Member("sessions", \.sessions),
+        Member("objects", \.objects, "The shard has this many locks, semaphores and elections."),
+    ]
+}
+
+extension NodeStatus {
+    static let cluster: [Member<Self>] = [
+        Member("cluster_id", \.clusterID),
+        Member("node", \.name),
+        Member("ready", \.notReady.isEmpty),
+        Member("not_ready", \.notReady, "Each sentence names something that the node lacks."),
+        Member("shards", \.shards.count),
+        Member("shards_led", { status in status.shards.count { $0.leader == status.name } }),
+        Member("nodes", \.members),
+    ]
+
+    static let health: [Member<Self>] = [
+        Member("status", { $0.notReady.isEmpty ? "ok" : "degraded" }, "It is `ok` or `degraded`."),
+        Member("node", \.name),
+        Member("version", \.version),
+        Member("uptime_ms", \.uptimeMilliseconds),
+        Member("nodes", \.members.count),
+        Member("nodes_connected", { status in status.members.count { $0.isSelf || $0.isConnected } }),
+        Member("problems", \.notReady),
+    ]
+
+    static let everything: [Member<Self>] = [
+        Member("node", \.name),
+        Member("version", \.version),
+        Member("cluster_id", \.clusterID),
+        Member("incarnation", \.incarnation, "This number counts the node's starts."),
+        Member("uptime_ms", \.uptimeMilliseconds),
+        Member("data_directory", \.dataDirectory),
+        Member("ready", \.notReady.isEmpty),
+        Member("not_ready", \.notReady),
+        Member("nodes", \.members),
+        Member("shards", \.shards),
+    ]
+}
+
+extension ServerIdentity: Viewable {
+    static let view = View<Self>.record([
+        Member("name", { _ in "syncline" }), Member("version", \.version), Member("node", \.nodeName),
+        Member("api", { _ in "v1" }),
+    ])
+}

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Each command of the RESP front end has a case here.
+enum CommandID: UInt8, Sendable, CaseIterable {
+    case ping, echo, hello, auth, client, command, config, cluster, info, select, reset, quit, time
+    case subscribe, unsubscribe
+    case multi, exec, discard, watch, unwatch
+    case sessionOpen, sessionRenew, sessionClose, sessionInfo, sessionList
+    case lockAcquire, lockAcquireAll, lockConvert, lockRelease, lockInfo, lockList, lockCheck, lockBreak
+    case lockWatch, lockUnwatch
+    case semaphoreAcquire, semaphoreRelease
+    case electionCampaign, electionLeader, electionResign
+    // The families below stand together, so that two comparisons tell them.
+    case queueDeclare, queueUpdate, queueDelete, queuePurge, queuePause, queueResume, queueStats, queueList
+    case queuePublish, queuePublishMany, queueReceive, queueSubscribe, queueUnsubscribe
+    case queueAck, queueNack, queueReturn, queueReject, queueExtend, queuePeek, queueGet, queueCancel
+    case queueRedrive, queueRedriveCancel, queueConsumer
+    case get, set, setnx, setex, psetex, getset, getdel, getex, mget, mset, msetnx, del, delIfEqual, unlink, exists
+    case touch
+    case expire, pexpire, expireAt, pexpireAt, expireTime, pexpireTime, persist, ttl, pttl
+    case incr, decr, incrBy, decrBy, incrByFloat, append, strlen, getRange, substr, setRange, type
+    case dbsize, scan, keys, flushAll, flushDB, line, cacheStats, cacheFlush, cacheEvict
+
+    var isQueue: Bool { rawValue >= CommandID.queueDeclare.rawValue && !isCache }
+
+    var isCache: Bool { rawValue >= CommandID.get.rawValue }
+
+    /// Its mistakes are told in Redis' own words.
+    var isOfRedis: Bool {
+        switch self {
+        case .subscribe, .multi, .exec, .discard, .watch, .unwatch: true
+        default: isCache
+        }
+    }
+}

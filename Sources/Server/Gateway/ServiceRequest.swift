@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+import QueueCore
+import Replica
+
+/// A front end asks this of one of the three services.
+enum ServiceRequest: Sendable {
+    case lock(Request)
+    case queue(QueueOperation)
+    case cache(CacheRequest)
+
+    /// A short request waits for nobody, and its answer is small however much is stored.
+    var isShort: Bool {
+        switch self {
+        case .lock(.query): false
+        case .lock(let request): !request.mayWait
+        case .queue(.publish), .queue(.settle): true
+        case .queue(.receive(let receive)): receive.waitMilliseconds == 0 && receive.count == 1
+        case .cache(.read), .cache(.write): true
+        case .queue, .cache: false
+        }
+    }
+}
+
+/// This says what became of a `ServiceRequest`.
+enum ServiceResult: Sendable {
+    case lock(Response)
+    case queue(QueueResult)
+    case cache(CacheResult)
+
+    /// This is nil when the request was carried out.
+    var problem: Problem? {
+        switch self {
+        case .lock(let response): Problem(response)
+        case .queue(.failed(let response)): Problem(response) ?? .unanswered
+        case .cache(.failed(let problem)): problem
+        case .queue, .cache: nil
+        }
+    }
+}
