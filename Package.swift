@@ -281,7 +281,9 @@ let package = Package(
         ),
         .testTarget(
             name: "ClusterTests",
-            dependencies: ["FaultProxy", "Wire", "Primitives", "CacheCore", "Simulator", nioCore, nioPosix],
+            dependencies: [
+                "FaultProxy", "Wire", "Primitives", "CacheCore", "Simulator", "SynclineClient", nioCore, nioPosix,
+            ],
             exclude: ["python", "Released"],
             swiftSettings: common
         ),

@@ -60,7 +60,7 @@ case ${1:-build} in
     test)
         ensure redis-cli:redis-tools redis-server:redis-server openssl:openssl setpriv:util-linux ip:iproute2 \
             nft:nftables mkfs.ext4:e2fsprogs mount:mount pgrep:procps python3:python3 valgrind:valgrind \
-            objcopy:binutils
+            objcopy:binutils curl:curl jq:jq
         # Debian splits the module from the interpreter.
         python3 -c 'import ensurepip, venv' 2>/dev/null || install python3-venv
         python_with_redis
