@@ -47,8 +47,6 @@ let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 let nioSSL = Target.Dependency.product(name: "NIOSSL", package: "swift-nio-ssl")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let arguments = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
-let lifecycle = Target.Dependency.product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
-let signals = Target.Dependency.product(name: "UnixSignals", package: "swift-service-lifecycle")
 let histogram = Target.Dependency.product(name: "Histogram", package: "hdrhistogram-swift")
 
 let package = Package(
@@ -63,13 +61,9 @@ let package = Package(
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
-        .package(url: "https://github.com/hummingbird-project/hummingbird", exact: "2.28.1", traits: []),
         .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
-        .package(url: "https://github.com/apple/swift-nio-extras", exact: "1.35.2"),
-        .package(url: "https://github.com/apple/swift-http-types", exact: "1.8.0", traits: []),
         .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
         .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
-        .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
         .package(url: "https://github.com/apple/swift-configuration", exact: "1.4.0", traits: []),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", exact: "0.2.0"),
     ],
@@ -113,12 +107,7 @@ let package = Package(
             dependencies: [
                 "Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "Replica", "RESP", "Telemetry", nioCore,
                 nioPosix, logging,
-                .product(name: "Hummingbird", package: "hummingbird"),
-                .product(name: "HummingbirdCore", package: "hummingbird"),
-                .product(name: "HTTPTypes", package: "swift-http-types"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOHTTPTypes", package: "swift-nio-extras"),
-                .product(name: "NIOHTTPTypesHTTP1", package: "swift-nio-extras"),
             ],
             swiftSettings: server
         ),
@@ -126,9 +115,7 @@ let package = Package(
             name: "Node",
             dependencies: [
                 "Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "PlacementCore", "Replica", "Wire",
-                "Storage", "Transport", "BackingStore", "Telemetry", "Gateway", nioCore, nioPosix, logging, lifecycle,
-                signals,
-                .product(name: "Hummingbird", package: "hummingbird"),
+                "Storage", "Transport", "BackingStore", "Telemetry", "Gateway", nioCore, nioPosix, logging,
                 .product(name: "Configuration", package: "swift-configuration"),
             ],
             swiftSettings: server
@@ -140,7 +127,7 @@ let package = Package(
             name: "SynclineCommands",
             dependencies: [
                 "Node", "Gateway", "Telemetry", "Primitives", "Replica", "RESP", "SynclineClient", arguments,
-                logging, lifecycle, histogram, nioCore, nioPosix,
+                logging, histogram, nioCore, nioPosix,
             ],
             swiftSettings: server
         ),
@@ -242,7 +229,7 @@ let package = Package(
             name: "GatewayTests",
             dependencies: [
                 "Gateway", "Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "Replica", "RESP", nioCore,
-                nioPosix, logging, lifecycle,
+                nioPosix, logging,
                 .product(name: "NIOEmbedded", package: "swift-nio"),
             ],
             exclude: ["Scripts"],

@@ -5,11 +5,12 @@ import NIOCore
 import NIOEmbedded
 import NIOHTTP1
 import Replica
+import Synchronization
 import Testing
 
 @testable import Gateway
 
-/// Short requests are answered where they arrive, and by Hummingbird's way when they cannot be: nobody may notice.
+/// Short requests are answered where they arrive, and by the connection's task when they cannot be: nobody may notice.
 extension HTTPTests {
     /// Method, target, fields and body of requests, the last of which ends the connection.
     private static let conversation = [
@@ -54,21 +55,11 @@ extension HTTPTests {
         }
         let requests = AsyncRequests(loops: [ports.loop], cache: cache.provider, port: ports.provider)
         let table = Self.table(requests)
-        let received = ports.loop.makePromise(of: String.self)
-        try await withApplication { port in
-            received.succeed(try await Self.converse(port, atOnce: atOnce))
-        } application: { onRunning in
-            HTTPGateway.application(
-                HTTPGatewayResponder(table: table),
-                { isDirect ? table : nil },
-                table.services.configuration,
-                SilentObserver(),
-                Self.logger,
-                group: ports.loop,
-                onRunning: onRunning
-            )
+        let door = HTTPDoor(configuration: HTTPConfiguration(port: 0), observer: SilentObserver(), logger: Self.logger)
+        door.stage.withLock { $0 = .open(table) }
+        return try await withDoor(door, group: ports.loop, answersDirectly: isDirect) { port in
+            try await Self.converse(port, atOnce: atOnce)
         }
-        return try await received.futureResult.get()
     }
 
     private static func table(_ requests: AsyncRequests) -> HTTPRouteTable {
@@ -102,7 +93,7 @@ extension HTTPTests {
         return try await connection.untilClosed()
     }
 
-    @Test("a short request is answered with the very bytes that Hummingbird's way gives", arguments: [true, false])
+    @Test("a short request is answered with the very bytes that the task gives", arguments: [true, false])
     func directAnswers(atOnce: Bool) async throws {
         let direct = try await answers(isDirect: true, atOnce: atOnce)
         let other = try await answers(isDirect: false, atOnce: atOnce)
@@ -171,14 +162,14 @@ extension HTTPTests {
         channel.isWritable = false
         for part in [HTTPServerRequestPart.head(get), .end(nil)] { try channel.writeInbound(part) }
         #expect(try channel.readOutbound(as: HTTPServerResponsePart.self) == nil)
-        #expect(try channel.readInbound(as: HTTPServerRequestPart.self) == .head(get), "Hummingbird waits")
+        #expect(try channel.readInbound(as: HTTPServerRequestPart.self) == .head(get), "the task waits")
         _ = try channel.finish(acceptAlreadyClosed: true)
     }
 
     // MARK: Which
 
     @Test(
-        "what waits, has much to say or comes in no ordinary way is left to Hummingbird, as it arrived",
+        "what waits, has much to say or comes in no ordinary way is left to the task, as it arrived",
         arguments: [
             ("GET", "/v1/cache/a", "", "", true),
             ("POST", "/v1/locks/a/acquire", "", #"{"session": "s"}"#, true),

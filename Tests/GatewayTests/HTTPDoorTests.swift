@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import NIOPosix
+import NIOHTTP1
 import Testing
 
 @testable import Gateway
@@ -18,10 +18,9 @@ extension HTTPTests {
             identity: ServerIdentity(nodeName: "node-0", version: "0.1.0"),
             requests: AsyncRequests(loops: [ports.loop], port: ports.provider),
             administration: FakeAdministration(),
-            observer: SilentObserver(),
-            logger: Self.logger
+            observer: SilentObserver()
         ) { "syncline_up 1\n" }
-        let body: @Sendable (Int) async throws -> Void = { port in
+        try await withDoor(door) { port in
             let alive = try await exchange(port, "GET", "/livez")
             #expect(alive.status == 200 && alive.body == "ok\n")
             #expect(try await exchange(port, "GET", "/livez?verbose").status == 200)
@@ -37,8 +36,25 @@ extension HTTPTests {
             door.open(gateway)
             #expect(try await exchange(port, "GET", "/metrics").body == "syncline_up 1\n")
         }
-        try await withApplication(body) {
-            door.application(group: MultiThreadedEventLoopGroup.singleton, onRunning: $0)
+    }
+
+    @Test("HEAD of the event stream is answered with a head and nothing else")
+    func headOfEvents() async throws {
+        try await withServer(ports: try await LoopPorts()) { port in
+            let reply = try await exchange(port, "HEAD", "/v1/events")
+            #expect(reply.status == 200 && reply.head.contains("text/event-stream") && reply.body.isEmpty)
         }
+    }
+
+    @Test(
+        "a whole URL as the target names its path and query",
+        arguments: [
+            ("http://x:1/v1/cache/a?b=c#d", "/v1/cache/a", "b=c"), ("http://x", "/", ""), ("http://x?a/b", "/", "a/b"),
+            ("/v1/cache/http://x/y", "/v1/cache/http://x/y", ""), ("*", "*", ""),
+        ]
+    )
+    func wholeURL(uri: String, path: String, query: String) {
+        let target = HTTPRequestHead(version: .http1_1, method: .GET, uri: uri).target
+        #expect(target.path == path && target.query == query)
     }
 }

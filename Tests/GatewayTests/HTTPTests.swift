@@ -6,7 +6,6 @@ import NIOPosix
 import Primitives
 import RaftCore
 import Replica
-import ServiceLifecycle
 import Synchronization
 import Testing
 
@@ -44,12 +43,11 @@ struct HTTPTests {
             requests: AsyncRequests(loops: [ports.loop], cache: cache, port: ports.provider),
             administration: administration,
             observer: observer,
-            logger: Self.logger,
             metrics: metrics
         )
-        try await withApplication(body) {
-            gateway.application(group: MultiThreadedEventLoopGroup.singleton, onRunning: $0)
-        }
+        let door = HTTPDoor(configuration: configuration, observer: observer, logger: Self.logger)
+        door.open(gateway)
+        try await withDoor(door, body)
     }
 
     static let logger: Logger = {
@@ -58,27 +56,20 @@ struct HTTPTests {
         return logger
     }()
 
-    /// `body` is given the port, and `application` what it is to call when it runs.
-    func withApplication(
-        _ body: @escaping @Sendable (Int) async throws -> Void,
-        application: (@escaping @Sendable (any Channel) async -> Void) -> any Service
-    ) async throws {
-        let (running, source) = AsyncStream<Int>.makeStream()
-        let service = application { channel in source.yield(channel.localAddress?.port ?? 0) }
-        let group = ServiceGroup(configuration: .init(services: [service], logger: Self.logger))
-        try await withThrowingTaskGroup(of: Void.self) { tasks in
-            tasks.addTask { try await group.run() }
-            for await port in running {
-                do {
-                    try await body(port)
-                } catch {
-                    await group.triggerGracefulShutdown()
-                    throw error
-                }
-                break
-            }
-            await group.triggerGracefulShutdown()
-            try await tasks.waitForAll()
+    /// The door listens while `body` runs, which is given the port.
+    func withDoor<Value>(
+        _ door: HTTPDoor,
+        group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+        answersDirectly: Bool = true,
+        _ body: (Int) async throws -> Value
+    ) async throws -> Value {
+        do {
+            let value = try await body(door.start(group: group, answersDirectly: answersDirectly))
+            await door.stop()
+            return value
+        } catch {
+            await door.stop()
+            throw error
         }
     }
 

@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import HTTPTypes
-import Hummingbird
-import HummingbirdCore
 import LockCore
 import NIOCore
 import Primitives
@@ -24,23 +21,9 @@ struct EventStream: Sendable {
 
     private static let pollSeconds = 1
 
-    func response() -> Response {
-        var headers = HTTPFields()
-        headers[.contentType] = "text/event-stream"
-        headers[.cacheControl] = "no-store"
-        let stream = self
-        return Response(
-            status: .ok,
-            headers: headers,
-            body: ResponseBody { writer in
-                try await stream.run { try await writer.write($0) }
-                try await writer.finish(nil)
-            }
-        )
-    }
-
     /// Writes until the client goes away or falls behind. `write` returns when the client has room for more.
     func run(_ write: (ByteBuffer) async throws -> Void) async throws {
+        defer { withExtendedLifetime(place) {} }
         let (chunks, source) = AsyncStream<String>.makeStream(bufferingPolicy: .bufferingOldest(bound))
         let registration = signal?.register { source.finish() }
         defer { if let registration { signal?.unregister(registration) } }

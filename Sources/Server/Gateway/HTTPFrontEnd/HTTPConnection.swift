@@ -1,52 +1,130 @@
 // SPDX-License-Identifier: Apache-2.0
-import HummingbirdCore
-import Logging
 import NIOCore
 import NIOHTTP1
-import NIOHTTPTypes
-import NIOHTTPTypesHTTP1
+import Primitives
+import Synchronization
 
-/// How a connection's bytes become requests for Hummingbird. Its own `HTTP1Channel` hands on pipelined requests
-/// together, and knows neither HTTP/1.0 nor `Expect`.
-struct HTTPConnection: HTTPChannelHandler {
-    typealias Value = NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
+/// Each connection has a task that answers, one by one, the requests that `HTTPDirectHandler` passes on.
+struct HTTPConnection: Sendable {
+    typealias Stream = NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>
+    private typealias Parts = NIOAsyncChannelInboundStream<HTTPServerRequestPart>.AsyncIterator
 
-    let observer: any GatewayObserver
-    let configuration: HTTPConfiguration
-    let places: Allowance
-    let table: @Sendable () -> HTTPRouteTable?
-    let responder: Responder
+    private enum Outcome {
+        case reply(HTTPReply)
+        case events(EventStream)
+    }
 
-    func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {
-        channel.eventLoop.makeCompletedFuture {
-            var limits = NIOHTTPDecoderLimitConfiguration()
-            limits.maxHeaderFieldSize = configuration.headerBytes
-            limits.maxHeaderListSize = configuration.headerBytes
-            limits.maxHeaderFieldCount = configuration.headerCount
-            let pipeline = channel.pipeline.syncOperations
-            try pipeline.configureHTTPServerPipeline(
-                withPipeliningAssistance: false,
-                withErrorHandling: false,
-                withOutboundHeaderValidation: false,
-                withEncoderConfiguration: .init(),
-                withDecoderLimitConfiguration: limits
-            )
-            let exchanges = HTTPExchangeHandler(observer: observer)
-            try pipeline.addHandler(exchanges)
-            let connection = HTTPConnectionHandler(observer: observer, configuration: configuration)
-            try pipeline.addHandler(connection)
-            let place = HTTPPlaceHandler(places, observer: observer)
-            if place.hasPlace {
-                try pipeline.addHandler(HTTPDirectHandler(exchanges, connection, table: table))
+    let stream: Stream
+    let door: HTTPDoor
+    let signal: DisconnectSignal
+
+    /// Returns when the connection has closed. An error means that the client is gone, so there is nobody to tell.
+    func serve() async {
+        try? await stream.executeThenClose { inbound, outbound in
+            var parts = inbound.makeAsyncIterator()
+            do {
+                while let part = try await parts.next() {
+                    // Other parts are the unread body of a request that was refused.
+                    guard case .head(let head) = part else { continue }
+                    switch await respond(to: head, &parts) {
+                    case .reply(let reply): try await outbound.write(contentsOf: reply.stamped().parts(for: head))
+                    case .events(let events):
+                        let isHead = head.method == .HEAD
+                        let opening = HTTPReply(200, "text/event-stream", isHead ? ByteBuffer() : nil)
+                        try await outbound.write(.head(opening.stamped().head))
+                        if !isHead { try await events.run { try await outbound.write(.body(.byteBuffer($0))) } }
+                        try await outbound.write(.end(nil))
+                    }
+                }
+            } catch is HTTPParserError {
+                // The malformed body belongs to a request that has already been answered.
             }
-            try pipeline.addHandler(HTTP1ToHTTPServerCodec(secure: false))
-            try pipeline.addHandler(place)
-            return try NIOAsyncChannel(
-                wrappingChannelSynchronously: channel,
-                configuration: .init(isOutboundHalfClosureEnabled: true)
-            )
+            // `HTTPExchangeHandler` closes the connection once the last answer has left.
+            try await stream.channel.closeFuture.get()
         }
     }
 
-    func handle(value: Value, logger: Logger) async { await handleHTTP(asyncChannel: value, logger: logger) }
+    private func respond(to head: HTTPRequestHead, _ parts: inout Parts) async -> Outcome {
+        switch door.stage.withLock(\.self) {
+        case .starting(let check): .reply(HTTPDoor.reply(to: head, waitingFor: check))
+        case .open(let table): await respond(to: head, &parts, from: table)
+        }
+    }
+
+    private func respond(to head: HTTPRequestHead, _ parts: inout Parts, from table: HTTPRouteTable) async -> Outcome {
+        let (services, began) = (table.services, NIODeadline.now())
+        var family = CommandFamily.cluster
+        defer {
+            let seconds = Double((NIODeadline.now() - began).nanoseconds) / 1e9
+            services.observer.commandFinished(family, frontEnd: .http, seconds: seconds)
+        }
+        let (path, query) = head.target
+        do throws(Problem) {
+            switch HTTPRouteTable.find(head.method.rawValue, path: path) {
+            case .problem(let problem): throw problem
+            case .route(let route, let parameters):
+                family = route.family
+                let limit = route.size.limit(services.configuration)
+                // It is held until the answer is ready: until then the body, or what became of it, is in memory.
+                let allowance = try allowance(for: head, upTo: limit, services)
+                defer { withExtendedLifetime(allowance) {} }
+                if head.headers.contains(name: "expect") {
+                    stream.channel.triggerUserOutboundEvent(HTTPExchangeHandler.BodyEvent.wanted, promise: nil)
+                }
+                let body = try await body(&parts, upTo: limit)
+                let answer = try await table.run(
+                    route,
+                    parameters: parameters,
+                    body: try HTTPBody(body, of: route, contentType: head["content-type"]),
+                    query: query,
+                    headers: head.fields,
+                    signal: { signal }
+                )
+                return try outcome(of: answer, services)
+            }
+        } catch {
+            services.observer.errorReplied(.http, code: error.code)
+            return .reply(error.reply)
+        }
+    }
+
+    /// Takes the request's share of `largeBodies`. A body of ordinary size needs none.
+    private func allowance(
+        for head: HTTPRequestHead,
+        upTo limit: Int,
+        _ services: HTTPServices
+    ) throws(Problem) -> Allowance.Part? {
+        let length = head["content-length"].map { Int($0) ?? .max }
+        if let length, length > limit { throw .tooLarge(limit) }
+        // A body in chunks does not say how long it is.
+        let bytes = length ?? (head.headers.contains(name: "transfer-encoding") ? limit : 0)
+        return bytes > services.configuration.bodyBytes ? try services.largeBodies.take(bytes) : nil
+    }
+
+    private func body(_ parts: inout Parts, upTo limit: Int) async throws(Problem) -> ByteBuffer {
+        var body = ByteBuffer()
+        while let part = try? await parts.next() {
+            guard case .body(let bytes) = part else { return body }
+            guard body.readableBytes + bytes.readableBytes <= limit else { throw .tooLarge(limit) }
+            body.writeImmutableBuffer(bytes)
+        }
+        var problem = Problem(.badRequest, "the body did not arrive whole")
+        problem.closesConnection = true
+        throw problem
+    }
+
+    private func outcome(of answer: HTTPAnswer, _ services: HTTPServices) throws(Problem) -> Outcome {
+        guard case .events(let namespace, let names) = answer else {
+            return .reply(answer.reply ?? Problem.unanswered.reply)
+        }
+        let events = EventStream(
+            services: services,
+            namespace: namespace,
+            names: names,
+            place: try services.longRequests.take(),
+            signal: signal,
+            disconnect: { stream.channel.close(promise: nil) }
+        )
+        return .events(events)
+    }
 }

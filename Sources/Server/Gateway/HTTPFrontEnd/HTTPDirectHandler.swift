@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-import HTTPTypes
 import NIOCore
 import NIOHTTP1
 
 /// Answers short requests where they arrive: a key of the cache, a publish, a lock that is not waited for. Handing one
-/// to Hummingbird costs a task, several changes of thread and two conversions of its fields, many times what the
-/// request itself does. Everything else goes on as if this handler were not there.
+/// to the task of `HTTPConnection` takes several changes of thread, which cost many times what the request itself does.
+/// Everything else goes on as if this handler were not there.
 ///
 /// Sits behind the handlers that keep the rules of the connection, and so sees one request at a time.
 final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
@@ -55,7 +54,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         case .end:
             guard let request = arriving, let table else { break }
             arriving = nil
-            // Behind a client that reads slowly Hummingbird waits, and so do the requests that follow.
+            // Behind a client that reads slowly the connection's task waits, and so do the requests that follow.
             let isDirect = context.channel.isWritable && begin(request, table, context)
             if !isDirect { pass(request, isWhole: true, context) }
             return
@@ -80,14 +79,14 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         return Request(head: head, route: route, parameters: parameters, query: query)
     }
 
-    /// On to Hummingbird.
+    /// Hands the request to the connection's task.
     private func pass(_ request: Request, isWhole: Bool, _ context: ChannelHandlerContext) {
         context.fireChannelRead(wrapInboundOut(.head(request.head)))
         if request.body.readableBytes > 0 { context.fireChannelRead(wrapInboundOut(.body(request.body))) }
         if isWhole { context.fireChannelRead(wrapInboundOut(.end(nil))) }
     }
 
-    /// What has come of a request that is cut off is Hummingbird's to refuse.
+    /// The connection's task refuses a request that was cut off.
     private func passRest(_ context: ChannelHandlerContext) {
         guard let request = arriving else { return }
         arriving = nil
@@ -110,13 +109,12 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
     private func begin(_ request: Request, _ table: HTTPRouteTable, _ context: ChannelHandlerContext) -> Bool {
         let (call, operation): (Arguments, ServiceRequest)
         do throws(Problem) {
-            let headers = request.head.headers
             call = try table.arguments(
                 request.route,
                 request.parameters,
-                try HTTPBody(request.body, of: request.route, contentType: headers.joined("content-type")),
+                try HTTPBody(request.body, of: request.route, contentType: request.head["content-type"]),
                 request.query,
-                HTTPFields(conditionsOf: headers)
+                request.head.fields
             )
             operation = try request.route.request(call)
         } catch {
@@ -155,20 +153,10 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         let seconds = Double((NIODeadline.now() - request.began).nanoseconds) / 1e9
         services.observer.commandFinished(request.route.family, frontEnd: .http, seconds: seconds)
         guard let context else { return }
-        reply.set(("Date", services.date.text))
-        reply.set(("Server", HTTPReply.server))
+        reply = reply.stamped()
         connection.answered(context)
         if request.head.method != .HEAD, exchanges.write(reply) { return }
-        let head = HTTPResponseHead(
-            version: .http1_1,
-            status: HTTPResponseStatus(statusCode: reply.status),
-            headers: HTTPHeaders(reply.fields)
-        )
-        context.write(wrapOutboundOut(.head(head)), promise: nil)
-        if request.head.method != .HEAD {
-            context.write(wrapOutboundOut(.body(.byteBuffer(reply.body))), promise: nil)
-        }
-        context.write(wrapOutboundOut(.end(nil)), promise: nil)
+        for part in reply.parts(for: request.head) { context.write(wrapOutboundOut(part), promise: nil) }
     }
 }
 
@@ -179,23 +167,5 @@ extension EventLoop {
 extension ByteBuffer {
     fileprivate mutating func append(_ other: ByteBuffer) {
         if readableBytes == 0 { self = other } else { writeImmutableBuffer(other) }
-    }
-}
-
-extension HTTPHeaders {
-    /// All values of the field, as if they had been sent as one.
-    fileprivate func joined(_ name: String) -> String? {
-        let values = self[name]
-        return values.isEmpty ? nil : values.joined(separator: ", ")
-    }
-}
-
-extension HTTPFields {
-    /// Only what routes look at.
-    fileprivate init(conditionsOf headers: HTTPHeaders) {
-        self.init()
-        for name in [HTTPField.Name.ifMatch, .ifNoneMatch] {
-            if let value = headers.joined(name.rawName) { self[name] = value }
-        }
     }
 }

@@ -1,68 +1,113 @@
 // SPDX-License-Identifier: Apache-2.0
-package import Hummingbird
 package import Logging
 package import NIOCore
+import NIOHTTP1
+import NIOPosix
 import Synchronization
 
-/// A node's HTTP port from its first moment on: until there is a gateway behind it, it answers that the node lives, and
-/// to all else what the node waits for. So whoever watches over the node does not take a long start for a dead one.
+/// The door is a node's HTTP port, which listens from the node's first moment. Until there is a gateway behind it, it
+/// answers that the node is alive and what it is waiting for, so a supervisor does not mistake a long start for a hang.
 package final class HTTPDoor: Sendable {
-    fileprivate enum Stage {
+    enum Stage {
         case starting(ReadinessCheck)
         case open(HTTPRouteTable)
     }
 
+    private struct Sockets {
+        var listener: (any Channel)?
+        var connections: [ObjectIdentifier: (channel: any Channel, task: Task<Void, Never>)] = [:]
+        var isStopping = false
+    }
+
+    let stage = Mutex(Stage.starting(ReadinessCheck(name: "node", failure: "is starting")))
     private let configuration: HTTPConfiguration
     private let observer: any GatewayObserver
     private let logger: Logger
-    fileprivate let stage = Mutex(Stage.starting(ReadinessCheck(name: "node", failure: "is starting")))
+    private let places: Allowance
+    private let sockets = Mutex(Sockets())
 
     package init(configuration: HTTPConfiguration, observer: any GatewayObserver, logger: Logger) {
         self.configuration = configuration
         self.observer = observer
         self.logger = logger
+        places = Allowance(limit: configuration.maximumConnections)
     }
 
-    /// What the node does, for whoever asks whether it is ready: `reads its data`.
+    /// Readiness checks get `reason` as what the node is doing, such as `reads its data`.
     package func tells(_ reason: String) {
         stage.withLock { $0 = .starting(ReadinessCheck(name: "node", failure: reason)) }
     }
 
-    /// All requests from now on are the gateway's.
+    /// The gateway answers all later requests.
     package func open(_ gateway: HTTPGateway) { stage.withLock { $0 = .open(gateway.table) } }
 
-    /// A service that listens while it runs. `onRunning` is told the listening channel.
-    package func application(
-        group: any EventLoopGroup,
-        onRunning: @escaping @Sendable (any Channel) async -> Void = { _ in }
-    ) -> some ApplicationProtocol {
-        HTTPGateway.application(
-            HTTPDoorResponder(door: self),
-            { if case .open(let table) = self.stage.withLock(\.self) { table } else { nil } },
-            configuration,
-            observer,
-            logger,
-            group: group,
-            onRunning: onRunning
-        )
+    /// Binds and returns the port. Only the test that compares both ways of answering turns `answersDirectly` off.
+    @discardableResult
+    package func start(group: any EventLoopGroup, answersDirectly: Bool = true) async throws -> Int {
+        let limit = configuration.maximumConnections + HTTPConfiguration.surplus
+        let listener = try await ServerBootstrap.listener(group: group, backlog: 512, limit: limit)
+            .childChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture { try self.accept(channel, answersDirectly: answersDirectly) }
+            }
+            .bind(host: configuration.host, port: configuration.port).get()
+        sockets.withLock { $0.listener = listener }
+        let port = listener.localAddress?.port ?? configuration.port
+        logger.info("the HTTP server is listening on \(configuration.host):\(port)")
+        return port
     }
-}
 
-private struct HTTPDoorResponder: HTTPResponder {
-    let door: HTTPDoor
+    /// Stops accepting, cancels waits and streams, and returns once the requests in flight have been answered.
+    package func stop() async {
+        let open = sockets.withLock { sockets in
+            sockets.isStopping = true
+            return sockets
+        }
+        try? await open.listener?.close().get()
+        for (channel, _) in open.connections.values {
+            channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
+        }
+        for (_, task) in open.connections.values { await task.value }
+    }
 
-    func respond(to request: Request, context: HTTPGatewayContext) async throws -> Response {
-        switch door.stage.withLock(\.self) {
-        case .open(let table):
-            return try await HTTPGatewayResponder(table: table).respond(to: request, context: context)
-        case .starting(let check):
-            let isVerbose = request.uri.query?.contains("verbose") == true
-            let response = Response(answer(request.uri.path, isVerbose: isVerbose, check))
-            return request.method == .head ? response.createHeadResponse() : response
+    private func accept(_ channel: any Channel, answersDirectly: Bool) throws {
+        var limits = NIOHTTPDecoderLimitConfiguration()
+        limits.maxHeaderFieldSize = configuration.headerBytes
+        limits.maxHeaderListSize = configuration.headerBytes
+        limits.maxHeaderFieldCount = configuration.headerCount
+        let pipeline = channel.pipeline.syncOperations
+        try pipeline.configureHTTPServerPipeline(
+            withPipeliningAssistance: false,
+            withErrorHandling: false,
+            withOutboundHeaderValidation: false,
+            withEncoderConfiguration: .init(),
+            withDecoderLimitConfiguration: limits
+        )
+        let exchanges = HTTPExchangeHandler(observer: observer)
+        let deadlines = HTTPConnectionHandler(observer: observer, configuration: configuration)
+        let place = HTTPPlaceHandler(places, observer: observer)
+        try pipeline.addHandlers([exchanges, deadlines])
+        if place.hasPlace, answersDirectly {
+            try pipeline.addHandler(HTTPDirectHandler(exchanges, deadlines) { self.table })
+        }
+        try pipeline.addHandler(place)
+        let (id, signal) = (ObjectIdentifier(channel), exchanges.signal)
+        try sockets.withLock { sockets in
+            guard !sockets.isStopping else { throw ChannelError.ioOnClosedChannel }
+            let stream = try HTTPConnection.Stream(wrappingChannelSynchronously: channel)
+            let task = Task {
+                await HTTPConnection(stream: stream, door: self, signal: signal).serve()
+                self.sockets.withLock { $0.connections[id] = nil }
+            }
+            sockets.connections[id] = (channel, task)
         }
     }
 
-    private func answer(_ path: String, isVerbose: Bool, _ check: ReadinessCheck) -> HTTPReply {
+    private var table: HTTPRouteTable? { if case .open(let table) = stage.withLock(\.self) { table } else { nil } }
+
+    /// This is the answer to every request while the node starts.
+    static func reply(to head: HTTPRequestHead, waitingFor check: ReadinessCheck) -> HTTPReply {
+        let (path, query) = head.target
+        let isVerbose = query.contains("verbose")
         let answer =
             switch path {
             case "/livez": isVerbose ? NodeOperations.verbose("livez", []) : NodeOperations.plain("ok\n")

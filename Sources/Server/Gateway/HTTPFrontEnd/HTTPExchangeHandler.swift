@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import NIOHTTP1
-import NIOHTTPTypes
-import NIOHTTPTypesHTTP1
 
 /// Lets one request after the other through and sends what HTTP/1 asks for around their answers (RFC 9110, RFC 9112):
 /// `100 Continue`, the last answer's `Connection: close`, and a refusal for bytes that are no request, after the
@@ -213,13 +211,7 @@ final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelHandler {
             }
         let problem = Problem(.malformedHTTP, "the bytes are not an HTTP/1.1 request (\(error))\(hint)")
         observer.errorReplied(.http, code: problem.code)
-        for part in problem.closingAnswer {
-            switch part {
-            case .head(let head): context.write(wrapOutboundOut(.head(HTTPResponseHead(head))), promise: nil)
-            case .body(let body): context.write(wrapOutboundOut(.body(.byteBuffer(body))), promise: nil)
-            case .end: context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
-            }
-        }
+        for part in problem.closingAnswer { context.write(wrapOutboundOut(part), promise: nil) }
         finish(.output, context)
     }
 
@@ -245,11 +237,6 @@ final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelHandler {
         let channel = context.channel
         lingering?.cancel()
         lingering = context.eventLoop.scheduleTask(in: Self.linger) { channel.close(promise: nil) }
-    }
-
-    /// Our side closes when the last answer has left, which those who write the answers do not know.
-    func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
-        if mode == .output { promise?.succeed() } else { context.close(mode: mode, promise: promise) }
     }
 }
 

@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-import HTTPTypes
 import NIOCore
-import NIOHTTPTypes
+import NIOHTTP1
 
 /// Holds one connection's place among those that the front end may have. A connection that has found none is told so
 /// in answer to its first request, unless that asks whether the node lives, which it does; then it is closed.
 ///
-/// Sits between `HTTPExchangeHandler`, which closes after such an answer, and Hummingbird's loop over requests.
+/// Sits between `HTTPExchangeHandler`, which closes after such an answer, and the task of `HTTPConnection`.
 final class HTTPPlaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
-    typealias InboundIn = HTTPRequestPart
-    typealias InboundOut = HTTPRequestPart
-    typealias OutboundIn = HTTPResponsePart
-    typealias OutboundOut = HTTPResponsePart
+    typealias InboundIn = HTTPServerRequestPart
+    typealias InboundOut = HTTPServerRequestPart
+    typealias OutboundIn = HTTPServerResponsePart
+    typealias OutboundOut = HTTPServerResponsePart
 
     /// How long a connection without a place may take to ask something.
     private static let patience = TimeAmount.seconds(1)
@@ -47,7 +46,7 @@ final class HTTPPlaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
         guard !hasPlace else { return context.fireChannelRead(data) }
         if case .head(let head) = unwrapInboundIn(data) {
             deadline?.cancel()
-            isPassing = !isAsked && head.path?.prefix { $0 != "?" } == "/livez"
+            isPassing = !isAsked && head.target.path == "/livez"
             if !isAsked, !isPassing { refuse(context) }
             isAsked = true
         }
@@ -65,21 +64,21 @@ final class HTTPPlaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
         guard !hasPlace, case .head(var head) = unwrapOutboundIn(data) else {
             return context.write(data, promise: promise)
         }
-        head.headerFields[.connection] = "close"
+        head.headers.replaceOrAdd(name: "Connection", value: "close")
         context.write(wrapOutboundOut(.head(head)), promise: promise)
     }
 }
 
 extension Problem {
     /// The whole answer, for a connection that it ends.
-    var closingAnswer: [HTTPResponsePart] {
+    var closingAnswer: [HTTPServerResponsePart] {
         var body = ByteBuffer()
         json.write(into: &body)
-        var fields = HTTPFields()
-        fields[.contentType] = "application/problem+json"
-        fields[.contentLength] = String(body.readableBytes)
-        fields[.connection] = "close"
-        if let retryAfterSeconds { fields[.retryAfter] = String(retryAfterSeconds) }
-        return [.head(HTTPResponse(status: .init(code: status), headerFields: fields)), .body(body), .end(nil)]
+        var head = HTTPResponseHead(version: .http1_1, status: .init(statusCode: status))
+        head.headers.add(name: "Content-Type", value: "application/problem+json")
+        head.headers.add(name: "Content-Length", value: String(body.readableBytes))
+        head.headers.add(name: "Connection", value: "close")
+        if let retryAfterSeconds { head.headers.add(name: "Retry-After", value: String(retryAfterSeconds)) }
+        return [.head(head), .body(.byteBuffer(body)), .end(nil)]
     }
 }

@@ -1,29 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
-import HTTPTypes
-import Hummingbird
 import NIOCore
 import NIOHTTP1
-import NIOHTTPTypesHTTP1
 import Synchronization
 
 /// An answer as it is sent, but for the fields that every answer of the server has.
 struct HTTPReply: Sendable {
     typealias Field = (String, String)
-    /// What every answer names the server.
-    static let server = "syncline"
+    private static let date = HTTPDate()
 
     var status: Int
     private(set) var fields: [Field]
     var body: ByteBuffer
 
-    init(_ status: Int, _ contentType: String, _ body: ByteBuffer) {
+    /// A stream has no `body`, so its head states no length.
+    init(_ status: Int, _ contentType: String, _ body: ByteBuffer?) {
         self.status = status
-        self.body = body
+        self.body = body ?? ByteBuffer()
         fields = []
         fields.reserveCapacity(8)
         fields.append(("Content-Type", contentType))
         fields.append(("Cache-Control", "no-store"))
-        fields.append(("Content-Length", String(body.readableBytes)))
+        if let body { fields.append(("Content-Length", String(body.readableBytes))) }
+    }
+
+    /// Adds the fields that every answer has.
+    consuming func stamped() -> HTTPReply {
+        fields.append(("Date", Self.date.text))
+        fields.append(("Server", "syncline"))
+        return self
+    }
+
+    var head: HTTPResponseHead {
+        HTTPResponseHead(version: .http1_1, status: .init(statusCode: status), headers: HTTPHeaders(fields))
+    }
+
+    func parts(for request: HTTPRequestHead) -> [HTTPServerResponsePart] {
+        request.method == .HEAD ? [.head(head), .end(nil)] : [.head(head), .body(.byteBuffer(body)), .end(nil)]
     }
 
     /// All of it as HTTP/1.1 sends it.
@@ -85,16 +97,6 @@ extension JSONValue {
         write(into: &buffer)
         buffer.writeStaticString("\n")
         return buffer
-    }
-}
-
-extension Response {
-    init(_ reply: HTTPReply) {
-        self.init(
-            status: .init(code: reply.status),
-            headers: HTTPFields(HTTPHeaders(reply.fields), splitCookie: false),
-            body: .init(byteBuffer: reply.body)
-        )
     }
 }
 

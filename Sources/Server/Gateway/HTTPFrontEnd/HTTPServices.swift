@@ -10,7 +10,6 @@ final class HTTPServices: Sendable {
     let metrics: @Sendable () -> String
     let longRequests: LongRequests
     let largeBodies: LargeBodies
-    let date = HTTPDate()
 
     init(
         configuration: HTTPConfiguration,

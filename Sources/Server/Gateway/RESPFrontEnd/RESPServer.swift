@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import HummingbirdCore
 package import Logging
 package import NIOCore
 import NIOPosix
@@ -51,21 +50,7 @@ package final class RESPServer: Sendable {
         let port = port
         let cache = cache
         let most = services.configuration.maximumClients + RESPServerConfiguration.surplus
-        let bootstrap = ServerBootstrap(group: group)
-            .serverChannelOption(.backlog, value: services.configuration.backlog)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .serverChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    // Without descriptors or memory for one more connection the next try waits a little.
-                    let backoff = AcceptBackoffHandler(shouldForwardIOErrorCaught: false) { _ in .milliseconds(100) }
-                    try channel.pipeline.syncOperations.addHandlers([
-                        backoff, AvailableConnectionsChannelHandler(maxConnections: most),
-                    ])
-                }
-            }
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            // Who sends no more may still read.
-            .childChannelOption(.allowRemoteHalfClosure, value: true)
+        let bootstrap = ServerBootstrap.listener(group: group, backlog: services.configuration.backlog, limit: most)
             .childChannelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 16 << 10))
             .childChannelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
             .childChannelInitializer { channel in

@@ -1,7 +1,9 @@
 import BackingStore
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
+import Dispatch
 import Gateway
+import Glibc
 import LockCore
 import Logging
 import NIOCore
@@ -11,12 +13,10 @@ import Primitives
 import QueueCore
 import RaftCore
 import Replica
-import ServiceLifecycle
 import Storage
 import Synchronization
 import Telemetry
 import Transport
-import UnixSignals
 import Wire
 
 /// The parts of a running node, built bottom-up: disk, loops with their shards, links, front ends.
@@ -88,7 +88,7 @@ struct Node: Sendable {
             store: store,
             administrator: administrator,
             resp: makeRESP(settings, descriptors, group, context, administrator, metrics, logger),
-            http: makeHTTP(settings, descriptors, context, administrator, metrics, logger),
+            http: makeHTTP(settings, descriptors, context, administrator, metrics),
             relay: relay,
             memory: memory,
             logger: logger
@@ -351,8 +351,7 @@ struct Node: Sendable {
         _ descriptors: DescriptorPlan,
         _ context: NodeContext,
         _ administrator: NodeAdministrator,
-        _ metrics: SynclineMetrics,
-        _ logger: Logger
+        _ metrics: SynclineMetrics
     ) -> HTTPGateway {
         HTTPGateway(
             configuration: HTTPConfiguration(settings, descriptors),
@@ -363,8 +362,7 @@ struct Node: Sendable {
                 cache: { context.port(on: $0).cache }
             ) { context.port(on: $0) },
             administration: administrator,
-            observer: GatewayMetricsObserver(metrics: metrics.gateway),
-            logger: logger
+            observer: GatewayMetricsObserver(metrics: metrics.gateway)
         ) { metrics.registry.prometheusText() }
     }
 
@@ -383,12 +381,8 @@ struct Node: Sendable {
         announce()
     }
 
-    /// Runs until the node is told to stop, and then ends the group it is in, whose HTTP front end answers until then.
-    var handOver: ServiceGroupConfiguration.ServiceConfiguration {
-        .init(
-            service: HandOverService(context: context, administrator: administrator, resp: resp, logger: logger),
-            successTerminationBehavior: .gracefullyShutdownGroup
-        )
+    var handOver: HandOverService {
+        HandOverService(context: context, administrator: administrator, resp: resp, logger: logger)
     }
 
     func close() async {
@@ -420,16 +414,22 @@ struct Node: Sendable {
 
 /// Waits for the signal to stop, then writes back what only this node's lines have and hands over, while the HTTP front
 /// end still answers.
-private struct HandOverService: Service {
+struct HandOverService {
     let context: NodeContext
     let administrator: NodeAdministrator
     let resp: RESPServer
     let logger: Logger
 
-    func run() async throws {
-        // It takes the signals over from the handlers of the start, without a gap.
-        for await _ in await UnixSignalsSequence(trapping: .sigterm, .sigint) { break }
-        try Task.checkCancellation()
+    func run() async {
+        // The sources take the signals over from the handlers of the start, without a gap.
+        let (signals, arrival) = AsyncStream.makeStream(of: Void.self)
+        let sources = [SIGTERM, SIGINT].map { DispatchSource.makeSignalSource(signal: $0) }
+        defer { for source in sources { source.cancel() } }
+        for source in sources {
+            source.setEventHandler { arrival.yield() }
+            source.activate()
+        }
+        for await _ in signals { break }
         await flushLines(within: .milliseconds(1_500))
         await administrator.handOver(within: .milliseconds(1_500))
         await resp.stop()

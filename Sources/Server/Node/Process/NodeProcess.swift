@@ -9,7 +9,6 @@ import NIOPosix
 import Primitives
 import RaftCore
 import Replica
-import ServiceLifecycle
 import Storage
 import Telemetry
 import Transport
@@ -38,16 +37,9 @@ package struct NodeProcess: Sendable {
             logger: logger
         )
         let httpGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        let (listening, announcement) = AsyncStream.makeStream(of: Void.self)
-        let services = ServiceGroup(
-            services: [door.application(group: httpGroup) { _ in announcement.yield() }],
-            logger: logger
-        )
-        async let served: Void = {
-            defer { announcement.finish() }
-            try await NodeStartError.naming("http-port", settings.host, settings.httpPort) { try await services.run() }
-        }()
-        guard await listening.first(where: { true }) != nil else { return try await served }
+        try await NodeStartError.naming("http-port", settings.host, settings.httpPort) {
+            try await door.start(group: httpGroup)
+        }
 
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.loops)
         // One thread: snapshots are written, installed and removed one after the other (`SnapshotDirectory.write`).
@@ -71,16 +63,13 @@ package struct NodeProcess: Sendable {
             node = built
             try await built.start()
             door.open(built.http)
-            // It is stopped before the service that was there already.
-            await services.addServiceUnlessShutdown(built.handOver)
-            try await served
+            await built.handOver.run()
         } catch {
-            // A cancelled server would complain.
-            await services.triggerGracefulShutdown()
-            try? await served
+            await door.stop()
             await node?.close()
             throw error
         }
+        await door.stop()
         await node?.close()
         try await pool.shutdownGracefully()
         try await readers.shutdownGracefully()
