@@ -7,27 +7,7 @@ import Testing
 struct TidyTests {
     private let tree = SourceTree.shared
 
-    /// Modules and what of ours each may import. The order is the architecture: imports only point up this list.
-    private static let layers: [(module: String, imports: [String])] = [
-        ("Primitives", []),
-        ("RaftCore", ["Primitives"]),
-        ("LockCore", ["Primitives"]),
-        ("QueueCore", ["Primitives"]),
-        ("CacheCore", ["Primitives"]),
-        ("PlacementCore", ["Primitives"]),
-        ("Replica", ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "PlacementCore"]),
-        ("Wire", ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "Replica", "CChecksum"]),
-        (
-            "BackingStore",
-            [
-                "Primitives", "CacheCore", "RESP", "NIOCore", "NIOPosix", "NIOSSL", "Logging", "Synchronization",
-                "Glibc",
-                "Musl", "Darwin",
-            ]
-        ),
-        ("Simulator", ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "Replica", "Wire"]),
-    ]
-    private static let cores = [
+    static let cores = [
         "Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "PlacementCore", "Replica",
     ]
     private static let executables = ["syncline", "syncline-sim", "stage-bench"]
@@ -51,29 +31,7 @@ struct TidyTests {
         return found
     }
 
-    // MARK: Layers
-
-    @Test("cores import only what is below them")
-    func layers() throws {
-        let regex = try NSRegularExpression(
-            pattern: #"^\s*(?:(?:package|public|internal|private)\s+)?import\s+(?:\w+\s+)?(\w+)"#
-        )
-        for (module, allowed) in Self.layers {
-            var problems: [String] = []
-            for file in tree.swift where file.isSource && file.module == module {
-                for (number, line) in file.code.enumerated() {
-                    let range = NSRange(line.startIndex..<line.endIndex, in: line)
-                    guard let match = regex.firstMatch(in: line, range: range),
-                        let name = Range(match.range(at: 1), in: line)
-                    else { continue }
-                    if !allowed.contains(String(line[name])) {
-                        problems.append("\(file.path):\(number + 1): imports \(line[name])")
-                    }
-                }
-            }
-            report(problems, "\(module) may import \(allowed.joined(separator: ", "))")
-        }
-    }
+    // MARK: Determinism
 
     @Test("cores are deterministic: no hash tables that can be walked, no clock, no random numbers, no tasks")
     func determinism() throws {

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+import Testing
+
+@Suite("Layers")
+struct LayerTests {
+    private static let cores = TidyTests.cores
+    private static let system = ["Glibc", "Musl", "Darwin", "Synchronization"]
+    private static let network = system + ["NIOCore", "NIOPosix"]
+    private static let process = network + ["Dispatch", "FoundationEssentials", "Logging"]
+
+    /// Each module may import what stands beside it and nothing else. The lowest layer comes first.
+    private static let layers: KeyValuePairs<String, [String]> = [
+        "Primitives": [],
+        "RaftCore": ["Primitives"],
+        "LockCore": ["Primitives"],
+        "QueueCore": ["Primitives"],
+        "CacheCore": ["Primitives"],
+        "PlacementCore": ["Primitives"],
+        "Replica": cores.filter { $0 != "Replica" },
+
+        "RESP": system + ["NIOCore"],
+        "SynclineClient": network + ["RESP"],
+
+        "Wire": replicated + ["CChecksum"],
+        "Storage": system + ["Primitives", "RaftCore", "Wire", "CChecksum"],
+        "Telemetry": system + ["Primitives", "Logging"],
+        "BackingStore": network + ["Primitives", "CacheCore", "RESP", "NIOSSL", "Logging"],
+        "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "Logging"],
+        "Gateway": network + replicated + ["RESP", "Telemetry", "NIOHTTP1", "Logging"],
+        "Node": process + cores + [
+            "Wire", "Storage", "Telemetry", "BackingStore", "Transport", "Gateway", "Configuration",
+        ],
+
+        "SynclineCommands": process + replicated + commandLine,
+        "syncline": ["SynclineCommands"],
+
+        "Simulator": replicated + ["Wire"],
+        "syncline-sim": system + ["Primitives", "Simulator", "ArgumentParser"],
+        "stage-bench": replicated + ["Wire", "CStageCounts"],
+    ]
+    private static let replicated = cores.filter { $0 != "PlacementCore" }
+    private static let commandLine = [
+        "RESP", "SynclineClient", "Telemetry", "Gateway", "Node", "ArgumentParser", "Histogram",
+    ]
+
+    private let sources = SourceTree.shared.swift.filter(\.isSource)
+
+    @Test("the table has every module, and lets none import a later one")
+    func order() {
+        let modules = Self.layers.map(\.key)
+        #expect(Set(modules) == Set(sources.map(\.module)))
+        for (index, (module, allowed)) in Self.layers.enumerated() {
+            #expect(Set(allowed).isDisjoint(with: modules[index...]), "\(module) may import a higher layer")
+        }
+    }
+
+    @Test("every module imports only what its layer allows")
+    func imports() {
+        for file in sources {
+            let allowed = Self.layers.first { $0.key == file.module }?.value ?? []
+            for name in file.code.compactMap(Self.imported) {
+                #expect(allowed.contains(name), "\(file.path) imports \(name)")
+            }
+        }
+    }
+
+    @Test(
+        "an import is recognised in every form",
+        arguments: ["import A", "    package import A", "@preconcurrency public import A", "import struct A.B"]
+    )
+    func form(line: String) { #expect(Self.imported(by: line) == "A") }
+
+    private static func imported(by line: String) -> String? {
+        let words = line.split(separator: " ")
+        return words.contains("import") ? words.last.map { String($0.prefix { $0 != "." }) } : nil
+    }
+}
