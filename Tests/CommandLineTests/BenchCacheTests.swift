@@ -57,7 +57,7 @@ struct BenchCacheTests {
             cell.threads = threads
             let reads = try await CacheBenchRun(cell: cell, endpoints: endpoints).run()
             #expect(reads.operations > 0 && reads.errors == 0 && reads.isSound && reads.operationsPerSecond > 0)
-            #expect(reads.latenciesMicroseconds.map(\.measure) == ["batch"])
+            #expect(reads.latenciesUs.map(\.measure) == ["batch"])
             let keys = Set((0..<cell.keys).map { "bench:" + "\(100_000_000 + $0)".dropFirst() })
             let sets = servers.flatMap { $0.received("SET") }
             #expect(sets.count == cell.keys && Set(sets.map { $0[1] }) == keys)
@@ -73,7 +73,7 @@ struct BenchCacheTests {
             (cell.durability, cell.pipeline) = (.volatile, 1)
             let writes = try await CacheBenchRun(cell: cell, endpoints: endpoints).run()
             #expect(writes.operations > 0 && writes.name == "set volatile")
-            #expect(writes.latenciesMicroseconds.map(\.measure) == ["operation"])
+            #expect(writes.latenciesUs.map(\.measure) == ["operation"])
             let sets = servers.flatMap { $0.received("SET") }
             #expect(sets.count > 2 * cell.keys && sets.allSatisfy { $0.suffix(2) == ["DURABILITY", "volatile"] })
         }
@@ -90,19 +90,19 @@ struct BenchCacheTests {
     func miss() async throws {
         let store = Store()
         try await withNodes(store) { endpoints, servers in
-            let result = try await CacheBenchMiss(cell: cell(.miss), endpoints: endpoints).run()
+            let result = try await CacheBenchRun(cell: cell(.miss), endpoints: endpoints).run()
             #expect(result.operations > 0 && result.isSound && result.errors == 0)
-            #expect(result.latenciesMicroseconds.map(\.measure) == ["read", "write"])
+            #expect(result.latenciesUs.map(\.measure) == ["read", "write"])
             #expect(servers.allSatisfy { !$0.received("GET").isEmpty && !$0.received("SET").isEmpty })
             // Each is read where it is written, then at the other node.
             #expect(servers[0].received.prefix(2).map { $0[0] } == ["GET", "SET"])
             #expect(servers[1].received.first == ["GET", "bench:miss:0"])
             #expect(servers[0].received("SET").first?.suffix(2) == ["DURABILITY", "volatile"])
             store.lies.withLock { $0 = true }
-            let lies = try await CacheBenchMiss(cell: cell(.miss), endpoints: endpoints).run()
+            let lies = try await CacheBenchRun(cell: cell(.miss), endpoints: endpoints).run()
             #expect(lies.stale > 0 && !lies.isSound && lies.firstError?.contains("is not what was written") == true)
             await #expect(throws: SynclineError.self) {
-                try await CacheBenchMiss(cell: cell(.miss), endpoints: [endpoints[0]]).run()
+                try await CacheBenchRun(cell: cell(.miss), endpoints: [endpoints[0]]).run()
             }
         }
     }
@@ -130,22 +130,33 @@ struct BenchCacheTests {
         }
     }
 
-    @Test("replies are counted however they are cut")
-    func counter() {
+    @Test("replies are told apart however they are cut, also when their values are dropped")
+    func kinds() throws {
         let text = "+OK\r\n$3\r\na\r\n\r\n$-1\r\n_\r\n:5\r\n-BUSY no\r\n$0\r\n\r\n-ERR second\r\n"
         let bytes = Array(text.utf8)
-        for cut in 0...bytes.count {
-            var counter = ReplyCounter()
-            bytes[..<cut].withUnsafeBytes { counter.read($0) }
-            bytes[cut...].withUnsafeBytes { counter.read($0) }
-            #expect(counter.replies == 8 && counter.nulls == 2 && counter.errors == 2 && !counter.isLost)
-            #expect(counter.firstError == "BUSY no")
+        for first in 0...bytes.count {
+            for second in first...bytes.count {
+                var scanner = ReplyScanner()
+                scanner.keepsValues = false
+                var found: [String] = []
+                for piece in [bytes[..<first], bytes[first..<second], bytes[second...]] {
+                    try piece.withUnsafeBytes { try scanner.scan($0) { found.append($0.error ?? "\($0.kind)") } }
+                }
+                #expect(found == ["scalar", "scalar", "null", "null", "scalar", "BUSY no", "scalar", "ERR second"])
+            }
         }
-        for wrong in ["*1\r\n:1\r\n", "$x\r\n", "HTTP/1.1 400\r\n", "$99999999999\r\n"] {
-            var counter = ReplyCounter()
-            Array(wrong.utf8).withUnsafeBytes { counter.read($0) }
-            #expect(counter.isLost && counter.firstError != nil, "\(wrong)")
-        }
+    }
+
+    @Test(
+        "a reply that no cache gives ends the run",
+        arguments: ["*1\r\n:1\r\n", "$x\r\n", "HTTP/1.1 400\r\n", "$99999999999\r\n"]
+    )
+    func wrongReply(_ reply: String) async throws {
+        let server = try await LoopbackServer.start { _, _ in .bytes(reply) }
+        let run = CacheBenchRun(cell: cell(.get), endpoints: [Endpoint(host: "127.0.0.1", port: server.port)])
+        let error = await #expect(throws: SynclineError.self) { try await run.run() }
+        #expect(error?.message.contains("reply") == true)
+        await server.stop()
     }
 
     @Test("Zipf's law: the first rank has its share, and ranks in the distance still come")

@@ -21,8 +21,9 @@ struct BenchQueueTests {
         var cut: [String] = []
         let stream = Array(Self.replies.joined().utf8)
         for start in stride(from: 0, to: stream.count, by: piece) {
-            scanner.append(ByteBuffer(bytes: stream[start..<min(start + piece, stream.count)]))
-            while let reply = try scanner.next() { cut.append(String(buffer: reply)) }
+            try stream[start..<min(start + piece, stream.count)].withUnsafeBytes { bytes in
+                try scanner.scan(bytes) { cut.append(String(decoding: $0.bytes, as: UTF8.self)) }
+            }
         }
         #expect(cut == Self.replies)
     }
@@ -33,8 +34,7 @@ struct BenchQueueTests {
     )
     func notRESP(_ text: String) {
         var scanner = ReplyScanner()
-        scanner.append(ByteBuffer(string: text))
-        #expect(throws: RESPError.self) { try scanner.next() }
+        #expect(throws: RESPError.self) { try Array(text.utf8).withUnsafeBytes { try scanner.scan($0) { _ in } } }
     }
 
     @Test("receipts and bodies are found among other fields", arguments: [RESPVersion.two, .three])
@@ -44,7 +44,7 @@ struct BenchQueueTests {
         writer.array(3)
         for message in sent {
             var body = ByteBuffer()
-            message.write(into: &body, size: 20, filler: ByteBuffer(string: "xxxxxxxx"))
+            message.write(into: &body, size: 20)
             #expect(body.readableBytes == 20)
             writer.map(4)
             writer.bulk("attempts")
@@ -58,11 +58,11 @@ struct BenchQueueTests {
             writer.bulk("receipt")
             writer.bulk("r\(message.sequence)")
         }
-        let batch = DeliveredBatch(writer.buffer)
+        let batch = writer.buffer.withUnsafeReadableBytes { DeliveredBatch(ReplyCursor($0)) }
         #expect(batch.messages == sent)
         #expect(String(buffer: batch.receipts) == "$2\r\nr0\r\n$2\r\nr1\r\n$2\r\nr2\r\n")
         for text in ["*0\r\n", "_\r\n", "$-1\r\n", "*1\r\n:1\r\n", "*1\r\n*2\r\n$4\r\nbody\r\n:1\r\n"] {
-            #expect(DeliveredBatch(ByteBuffer(string: text)).messages.isEmpty)
+            #expect(Array(text.utf8).withUnsafeBytes { DeliveredBatch(ReplyCursor($0)) }.messages.isEmpty)
         }
     }
 
@@ -79,7 +79,10 @@ struct BenchQueueTests {
         for message in messages.prefix(50) + messages.prefix(3) { ledger.acknowledge(message) }
         ledger.deliver(BenchMessage(published: 0, producer: 0, sequence: 100))
         ledger.deliver(BenchMessage(published: 0, producer: 7, sequence: 0))
-        #expect(ledger.delivered == 50 && ledger.redelivered == 3 && ledger.acknowledged == 50 && ledger.phantoms == 2)
+        #expect(
+            ledger.delivered == 50 && ledger.totals.redelivered == 3 && ledger.totals.acknowledged == 50
+                && ledger.totals.phantoms == 2
+        )
         #expect(ledger.account(left: 48).lost == 0)
         #expect(ledger.account(left: 47).lost == 1)
         // Each of the two without an answer may be there or not.
@@ -87,9 +90,11 @@ struct BenchQueueTests {
         #expect(ledger.account(left: 51).unexplained == 1)
         #expect(!ledger.account(left: 48).isBalanced)
         for message in messages[49..<52] { ledger.leaveUnsettled(message) }
-        #expect(ledger.unsettled == 2 && ledger.account(left: 46).lost == 0 && ledger.account(left: 45).lost == 1)
+        #expect(
+            ledger.totals.unsettled == 2 && ledger.account(left: 46).lost == 0 && ledger.account(left: 45).lost == 1
+        )
         ledger.acknowledge(messages[50])
-        #expect(ledger.unsettled == 1 && ledger.acknowledged == 51)
+        #expect(ledger.totals.unsettled == 1 && ledger.totals.acknowledged == 51)
     }
 
     private func run(
@@ -117,20 +122,20 @@ struct BenchQueueTests {
             $0.lanes = 3
         }
         #expect(publish.publishedPerSecond > 0 && publish.consumedPerSecond == 0 && publish.errors == 0)
-        let published = try #require(publish.account)
+        let published = publish.account
         #expect(published.isBalanced && published.confirmed == published.left && published.confirmed > 0)
-        #expect(publish.latenciesMicroseconds.map(\.measure) == ["publish"])
+        #expect(publish.latenciesUs.map(\.measure) == ["publish"])
 
         let both = try await run(server, .both) { $0.prefetch = true }
-        #expect(both.publishedPerSecond > 0 && both.consumedPerSecond > 0 && both.account?.isBalanced == true)
-        #expect(both.latenciesMicroseconds.map(\.measure) == ["publish", "hand-over", "receive + ack"])
+        #expect(both.publishedPerSecond > 0 && both.consumedPerSecond > 0 && both.account.isBalanced)
+        #expect(both.latenciesUs.map(\.measure) == ["publish", "hand-over", "receive + ack"])
 
         let drain = try await run(server, .drain)
-        #expect(drain.account?.acknowledged == 3_000 && drain.account?.left == 0 && drain.consumedPerSecond > 0)
-        #expect(drain.latenciesMicroseconds.map(\.measure) == ["receive + ack"])
+        #expect(drain.account.acknowledged == 3_000 && drain.account.left == 0 && drain.consumedPerSecond > 0)
+        #expect(drain.latenciesUs.map(\.measure) == ["receive + ack"])
 
         let latency = try await run(server, .latency)
-        #expect((150...250).contains(latency.publishedPerSecond) && latency.account?.isBalanced == true)
+        #expect((150...250).contains(latency.publishedPerSecond) && latency.account.isBalanced)
         #expect(!server.exists && server.received("QUEUE.DECLARE q LANES 3"))
         await server.stop()
     }
@@ -147,8 +152,12 @@ struct BenchQueueTests {
         #expect(backlog.messages >= 50_000 && backlog.filled > 0 && backlog.filledPerSecond > 0)
         #expect(backlog.memory.count == 1)
         #expect(backlog.publishedPerSecondEmpty > 0 && backlog.publishedPerSecondBeside > 0)
-        #expect(result.account?.isBalanced == true && result.queue == "q" && server.exists)
+        #expect(result.account.isBalanced && result.queue == "q" && server.exists)
         #expect(result.table(style: Style(isOn: false)).contains("beside \(backlog.messages) messages"))
+        let json = JSONText.encode([result])
+        for field in ["consumed_per_second", "latencies_us", "published_per_second_beside", "resident_before"] {
+            #expect(json.contains("\"\(field)\""))
+        }
         await #expect(throws: SynclineError.self) { try await run(server, .publish) }
         await server.stop()
     }
@@ -156,19 +165,19 @@ struct BenchQueueTests {
     @Test("loss is found out, repeated deliveries are counted, refusals are not loss")
     func faults() async throws {
         var server = try await BenchQueueServer.start(.init(losesEvery: 100))
-        let losing = try #require(try await run(server, .drain).account)
+        let losing = try await run(server, .drain).account
         #expect(losing.lost == 30 && !losing.isBalanced)
         await server.stop()
 
         server = try await BenchQueueServer.start(.init(repeatsEvery: 100))
-        let repeating = try #require(try await run(server, .drain).account)
+        let repeating = try await run(server, .drain).account
         #expect(repeating.redelivered == 30 && repeating.isBalanced)
         await server.stop()
 
         server = try await BenchQueueServer.start(.init(refusesEvery: 10))
         let refusing = try await run(server, .publish)
         #expect(refusing.errors > 0 && refusing.firstError?.hasPrefix("BUSY") == true)
-        #expect(refusing.account?.isBalanced == true && refusing.account?.unconfirmed == 0)
+        #expect(refusing.account.isBalanced && refusing.account.unconfirmed == 0)
         await server.stop()
 
         server = try await BenchQueueServer.start(.init(refusesEvery: 1, refusal: "FULL queue 'q' is full"))
@@ -176,7 +185,7 @@ struct BenchQueueTests {
         await server.stop()
 
         server = try await BenchQueueServer.start(.init(refusesEvery: 10, refusal: "UNKNOWN the leader changed"))
-        let unsure = try #require(try await run(server, .both).account)
+        let unsure = try await run(server, .both).account
         #expect(unsure.unconfirmed > 0 && unsure.isBalanced)
         await server.stop()
     }
@@ -185,7 +194,7 @@ struct BenchQueueTests {
     func muddledAcknowledgements(_ refusal: String) async throws {
         let server = try await BenchQueueServer.start(.init(muddlesEvery: 20, refusal: refusal))
         let result = try await run(server, .drain)
-        let account = try #require(result.account)
+        let account = result.account
         #expect(result.errors > 0 && account.acknowledged == 3_000 && account.left == 0 && account.isBalanced)
         await server.stop()
     }

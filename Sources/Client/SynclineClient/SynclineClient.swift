@@ -132,6 +132,9 @@ public final class SynclineClient: Sendable {
         return try Reply.count(reply.value, "SESSION.CLOSE")
     }
 
+    /// Returns the INFO text of the node that answers.
+    package func nodeInfo() async throws(SynclineError) -> String { try await read(Command("INFO")).string ?? "" }
+
     func read(_ command: Command) async throws(SynclineError) -> RESPValue {
         try await commands.call(command, deadline: requestDeadline).value
     }

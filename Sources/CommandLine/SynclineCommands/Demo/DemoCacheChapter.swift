@@ -97,7 +97,7 @@ struct DemoCacheChapter {
         let before = try await caches[1].stats()
         let began = ContinuousClock.now
         for _ in 0..<Self.reads { _ = try await caches[1].get(Self.key) }
-        let seconds = began.duration(to: .now).inSeconds
+        let seconds = began.secondsAgo
         let after = try await caches[1].stats()
         narrator.command("syncline cache stats --endpoint \(cluster.nodes[1].client)")
         let each = Int((seconds * 1e6 / Double(Self.reads)).rounded())
@@ -171,6 +171,6 @@ struct DemoCacheChapter {
     }
 
     private func milliseconds(since start: ContinuousClock.Instant) -> String {
-        "\(Int((start.duration(to: .now).inSeconds * 1_000).rounded())) ms"
+        "\(Int((start.secondsAgo * 1_000).rounded())) ms"
     }
 }

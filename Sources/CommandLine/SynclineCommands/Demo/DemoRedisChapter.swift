@@ -84,7 +84,7 @@ struct DemoRedisChapter {
         narrator.command("redis-server --port \(redisPort)        # empty")
         let began = ContinuousClock.now
         try await wait(for: "Redis has everything again") { try await sum("memory_dirty_keys", caches) == 0 }
-        let seconds = began.duration(to: .now).inSeconds
+        let seconds = began.secondsAgo
         try await read(caches, "99")
         narrator.result("\(strong("\(Int(seconds * 1_000)) ms")) after its start Redis has everything again")
     }

@@ -254,11 +254,11 @@ struct DemoTour {
     }
 
     private func milliseconds(since start: ContinuousClock.Instant) -> String {
-        "\(Int((start.duration(to: .now).inSeconds * 1_000).rounded())) ms"
+        "\(Int((start.secondsAgo * 1_000).rounded())) ms"
     }
 
     private func microseconds(since start: ContinuousClock.Instant) -> String {
-        let seconds = start.duration(to: .now).inSeconds
+        let seconds = start.secondsAgo
         return seconds < 0.01 ? "\(Int((seconds * 1e6).rounded())) µs" : milliseconds(since: start)
     }
 }

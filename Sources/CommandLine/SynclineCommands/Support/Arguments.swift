@@ -42,6 +42,16 @@ struct TimeSpan: ExpressibleByArgument, Equatable, Sendable {
     }
 }
 
+extension ParsableArguments {
+    /// Refuses the value of an option if it was given and lies outside `range`.
+    func check(_ option: String, _ value: Int?, in range: ClosedRange<Int>) throws {
+        guard let value, !range.contains(value) else { return }
+        let (lowest, highest) = (range.lowerBound, range.upperBound)
+        let bounds = highest == .max ? "at least \(lowest)" : "between \(lowest) and \(highest)"
+        throw ValidationError("\(option) must be \(bounds)")
+    }
+}
+
 extension LockMode: ExpressibleByArgument {}
 
 extension Endpoint: ExpressibleByArgument {

@@ -76,7 +76,10 @@ struct Style {
     private func paint(_ code: String, _ text: String) -> String { isOn ? "\u{1b}[\(code)m\(text)\u{1b}[0m" : text }
 }
 
-/// Columns for people.
+/// Returns "1 message" or "2 messages".
+func counted(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
+
+/// Lays out rows in aligned columns.
 enum TextTable {
     static func render(_ headers: [String], _ rows: [[String]], style: Style = Style()) -> String {
         let widths = headers.indices.map { column in
@@ -93,10 +96,16 @@ enum TextTable {
     }
 }
 
+/// A report whose JSON field names are its property names in snake case. Renaming a property changes the output.
+protocol SnakeCaseReport: Encodable, Sendable {}
+
+extension Array: SnakeCaseReport where Element: SnakeCaseReport {}
+
 enum JSONText {
     static func encode(_ value: some Encodable) -> String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        if value is any SnakeCaseReport { encoder.keyEncodingStrategy = .convertToSnakeCase }
         guard let data = try? encoder.encode(value) else { return "null" }
         return String(decoding: data, as: UTF8.self)
     }
