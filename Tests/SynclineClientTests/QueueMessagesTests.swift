@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import ClientTestSupport
 import NIOCore
+import RESP
 import Synchronization
 import Testing
 
@@ -227,22 +228,15 @@ struct QueueMessagesTests {
     }
 
     @Test("the window: credit, order, what is lost and what is given back")
-    func window() {
-        func delivery(_ receipt: String) -> Delivery {
-            Delivery(
-                id: receipt,
-                receipt: receipt,
-                body: [],
-                headers: [],
-                attempt: 1,
-                priority: 0,
-                publishedMilliseconds: 0,
-                lease: .seconds(1)
-            )
+    func window() throws {
+        let queue = SynclineClient(endpoints: []).queue("q")
+        func delivery(_ receipt: String) throws -> QueueMessage {
+            let fields = ["id", receipt, "receipt", receipt, "body", ""].map(RESPValue.simple)
+            return try Reply.delivery(.array(fields), from: queue)
         }
         var window = PrefetchWindow(prefetch: 4)
         #expect(window.wanted == 4)
-        #expect(window.received(["a", "b", "c", "d"].map(delivery)).isEmpty)
+        #expect(try window.received(["a", "b", "c", "d"].map(delivery)).isEmpty)
         #expect(window.wanted == 0 && window.next()?.receipt == "a" && window.next()?.receipt == "b")
         window.settled("a")
         // Not worth a request while others wait to be read.
@@ -255,9 +249,10 @@ struct QueueMessagesTests {
         #expect(window.isLost("c") && !window.isLost("d") && window.next() == nil && window.isEmpty)
         window.dropped("c")
         #expect(!window.isLost("c"))
-        _ = window.received([delivery("e"), delivery("f")])
+        _ = try window.received([delivery("e"), delivery("f")])
         #expect(window.next()?.receipt == "e" && window.end() == ["f"])
-        #expect(window.wanted == 0 && !window.isEmpty && window.received([delivery("g")]) == ["g"])
+        let late = try delivery("g")
+        #expect(window.wanted == 0 && !window.isEmpty && window.received([late]) == ["g"])
         window.settled("e")
         #expect(window.isEmpty)
     }

@@ -23,116 +23,89 @@ struct TimedReply: Sendable {
 /// Not for commands that wait: answers come in order, and one wait would hold up everything behind it.
 actor CommandChannel {
     private let selector: EndpointSelector
-    private let attemptTimeout: Duration
+    private let configuration: SynclineClient.Configuration
     private var connection: Connection?
     private var connecting: (task: Task<Connection, any Error>, deadline: ContinuousClock.Instant)?
     private var isClosed = false
 
-    init(selector: EndpointSelector, attemptTimeout: Duration) {
+    init(_ selector: EndpointSelector, _ configuration: SynclineClient.Configuration) {
         self.selector = selector
-        self.attemptTimeout = attemptTimeout
+        self.configuration = configuration
     }
 
-    /// Sends until it is answered or the deadline has passed. Refusals are thrown; so are failures, with their outcome:
-    /// once a sending may have been carried out, only an answer can say that the command was not.
-    ///
-    /// - Parameter doubtful: a refusal that the command's own first sending may have brought about.
-    func call(
-        _ command: Command,
-        repeatable: Repeatable = .yes,
-        deadline: ContinuousClock.Instant,
-        attempt: Duration? = nil,
-        doubtful: SynclineError.Code? = nil
-    ) async throws(SynclineError) -> TimedReply {
-        let bytes = command.encoded()
-        // Set with the first sending that may have been carried out.
-        var firstSent: ContinuousClock.Instant?
-        var lastError: SynclineError?
-        var round = 0
-        while true {
-            let connection: Connection
-            do throws(SynclineError) {
-                connection = try await readyConnection(round: round, deadline: deadline, after: lastError)
-            } catch {
-                throw error.after(unknownSending: firstSent != nil)
-            }
-            let sent = ContinuousClock.now
-            do {
-                let timeout = min(attempt ?? attemptTimeout, max(sent.duration(to: deadline), .milliseconds(1)))
-                let value = try await connection.send(bytes, timeout: timeout)
-                guard case .error(let text) = value else {
-                    return TimedReply(value: value, firstSent: firstSent ?? sent, lastSent: sent)
-                }
-                let error = SynclineError(serverText: text)
-                let mayRepeat = error.outcome == .notDone || repeatable == .yes
-                guard error.isTransient, mayRepeat else {
-                    throw error.after(unknownSending: firstSent != nil, doubtful: doubtful)
-                }
-                if error.outcome == .unknown { firstSent = firstSent ?? sent }
-                lastError = error
-            } catch let error as SynclineError {
-                throw error
-            } catch {
-                let failure = error as? ConnectionFailure ?? .sent("\(error)")
-                drop(connection)
-                let report = SynclineError(
-                    code: .timeout,
-                    message: "\(connection.endpoint): \(failure.message)",
-                    outcome: failure.wasSent ? .unknown : .notDone
-                )
-                if failure.wasSent {
-                    firstSent = firstSent ?? sent
-                    guard repeatable == .yes else { throw report }
-                }
-                lastError = report
-            }
-            round += 1
+    /// Sends one command and returns its answer. Refusals and failures are thrown.
+    func call(_ command: Command, repeatable: Repeatable = .yes) async throws(SynclineError) -> RESPValue {
+        try await call([command], repeatable: repeatable)[0].get().value
+    }
+
+    /// Sends a command whose answer is a count.
+    func count(_ command: Command, repeatable: Repeatable = .yes) async throws(SynclineError) -> Int {
+        try await Reply.count(call(command, repeatable: repeatable), command.verb)
+    }
+
+    /// Returns nil if the answer is null or a refusal with the code `absent`.
+    func find(_ command: Command, absent: SynclineError.Code? = nil) async throws(SynclineError) -> RESPValue? {
+        switch await call([command])[0] {
+        case .success(let reply): reply.value.isNull ? nil : reply.value
+        case .failure(let error) where error.code == absent: nil
+        case .failure(let error): throw error
         }
     }
 
-    /// Sends commands in their order, all of them before the first is answered, until each is answered or the deadline
-    /// has passed. When the connection breaks, those without an answer go to the next one, again in their order; so
-    /// every command must be one that can be sent again without a second effect.
-    func callInOrder(
+    /// Pipelines commands in their order until each is answered or the deadline has passed. When the connection breaks,
+    /// the unanswered ones go to the next connection, again in order. Once an attempt may have been carried out, only
+    /// an answer can show that the command was not.
+    ///
+    /// - Parameter doubtful: a refusal that the command's own first attempt may have caused.
+    func call(
         _ commands: [Command],
-        deadline: ContinuousClock.Instant
-    ) async -> [Result<RESPValue, SynclineError>] {
+        repeatable: Repeatable = .yes,
+        deadline: ContinuousClock.Instant? = nil,
+        attempt: Duration? = nil,
+        doubtful: SynclineError.Code? = nil
+    ) async -> [Result<TimedReply, SynclineError>] {
+        let deadline = deadline ?? .now + configuration.requestTimeout
         let encoded = commands.map { $0.encoded() }
-        var results = [Result<RESPValue, SynclineError>?](repeating: nil, count: encoded.count)
-        var wasSent = [Bool](repeating: false, count: encoded.count)
+        var results = [Result<TimedReply, SynclineError>?](repeating: nil, count: encoded.count)
+        // Each entry is set by the first attempt that may have been carried out.
+        var firstSent = [ContinuousClock.Instant?](repeating: nil, count: encoded.count)
         var lastError: SynclineError?
         var round = 0
-        while true {
-            let open = encoded.indices.filter { results[$0] == nil }
-            guard !open.isEmpty else { break }
+        while case let open = encoded.indices.filter({ results[$0] == nil }), !open.isEmpty {
             let connection: Connection
             do throws(SynclineError) {
                 connection = try await readyConnection(round: round, deadline: deadline, after: lastError)
             } catch {
-                for index in open { results[index] = .failure(error.after(unknownSending: wasSent[index])) }
+                for index in open { results[index] = .failure(error.after(unknownSending: firstSent[index] != nil)) }
                 break
             }
-            let timeout = min(attemptTimeout, max(ContinuousClock.now.duration(to: deadline), .milliseconds(1)))
+            let sent = ContinuousClock.now
+            let timeout = min(attempt ?? configuration.attemptTimeout, max(deadline - sent, .milliseconds(1)))
             let answers = open.map { connection.enqueue(encoded[$0], timeout: timeout) }
             for (index, answer) in zip(open, answers) {
+                let first = firstSent[index] ?? sent
+                let failure: SynclineError
+                var isFinal = false
                 do {
                     let value = try await answer.get()
                     guard case .error(let text) = value else {
-                        results[index] = .success(value)
+                        results[index] = .success(TimedReply(value: value, firstSent: first, lastSent: sent))
                         continue
                     }
-                    let error = SynclineError(serverText: text)
-                    if error.isTransient {
-                        if error.outcome == .unknown { wasSent[index] = true }
-                        lastError = error
-                    } else {
-                        results[index] = .failure(error.after(unknownSending: wasSent[index]))
-                    }
+                    failure = SynclineError(serverText: text)
+                    isFinal = !failure.isTransient
+                    if failure.outcome == .unknown { firstSent[index] = first }
                 } catch {
-                    let failure = error as? ConnectionFailure ?? .sent("\(error)")
-                    if failure.wasSent { wasSent[index] = true }
-                    lastError = SynclineError(code: .timeout, message: "\(connection.endpoint): \(failure.message)")
+                    let broken = ConnectionFailure.from(error)
+                    failure = SynclineError(code: .timeout, message: "\(connection.endpoint): \(broken.message)")
+                    if broken.wasSent { firstSent[index] = first }
                     drop(connection)
+                }
+                let isUnknown = firstSent[index] != nil
+                if isFinal || (isUnknown && repeatable == .no) {
+                    results[index] = .failure(failure.after(unknownSending: isUnknown, doubtful: doubtful))
+                } else {
+                    lastError = failure
                 }
             }
             round += 1
@@ -156,25 +129,17 @@ actor CommandChannel {
         if round > 1 || (round == 1 && connection?.isOpen == true) {
             try await Backoff.pause(round: round, deadline: deadline)
         }
-        guard ContinuousClock.now < deadline else {
-            throw lastError ?? SynclineError(code: .timeout, message: "no answer within the deadline")
-        }
+        guard ContinuousClock.now < deadline else { throw lastError ?? .deadlinePassed }
         return try await connect(deadline: deadline)
     }
 
     /// The connection in use; callers that find none share one attempt to make one.
     private func connect(deadline: ContinuousClock.Instant) async throws(SynclineError) -> Connection {
         while true {
-            guard !isClosed else { throw SynclineError(code: .closed, message: "the client is closed") }
+            guard !isClosed else { throw .clientClosed }
             if let connection, connection.isOpen { return connection }
-            let attempt: (task: Task<Connection, any Error>, deadline: ContinuousClock.Instant)
-            if let connecting {
-                attempt = connecting
-            } else {
-                let selector = selector
-                attempt = (Task { try await selector.connect(deadline: deadline) }, deadline)
-                connecting = attempt
-            }
+            let attempt = connecting ?? (Task { try await selector.connect(deadline: deadline) }, deadline)
+            connecting = attempt
             let result = await attempt.task.result
             if connecting?.task == attempt.task {
                 connecting = nil

@@ -12,31 +12,14 @@ import RESP
 #endif
 
 /// How far a command had come when its connection failed it.
-enum ConnectionFailure: Error {
-    /// Not one byte of it left.
-    case notSent(String)
-    /// Nor here: nobody listens at the address, and its machine said so at once.
-    case refused(String)
-    /// It may have been received.
-    case sent(String)
+struct ConnectionFailure: Error {
+    let message: String
+    /// Whether the node may have received the command.
+    var wasSent = false
+    /// Whether the machine said at once that nobody listens at the address.
+    var isRefusal = false
 
-    var wasSent: Bool {
-        switch self {
-        case .notSent, .refused: false
-        case .sent: true
-        }
-    }
-
-    var message: String {
-        switch self {
-        case .notSent(let message), .refused(let message), .sent(let message): message
-        }
-    }
-
-    var isRefusal: Bool {
-        if case .refused = self { return true }
-        return false
-    }
+    static func from(_ error: any Error) -> Self { error as? Self ?? Self(message: "\(error)", wasSent: true) }
 }
 
 /// One command with the promise of its answer.
@@ -68,29 +51,23 @@ final class Connection: Sendable {
     ) async throws(ConnectionFailure) -> Connection {
         let connection: Connection
         do {
-            let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                .connectTimeout(TimeAmount(timeout))
-                .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-                .channelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        KeepAlive.enable(on: channel)
-                        try channel.pipeline.syncOperations.addHandler(ReplyHandler(onPush: onPush))
-                    }
-                }
-                .connect(host: endpoint.host, port: endpoint.port)
-                .get()
+            let loop = MultiThreadedEventLoopGroup.singleton.next()
+            let channel = try await endpoint.connect(on: loop, timeout: timeout) { channel in
+                KeepAlive.enable(on: channel)
+                return ReplyHandler(onPush: onPush)
+            }
             connection = Connection(endpoint: endpoint, channel: channel)
         } catch {
             let message = "cannot connect to \(endpoint): \(ConnectionCause.text(error))"
-            throw ConnectionCause.isRefusal(error) ? .refused(message) : .notSent(message)
+            throw ConnectionFailure(message: message, isRefusal: ConnectionCause.isRefusal(error))
         }
         do {
             let reply = try await connection.send(Command("HELLO", "3").encoded(), timeout: timeout)
-            if case .error(let text) = reply { throw ConnectionFailure.notSent("\(endpoint) refused HELLO 3: \(text)") }
+            if case .error(let text) = reply { throw ConnectionFailure(message: "\(endpoint) refused RESP3: \(text)") }
             return connection
         } catch {
             connection.close()
-            throw .notSent((error as? ConnectionFailure)?.message ?? "\(error)")
+            throw ConnectionFailure(message: ConnectionFailure.from(error).message)
         }
     }
 
@@ -105,7 +82,7 @@ final class Connection: Sendable {
         let exchange = Exchange(bytes: bytes, promise: promise, timeout: timeout.map { TimeAmount($0) })
         channel.writeAndFlush(exchange).whenFailure { error in
             // Reached the handler before the failure: then the promise is kept by it and this does nothing.
-            promise.fail(ConnectionFailure.notSent("the connection is closed: \(ConnectionCause.text(error))"))
+            promise.fail(ConnectionFailure(message: "the connection is closed: \(ConnectionCause.text(error))"))
         }
         return promise.futureResult
     }
@@ -130,9 +107,7 @@ final class ReplyHandler: ChannelDuplexHandler {
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         let exchange = unwrapOutboundIn(data)
         guard pending.count < Connection.pipelineLimit else {
-            let failure = ConnectionFailure.notSent(
-                "\(Connection.pipelineLimit) commands wait on one connection already"
-            )
+            let failure = ConnectionFailure(message: "\(pending.count) commands are already waiting on the connection")
             exchange.promise.fail(failure)
             promise?.fail(failure)
             return
@@ -182,7 +157,7 @@ final class ReplyHandler: ChannelDuplexHandler {
         pending.removeAll()
         for (promise, timer) in failed {
             timer?.cancel()
-            promise.fail(ConnectionFailure.sent(message))
+            promise.fail(ConnectionFailure(message: message, wasSent: true))
         }
         context.close(promise: nil)
     }

@@ -6,23 +6,15 @@ import Synchronization
 /// after each full round.
 final class EndpointSelector: Sendable {
     private let endpoints: [Endpoint]
-    private let connectTimeout: Duration
-    private let refusalTimeout: Duration?
+    private let configuration: SynclineClient.Configuration
     private let current: Mutex<Int>
     private let hasConnected = Atomic(false)
 
-    /// - Parameter refusalTimeout: see ``SynclineClient/Configuration/refusalTimeout``.
-    init(
-        _ endpoints: [Endpoint],
-        connectTimeout: Duration,
-        refusalTimeout: Duration? = nil,
-        beginsWithFirst: Bool = false
-    ) {
+    init(_ endpoints: [Endpoint], _ configuration: SynclineClient.Configuration) {
         self.endpoints = endpoints
-        self.connectTimeout = connectTimeout
-        self.refusalTimeout = refusalTimeout
+        self.configuration = configuration
         // Clients that start together should not all sit on the first node.
-        self.current = Mutex(endpoints.isEmpty || beginsWithFirst ? 0 : Int.random(in: 0..<endpoints.count))
+        current = Mutex(endpoints.isEmpty || configuration.beginsWithFirst ? 0 : Int.random(in: 0..<endpoints.count))
     }
 
     /// Turns away from an endpoint that failed; no effect when another caller has done so already.
@@ -48,14 +40,14 @@ final class EndpointSelector: Sendable {
         while true {
             let remaining = ContinuousClock.now.duration(to: deadline)
             let isRefused = refusals >= endpoints.count && !hasConnected.load(ordering: .relaxed)
-            let isHopeless = isRefused && refusalTimeout.map { began.duration(to: .now) >= $0 } ?? false
+            let isHopeless = isRefused && configuration.refusalTimeout.map { began.duration(to: .now) >= $0 } ?? false
             guard remaining > .zero, !isHopeless else {
                 let names = endpoints.map(\.description).joined(separator: ", ")
                 throw SynclineError(code: .unreachable, message: "no node answers at \(names); last: \(lastMessage)")
             }
             let endpoint = current.withLock { endpoints[$0] }
             do throws(ConnectionFailure) {
-                let timeout = min(remaining, connectTimeout)
+                let timeout = min(remaining, configuration.connectTimeout)
                 let connection = try await Connection.open(to: endpoint, timeout: timeout, onPush: onPush)
                 hasConnected.store(true, ordering: .relaxed)
                 return connection
@@ -80,7 +72,7 @@ enum Backoff {
         do {
             try await Task.sleep(until: min(ContinuousClock.now + pause, deadline), clock: .continuous)
         } catch {
-            throw SynclineError(code: .cancelled, message: "the task was cancelled")
+            throw .taskCancelled
         }
     }
 }

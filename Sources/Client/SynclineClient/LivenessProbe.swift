@@ -11,18 +11,8 @@ enum LivenessProbe {
         let answered = loop.makePromise(of: Bool.self)
         let timer = loop.scheduleTask(in: TimeAmount(limit)) { answered.succeed(false) }
         defer { timer.cancel() }
-        let channel: any Channel
-        do {
-            channel = try await ClientBootstrap(group: loop)
-                .connectTimeout(TimeAmount(limit))
-                .channelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        try channel.pipeline.syncOperations.addHandler(FirstByteHandler(answered))
-                    }
-                }
-                .connect(host: endpoint.host, port: endpoint.port)
-                .get()
-        } catch {
+        let channel = try? await endpoint.connect(on: loop, timeout: limit) { _ in FirstByteHandler(answered) }
+        guard let channel else {
             answered.succeed(false)
             return false
         }

@@ -1,19 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-import NIOCore
 import RESP
 
 /// Reads answers. A shape that was not expected is a protocol violation, never a trap.
 enum Reply {
     static func unexpected(_ what: String) -> SynclineError {
-        SynclineError(
-            code: .protocolViolation,
-            message: "the node's answer is not what \(what) answers with",
-            outcome: .unknown
-        )
+        SynclineError(code: .protocolViolation, message: "the answer to \(what) is malformed", outcome: .unknown)
     }
 
-    static func token(_ value: RESPValue, _ what: String) throws(SynclineError) -> UInt64 {
-        guard let number = value.int, number >= 0 else { throw unexpected(what) }
+    static func token(_ value: RESPValue?, _ what: String) throws(SynclineError) -> UInt64 {
+        guard let number = value?.int, number >= 0 else { throw unexpected(what) }
         return UInt64(number)
     }
 
@@ -22,20 +17,21 @@ enum Reply {
         return count
     }
 
-    static func text(_ value: RESPValue, _ what: String) throws(SynclineError) -> String {
-        guard let text = value.string else { throw unexpected(what) }
+    static func text(_ value: RESPValue?, _ what: String) throws(SynclineError) -> String {
+        guard let text = value?.string else { throw unexpected(what) }
         return text
+    }
+
+    static func list(_ value: RESPValue?, _ what: String) throws(SynclineError) -> [RESPValue] {
+        guard let items = value?.elements else { throw unexpected(what) }
+        return items
     }
 
     static func lockInfo(_ value: RESPValue) throws(SynclineError) -> LockInfo {
         guard let name = value["name"]?.string else { throw unexpected("LOCK.INFO") }
-        var holders: [LockHolder] = []
-        for holder in value["holders"]?.elements ?? [] { holders.append(try lockHolder(holder)) }
-        var waiters: [LockWaiter] = []
-        for waiter in value["waiters"]?.elements ?? [] { waiters.append(try lockWaiter(waiter)) }
+        let holders = try (value["holders"]?.elements ?? []).map(lockHolder)
+        let waiters = try (value["waiters"]?.elements ?? []).map(lockWaiter)
         let kind = value["kind"]?.string.flatMap { LockInfo.Kind(rawValue: $0.lowercased()) } ?? .lock
-        var announced: [UInt8]?
-        if kind == .election, case .bulk(let bytes) = value["value"] { announced = Array(buffer: bytes) }
         return LockInfo(
             name: name,
             namespace: value["namespace"]?.string ?? "default",
@@ -45,15 +41,14 @@ enum Reply {
             holderCount: number(value, "holder-count") ?? UInt64(holders.count),
             waiters: waiters,
             waiterCount: number(value, "waiter-count") ?? UInt64(waiters.count),
-            isDelayed: flag(value, "delayed"),
-            value: announced
+            isDelayed: isSet(value["delayed"]),
+            value: kind == .election ? bytes(value["value"]) : nil
         )
     }
 
     private static func lockHolder(_ value: RESPValue) throws(SynclineError) -> LockHolder {
-        guard let session = value["session"]?.string else { throw unexpected("LOCK.INFO") }
-        return LockHolder(
-            session: session,
+        LockHolder(
+            session: try text(value["session"], "LOCK.INFO"),
             label: value["label"]?.string ?? "",
             mode: mode(value["mode"]) ?? .exclusive,
             token: number(value, "token") ?? 0,
@@ -63,12 +58,11 @@ enum Reply {
     }
 
     private static func lockWaiter(_ value: RESPValue) throws(SynclineError) -> LockWaiter {
-        guard let session = value["session"]?.string else { throw unexpected("LOCK.INFO") }
-        return LockWaiter(
-            session: session,
+        LockWaiter(
+            session: try text(value["session"], "LOCK.INFO"),
             label: value["label"]?.string ?? "",
             mode: mode(value["mode"]) ?? .exclusive,
-            isConversion: flag(value, "conversion"),
+            isConversion: isSet(value["conversion"]),
             ageMilliseconds: number(value, "age") ?? 0
         )
     }
@@ -93,9 +87,5 @@ enum Reply {
 
     private static func number(_ value: RESPValue, _ key: String) -> UInt64? {
         value[key]?.int.flatMap { UInt64(exactly: $0) }
-    }
-
-    private static func flag(_ value: RESPValue, _ key: String) -> Bool {
-        value[key]?.int.map { $0 != 0 } ?? false
     }
 }

@@ -20,11 +20,11 @@ extension Session {
         wait: LockWait = .upTo(.seconds(30)),
         priority: Int64 = 0
     ) async throws(SynclineError) -> LockGrant {
-        let reply = try await self.wait(wait, acquireRequest(name, mode: mode, priority: priority))
-        guard !reply.isNull else {
-            throw SynclineError(code: .notAcquired, message: "lock \(name) is held by others")
-        }
-        return LockGrant(name: name, mode: mode, token: try Reply.token(reply, "LOCK.ACQUIRE"), session: id)
+        let acquire = command("LOCK.ACQUIRE", name).appending("MODE", mode.rawValue.uppercased())
+        var request = WaitingRequest(command: acquire, undo: [command("LOCK.RELEASE", name)])
+        if priority != 0 { request.options = ["PRIORITY", "\(priority)"] }
+        let token = try await token(request, wait, denial: "lock \(name) is held by others")
+        return LockGrant(name: name, mode: mode, token: token, session: id)
     }
 
     /// Acquires a lock if it is free for this mode now.
@@ -47,36 +47,18 @@ extension Session {
         wait: LockWait = .upTo(.seconds(30))
     ) async throws(SynclineError) -> [LockGrant] {
         guard !locks.isEmpty else { return [] }
-        let id = id
-        let items = locks
+        let verb = "LOCK.ACQUIREALL"
         let request = WaitingRequest(
-            make: { wait, sequence in
-                var command = Command("LOCK.ACQUIREALL", "SESSION", id)
-                command.append(wait: wait)
-                command.append("SEQ", "\(sequence)")
-                for item in items { command.append(item.name, item.mode.rawValue.uppercased()) }
-                return command
-            },
-            undo: {
-                items.map { item in { Self.releaseCommand("LOCK.RELEASE", item.name, session: id, sequence: $0) } }
-            }
+            command: Command(verb, "SESSION", id),
+            operands: locks.flatMap { [$0.name, $0.mode.rawValue.uppercased()] },
+            undo: locks.map { command("LOCK.RELEASE", $0.name) }
         )
-        let reply = try await self.wait(wait, request)
-        guard !reply.isNull else {
-            throw SynclineError(
-                code: .notAcquired,
-                message: "some of \(locks.map(\.name).joined(separator: ", ")) are held by others"
-            )
+        let names = locks.map(\.name).joined(separator: ", ")
+        let reply = try await acquire(request, wait, denial: "some of \(names) are held by others")
+        guard let tokens = reply.elements, tokens.count == locks.count else { throw Reply.unexpected(verb) }
+        return try zip(locks, tokens).map { lock, token throws(SynclineError) in
+            LockGrant(name: lock.name, mode: lock.mode, token: try Reply.token(token, verb), session: id)
         }
-        guard let tokens = reply.elements, tokens.count == locks.count else {
-            throw Reply.unexpected("LOCK.ACQUIREALL")
-        }
-        var grants: [LockGrant] = []
-        for (item, token) in zip(locks, tokens) {
-            let token = try Reply.token(token, "LOCK.ACQUIREALL")
-            grants.append(LockGrant(name: item.name, mode: item.mode, token: token, session: id))
-        }
-        return grants
     }
 
     /// Changes the mode of a lock that this session holds, without letting it go in between.
@@ -89,24 +71,10 @@ extension Session {
         to mode: LockMode,
         wait: LockWait = .upTo(.seconds(30))
     ) async throws(SynclineError) -> LockGrant {
-        let id = id
-        let request = WaitingRequest(
-            make: { wait, sequence in
-                var command = Command("LOCK.CONVERT", name, "SESSION", id, "MODE", mode.rawValue.uppercased())
-                command.append(wait: wait)
-                command.append("SEQ", "\(sequence)")
-                return command
-            },
-            undo: nil
-        )
-        let reply = try await self.wait(wait, request)
-        guard !reply.isNull else {
-            throw SynclineError(
-                code: .notAcquired,
-                message: "lock \(name) is held by others, so its mode stays as it was"
-            )
-        }
-        return LockGrant(name: name, mode: mode, token: try Reply.token(reply, "LOCK.CONVERT"), session: id)
+        let convert = command("LOCK.CONVERT", name).appending("MODE", mode.rawValue.uppercased())
+        let request = WaitingRequest(command: convert, undo: nil)
+        let token = try await token(request, wait, denial: "lock \(name) is held by others, so its mode is unchanged")
+        return LockGrant(name: name, mode: mode, token: token, session: id)
     }
 
     /// Gives a lock back.
@@ -114,8 +82,7 @@ extension Session {
     /// - Returns: how often this session still holds it; at 0 it is free for others.
     @discardableResult
     public func release(_ name: String) async throws(SynclineError) -> Int {
-        let reply = try await change { Self.releaseCommand("LOCK.RELEASE", name, session: id, sequence: $0) }
-        return try Reply.count(reply, "LOCK.RELEASE")
+        try await Reply.count(change(command("LOCK.RELEASE", name)), "LOCK.RELEASE")
     }
 
     /// Runs `body` while holding a lock, and releases it afterwards however `body` ends.
@@ -136,16 +103,9 @@ extension Session {
         let result = await whileLive { try await body(grant) }
         if state.isLost { throw lostError() }
         // Not under this task's cancellation: the lock is to be given back all the same.
-        let released = await Task { () async -> SynclineError? in
-            do throws(SynclineError) {
-                try await self.release(name)
-                return nil
-            } catch {
-                return error
-            }
-        }.value
+        let released = await Task { try await release(name) }.result
         let value = try result.get()
-        if let released { throw released }
+        _ = try released.get()
         return value
     }
 
@@ -167,23 +127,5 @@ extension Session {
             }
             return .failure(CancellationError())
         }
-    }
-
-    private func acquireRequest(_ name: String, mode: LockMode, priority: Int64) -> WaitingRequest {
-        let id = id
-        return WaitingRequest(
-            make: { wait, sequence in
-                var command = Command("LOCK.ACQUIRE", name, "SESSION", id, "MODE", mode.rawValue.uppercased())
-                command.append(wait: wait)
-                if priority != 0 { command.append("PRIORITY", "\(priority)") }
-                command.append("SEQ", "\(sequence)")
-                return command
-            },
-            undo: { [{ Self.releaseCommand("LOCK.RELEASE", name, session: id, sequence: $0) }] }
-        )
-    }
-
-    static func releaseCommand(_ verb: String, _ name: String, session: String, sequence: UInt64) -> Command {
-        Command(verb, name, "SESSION", session, "SEQ", "\(sequence)")
     }
 }

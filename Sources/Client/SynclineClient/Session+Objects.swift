@@ -16,35 +16,12 @@ extension Session {
         permits: Int = 1,
         wait: LockWait = .upTo(.seconds(30))
     ) async throws(SynclineError) -> SemaphoreGrant {
-        let id = id
         let request = WaitingRequest(
-            make: { wait, sequence in
-                var command = Command(
-                    "SEMAPHORE.ACQUIRE",
-                    name,
-                    "SESSION",
-                    id,
-                    "LIMIT",
-                    "\(limit)",
-                    "PERMITS",
-                    "\(permits)"
-                )
-                command.append(wait: wait)
-                command.append("SEQ", "\(sequence)")
-                return command
-            },
-            undo: { [{ Self.releasePermitsCommand(name, permits, session: id, sequence: $0) }] }
+            command: command("SEMAPHORE.ACQUIRE", name).appending("LIMIT", "\(limit)", "PERMITS", "\(permits)"),
+            undo: [releaseCommand(name, permits)]
         )
-        let reply = try await self.wait(wait, request)
-        guard !reply.isNull else {
-            throw SynclineError(code: .notAcquired, message: "semaphore \(name) has fewer than \(permits) permits free")
-        }
-        return SemaphoreGrant(
-            name: name,
-            permits: permits,
-            token: try Reply.token(reply, "SEMAPHORE.ACQUIRE"),
-            session: id
-        )
+        let token = try await token(request, wait, denial: "semaphore \(name) has fewer than \(permits) free permits")
+        return SemaphoreGrant(name: name, permits: permits, token: token, session: id)
     }
 
     /// Gives permits back.
@@ -52,14 +29,11 @@ extension Session {
     /// - Returns: how many this session still holds.
     @discardableResult
     public func releasePermits(_ name: String, permits: Int = 1) async throws(SynclineError) -> Int {
-        let reply = try await change { Self.releasePermitsCommand(name, permits, session: id, sequence: $0) }
-        return try Reply.count(reply, "SEMAPHORE.RELEASE")
+        try await Reply.count(change(releaseCommand(name, permits)), "SEMAPHORE.RELEASE")
     }
 
-    private static func releasePermitsCommand(_ name: String, _ permits: Int, session: String, sequence: UInt64)
-        -> Command
-    {
-        Command("SEMAPHORE.RELEASE", name, "SESSION", session, "PERMITS", "\(permits)", "SEQ", "\(sequence)")
+    private func releaseCommand(_ name: String, _ permits: Int) -> Command {
+        command("SEMAPHORE.RELEASE", name).appending("PERMITS", "\(permits)")
     }
 
     // MARK: Elections
@@ -75,29 +49,15 @@ extension Session {
         value: [UInt8],
         wait: LockWait = .forever
     ) async throws(SynclineError) -> ElectionLeader {
-        let id = id
-        let request = WaitingRequest(
-            make: { wait, sequence in
-                var command = Command("ELECTION.CAMPAIGN", name, "SESSION", id, "VALUE")
-                command.append(bytes: value)
-                command.append(wait: wait)
-                command.append("SEQ", "\(sequence)")
-                return command
-            },
-            undo: { [{ Self.releaseCommand("ELECTION.RESIGN", name, session: id, sequence: $0) }] }
-        )
-        let reply = try await self.wait(wait, request)
-        guard !reply.isNull else { throw SynclineError(code: .notAcquired, message: "another session leads \(name)") }
-        return ElectionLeader(
-            name: name,
-            session: id,
-            value: value,
-            token: try Reply.token(reply, "ELECTION.CAMPAIGN")
-        )
+        var campaign = command("ELECTION.CAMPAIGN", name).appending("VALUE")
+        campaign.append(bytes: value)
+        let request = WaitingRequest(command: campaign, undo: [command("ELECTION.RESIGN", name)])
+        let token = try await token(request, wait, denial: "another session leads \(name)")
+        return ElectionLeader(name: name, session: id, value: value, token: token)
     }
 
     /// Gives the leadership up; the next candidate wins.
     public func resign(_ name: String) async throws(SynclineError) {
-        _ = try await change { Self.releaseCommand("ELECTION.RESIGN", name, session: id, sequence: $0) }
+        _ = try await change(command("ELECTION.RESIGN", name))
     }
 }

@@ -1,13 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-import NIOCore
 import RESP
 
 /// A command that may wait at the server: how to write it, and what takes its effect back.
 struct WaitingRequest: Sendable {
-    let make: @Sendable (RemainingWait, UInt64) -> Command
-    /// Sent, each under a number of its own, when the request turns out to be granted after its caller has gone.
-    /// Nil when a grant cannot be taken back.
-    let undo: (@Sendable () -> [@Sendable (UInt64) -> Command])?
+    let command: Command
+    /// The words that follow the wait, and those that follow the sequence number.
+    var options: [String] = []
+    var operands: [String] = []
+    /// These commands take back a grant that came after its caller had gone. Nil means that it cannot be taken back.
+    let undo: [Command]?
+
+    func make(_ wait: LockWait, _ sequence: UInt64) -> Command {
+        var command = command
+        command.append(wait: wait)
+        for word in options + ["SEQ", "\(sequence)"] + operands { command.append(word) }
+        return command
+    }
 }
 
 extension Session {
@@ -15,20 +23,19 @@ extension Session {
     ///
     /// When the connection breaks it is sent again elsewhere under the same number, which keeps its place in the line.
     /// Cancelling the task, or losing the session, closes the connection, which takes the request out of the line.
-    func wait(_ wait: LockWait, _ request: WaitingRequest) async throws(SynclineError) -> RESPValue {
-        guard wait != .none else { return try await change { request.make(.none, $0) } }
+    ///
+    /// - Parameter denial: the message to throw if the request is not granted in time.
+    func acquire(_ request: WaitingRequest, _ wait: LockWait, denial: String) async throws(SynclineError) -> RESPValue {
         guard let handle = keeper.beginWait() else { throw lostError() }
         defer { keeper.endWait(handle) }
-        let result: Result<RESPValue, SynclineError> = await withTaskCancellationHandler {
-            do throws(SynclineError) {
-                return .success(try await attempts(wait, request, handle))
-            } catch {
-                return .failure(error)
-            }
-        } onCancel: {
-            handle.stop(.cancelled)
-        }
-        return try result.get()
+        let reply = try await handle.run { () async throws(SynclineError) in try await attempts(wait, request, handle) }
+        guard !reply.isNull else { throw SynclineError(code: .notAcquired, message: denial) }
+        return reply
+    }
+
+    /// Acquires something whose grant is answered with one fencing token.
+    func token(_ request: WaitingRequest, _ wait: LockWait, denial: String) async throws(SynclineError) -> UInt64 {
+        try await Reply.token(acquire(request, wait, denial: denial), request.command.verb)
     }
 
     private func attempts(
@@ -36,57 +43,27 @@ extension Session {
         _ request: WaitingRequest,
         _ handle: WaitHandle
     ) async throws(SynclineError) -> RESPValue {
-        var deadline: ContinuousClock.Instant?
-        if case .upTo(let duration) = wait { deadline = .now + duration }
         var sequence = keeper.nextSequence()
-        // A sending under this number may have been carried out.
-        var isUnknown = false
-        var round = 0
+        if wait == .none { return try await client.commands.call(request.make(.none, sequence)) }
+        var state = WaitState()
+        if case .upTo(let duration) = wait { state.deadline = .now + duration }
         while true {
-            if let end = handle.end { throw await ended(end, request, isUnknown ? sequence : nil) }
-            let limit = (deadline ?? .now) + client.configuration.requestTimeout
-            let connection: Connection
-            do throws(SynclineError) {
-                guard ContinuousClock.now <= limit else {
-                    throw SynclineError(code: .timeout, message: "no answer within the deadline")
-                }
-                guard let fresh = try await client.checkOut(round: round, deadline: limit, handle) else { continue }
-                connection = fresh
-            } catch {
-                if handle.end != nil { continue }
-                throw error.after(unknownSending: isUnknown)
-            }
-            guard handle.attach(connection) else {
-                client.waiting.checkIn(connection)
+            if let end = handle.end { throw await ended(end, request, state.isUnknown ? sequence : nil) }
+            guard let value = try await client.waitOnce(&state, handle, { request.make($0, sequence) }) else {
                 continue
             }
-            let remaining = deadline.map { max(.zero, ContinuousClock.now.duration(to: $0)) }
-            let rest: RemainingWait = remaining.map { .milliseconds($0.wholeMilliseconds) } ?? .forever
-            let answer = await client.send(request.make(rest, sequence), on: connection, wait: remaining)
-            handle.detach()
-            switch answer {
-            case .success(.error(let text)):
-                client.waiting.checkIn(connection)
-                let error = SynclineError(serverText: text)
-                if error.code == .cancelled, handle.end == nil {
-                    // The server took the broken connection of an earlier sending for a client that had gone: that
-                    // request is over, so this is a new one.
-                    sequence = keeper.nextSequence()
-                    isUnknown = false
-                } else if !error.isTransient {
-                    throw error.code == .cancelled ? error : error.after(unknownSending: isUnknown)
-                } else if error.outcome == .unknown {
-                    isUnknown = true
-                }
-            case .success(let value):
-                client.waiting.checkIn(connection)
-                return value
-            case .failure(let failure):
-                client.waiting.discard(connection)
-                if failure.wasSent { isUnknown = true }
-                if handle.end == nil { client.waiting.avoid(connection.endpoint) }
+            guard case .error(let text) = value else { return value }
+            let error = SynclineError(serverText: text)
+            if error.code == .cancelled, handle.end == nil {
+                // The server mistook the broken connection of an earlier attempt for a client that had gone. That
+                // request is over, so the next attempt is a new one.
+                sequence = keeper.nextSequence()
+                state.isUnknown = false
+            } else if !error.isTransient {
+                throw error.code == .cancelled ? error : error.after(unknownSending: state.isUnknown)
+            } else if error.outcome == .unknown {
+                state.isUnknown = true
             }
-            round += 1
         }
     }
 
@@ -94,7 +71,7 @@ extension Session {
     /// - Parameter sequence: of a sending that may have been carried out, if there is one.
     private func ended(_ end: WaitHandle.End, _ request: WaitingRequest, _ sequence: UInt64?) async -> SynclineError {
         guard end == .cancelled else { return lostError().after(unknownSending: sequence != nil) }
-        guard let sequence else { return SynclineError(code: .cancelled, message: "the task was cancelled") }
+        guard let sequence else { return .taskCancelled }
         // A task of its own, because this one is cancelled.
         let outcome = await Task { await settle(request, sequence) }.value
         return SynclineError(code: .cancelled, message: "the task was cancelled while it waited", outcome: outcome)
@@ -111,9 +88,9 @@ extension Session {
         }
         guard !reply.isNull else { return .notDone }
         guard let undo = request.undo else { return .done }
-        for make in undo() {
+        for command in undo {
             do throws(SynclineError) {
-                _ = try await client.commands.call(make(keeper.nextSequence()), deadline: deadline)
+                _ = try await client.commands.call([numbered(command)], deadline: deadline)[0].get()
             } catch {
                 // Nothing is held either when there is no such session, or no such hold, any more.
                 guard [.noSession, .sessionEnded, .notHeld].contains(error.code) else { return .unknown }
@@ -129,17 +106,11 @@ extension Session {
         _ sequence: UInt64,
         _ deadline: ContinuousClock.Instant
     ) async -> RESPValue? {
-        let command = request.make(.milliseconds(1), sequence)
+        let command = request.make(.upTo(.milliseconds(1)), sequence)
         for _ in 0..<3 {
             guard let connection = try? await client.waiting.checkOut(deadline: deadline) else { return nil }
-            switch await client.send(command, on: connection, wait: .milliseconds(1)) {
-            case .success(let value):
-                client.waiting.checkIn(connection)
-                return value
-            case .failure:
-                client.waiting.discard(connection)
-                client.waiting.avoid(connection.endpoint)
-            }
+            let value = try? await client.send(command, on: connection, wait: .milliseconds(1), WaitHandle())
+            if let value { return value }
         }
         return nil
     }

@@ -47,37 +47,29 @@ public final class Session: Sendable {
     public func close() async throws(SynclineError) -> Int {
         task.cancel()
         keeper.end(.closed)
-        do throws(SynclineError) {
-            let reply = try await client.commands.call(Command("SESSION.CLOSE", id), deadline: client.requestDeadline)
-            return try Reply.count(reply.value, "SESSION.CLOSE")
-        } catch {
-            // An earlier sending whose answer was lost has closed it, or it had expired: either way it is gone.
-            if error.code == .noSession { return 0 }
-            throw error
-        }
+        // If the session is unknown, an earlier attempt has closed it or it had expired. Either way it is gone.
+        let reply = try await client.commands.find(Command("SESSION.CLOSE", id), absent: .noSession)
+        return try Reply.count(reply ?? .integer(0), "SESSION.CLOSE")
     }
 
     /// A change that does not wait, sent under one sequence number however often it has to be sent.
-    func change(_ make: (UInt64) -> Command) async throws(SynclineError) -> RESPValue {
+    func change(_ command: Command) async throws(SynclineError) -> RESPValue {
         if state.isLost { throw lostError() }
-        let command = make(keeper.nextSequence())
-        return try await client.commands.call(command, deadline: client.requestDeadline).value
+        return try await client.commands.call(numbered(command))
     }
 
+    func command(_ verb: String, _ name: String) -> Command { Command(verb, name, "SESSION", id) }
+
+    func numbered(_ command: Command) -> Command { command.appending("SEQ", "\(keeper.nextSequence())") }
+
     func lostError() -> SynclineError {
-        guard case .lost(let cause) = state else {
-            return SynclineError(code: .sessionLost, message: "session \(id) is lost")
+        let reason: String
+        switch state {
+        case .live, .inJeopardy: return SynclineError(code: .sessionLost, message: "session \(id) is lost")
+        case .lost(.closed): return SynclineError(code: .closed, message: "session \(id) is closed")
+        case .lost(.expired): reason = "no renewal was answered within \(ttl)"
+        case .lost(.ended(let text)): reason = text
         }
-        switch cause {
-        case .expired:
-            return SynclineError(
-                code: .sessionLost,
-                message: "session \(id) is lost: no renewal was answered within \(ttl)",
-                outcome: .unknown
-            )
-        case .ended(let reason):
-            return SynclineError(code: .sessionLost, message: "session \(id) is lost: \(reason)", outcome: .unknown)
-        case .closed: return SynclineError(code: .closed, message: "session \(id) is closed")
-        }
+        return SynclineError(code: .sessionLost, message: "session \(id) is lost: \(reason)", outcome: .unknown)
     }
 }

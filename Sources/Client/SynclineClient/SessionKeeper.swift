@@ -82,11 +82,9 @@ final class SessionKeeper: Sendable {
             guard !lease.state.isLost else { return }
             do {
                 try await Task.sleep(until: lease.renewal, clock: .continuous)
-                let reply = try await renewals.call(
-                    Command("SESSION.RENEW", id),
-                    deadline: lease.deadline,
-                    attempt: lease.attemptTimeout
-                )
+                let command = Command("SESSION.RENEW", id)
+                let replies = await renewals.call([command], deadline: lease.deadline, attempt: lease.attemptTimeout)
+                let reply = try replies[0].get()
                 let granted = Duration.milliseconds(try Reply.count(reply.value, "SESSION.RENEW"))
                 change { $0.renewed(sent: reply.lastSent, ttl: granted) }
             } catch let error as SynclineError where error.code == .noSession {

@@ -27,7 +27,9 @@ struct SessionLease: Sendable, Equatable {
     var renewal: Instant { confirmed + ttl / 3 }
 
     /// How long one renewal may take before another node is tried.
-    var attemptTimeout: Duration { min(max(ttl / 6, .milliseconds(100)), .seconds(3)) }
+    var attemptTimeout: Duration { Self.attemptTimeout(ttl: ttl) }
+
+    static func attemptTimeout(ttl: Duration) -> Duration { min(max(ttl / 6, .milliseconds(100)), .seconds(3)) }
 
     /// A renewal sent at `sent` was granted for `ttl`. True when the state changed.
     mutating func renewed(sent: Instant, ttl: Duration) -> Bool {

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-import NIOCore
 import RESP
 
 extension SynclineClient {
     /// Who holds a lock, semaphore or election and who waits for it; nil when nobody does either.
     public func lockInfo(_ name: String, namespace: String = "default") async throws(SynclineError) -> LockInfo? {
-        let value = try await read(inNamespace(namespace, Command("LOCK.INFO", name)))
-        return value.isNull ? nil : try Reply.lockInfo(value)
+        try await commands.find(Command("LOCK.INFO", name).inNamespace(namespace)).map(Reply.lockInfo)
     }
 
     /// Everything that is held or waited for, by name, one page at a time.
@@ -22,15 +20,10 @@ extension SynclineClient {
         cursor: UInt64 = 0,
         limit: Int = 100
     ) async throws(SynclineError) -> (locks: [LockInfo], cursor: UInt64) {
-        var command = inNamespace(namespace, Command("LOCK.LIST", "CURSOR", "\(cursor)", "COUNT", "\(limit)"))
+        var command = Command("LOCK.LIST", "CURSOR", "\(cursor)", "COUNT", "\(limit)").inNamespace(namespace)
         if !prefix.isEmpty { command.append("PREFIX", prefix) }
-        let value = try await read(command)
-        guard let items = value["locks"]?.elements, let next = value["cursor"] else {
-            throw Reply.unexpected("LOCK.LIST")
-        }
-        var locks: [LockInfo] = []
-        for item in items { locks.append(try Reply.lockInfo(item)) }
-        return (locks, try Reply.token(next, "LOCK.LIST"))
+        let (items, next) = try await page(command, of: "locks")
+        return (try items.map(Reply.lockInfo), next)
     }
 
     /// True when `token` belongs to a current holder: for services that guard something with a lock and cannot remember
@@ -40,10 +33,7 @@ extension SynclineClient {
         of name: String,
         namespace: String = "default"
     ) async throws(SynclineError) -> Bool {
-        try await Reply.count(
-            read(inNamespace(namespace, Command("LOCK.CHECK", name, "TOKEN", "\(token)"))),
-            "LOCK.CHECK"
-        ) == 1
+        try await commands.count(Command("LOCK.CHECK", name, "TOKEN", "\(token)").inNamespace(namespace)) == 1
     }
 
     /// Takes a lock away from all who hold it. Their sessions live on; the next grant has a higher token.
@@ -58,26 +48,16 @@ extension SynclineClient {
         reason: String,
         namespace: String = "default"
     ) async throws(SynclineError) -> Int {
-        let command = inNamespace(namespace, Command("LOCK.BREAK", name, "REASON", reason))
-        let reply = try await commands.call(command, repeatable: .no, deadline: requestDeadline)
-        return try Reply.count(reply.value, "LOCK.BREAK")
+        try await commands.count(Command("LOCK.BREAK", name, "REASON", reason).inNamespace(namespace), repeatable: .no)
     }
 
     /// Who leads an election; nil when nobody does.
     public func leader(of name: String, namespace: String = "default") async throws(SynclineError) -> ElectionLeader? {
-        let value = try await read(inNamespace(namespace, Command("ELECTION.LEADER", name)))
-        if value.isNull { return nil }
-        guard let session = value["session"]?.string, let token = value["token"] else {
-            throw Reply.unexpected("ELECTION.LEADER")
-        }
-        var announced: [UInt8] = []
-        if case .bulk(let bytes) = value["value"] { announced = Array(buffer: bytes) }
-        return ElectionLeader(
-            name: name,
-            session: session,
-            value: announced,
-            token: try Reply.token(token, "ELECTION.LEADER")
-        )
+        let command = Command("ELECTION.LEADER", name).inNamespace(namespace)
+        guard let value = try await commands.find(command) else { return nil }
+        let session = try Reply.text(value["session"], command.verb)
+        let token = try Reply.token(value["token"], command.verb)
+        return ElectionLeader(name: name, session: session, value: Reply.bytes(value["value"]) ?? [], token: token)
     }
 
     /// The open sessions of a namespace, one page at a time; see ``listLocks(prefix:namespace:cursor:limit:)``.
@@ -86,20 +66,13 @@ extension SynclineClient {
         cursor: UInt64 = 0,
         limit: Int = 100
     ) async throws(SynclineError) -> (sessions: [SessionInfo], cursor: UInt64) {
-        let value = try await read(
-            inNamespace(namespace, Command("SESSION.LIST", "CURSOR", "\(cursor)", "COUNT", "\(limit)"))
-        )
-        guard let items = value["sessions"]?.elements, let next = value["cursor"] else {
-            throw Reply.unexpected("SESSION.LIST")
-        }
-        var sessions: [SessionInfo] = []
-        for item in items { sessions.append(try Reply.sessionInfo(item)) }
-        return (sessions, try Reply.token(next, "SESSION.LIST"))
+        let command = Command("SESSION.LIST", "CURSOR", "\(cursor)", "COUNT", "\(limit)").inNamespace(namespace)
+        let (items, next) = try await page(command, of: "sessions")
+        return (try items.map(Reply.sessionInfo), next)
     }
 
-    private func inNamespace(_ namespace: String, _ command: Command) -> Command {
-        var command = command
-        if namespace != "default" { command.append("NAMESPACE", namespace) }
-        return command
+    private func page(_ command: Command, of key: String) async throws(SynclineError) -> ([RESPValue], UInt64) {
+        let value = try await commands.call(command)
+        return try (Reply.list(value[key], command.verb), Reply.token(value["cursor"], command.verb))
     }
 }

@@ -1,6 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 import RESP
 
+/// The progress of a waiting command over its attempts.
+struct WaitState {
+    /// The end of the wait, or nil if it has none.
+    var deadline: ContinuousClock.Instant?
+    var round = 0
+    /// Whether an earlier attempt may have been carried out.
+    var isUnknown = false
+}
+
 /// Commands that wait at the server, each on a connection of its own.
 extension SynclineClient {
     /// Sends a command until a node answers it, with what is left of the wait each time. Refusals are thrown, transient
@@ -14,64 +23,53 @@ extension SynclineClient {
         _ wait: Duration,
         _ handle: WaitHandle,
         recover: (@Sendable () async throws(SynclineError) -> Void)? = nil,
-        _ make: @Sendable (RemainingWait) -> Command
+        _ make: (LockWait) -> Command
     ) async throws(SynclineError) -> RESPValue {
-        let deadline = ContinuousClock.now + wait
-        let limit = deadline + configuration.requestTimeout
-        var isUnknown = false
-        var round = 0
+        var state = WaitState(deadline: .now + wait)
+        let limit = requestDeadline + wait
         while true {
-            if handle.end != nil { throw Self.cancelled(after: isUnknown) }
-            guard ContinuousClock.now <= limit else {
-                throw SynclineError(code: .timeout, message: "no answer within the deadline", outcome: .unknown)
-            }
-            if isUnknown, let recover { try await recover() }
-            let connection: Connection
-            do throws(SynclineError) {
-                guard let fresh = try await checkOut(round: round, deadline: limit, handle) else { continue }
-                connection = fresh
-            } catch {
-                if handle.end != nil { continue }
-                throw error.after(unknownSending: isUnknown)
-            }
-            guard handle.attach(connection) else {
-                waiting.checkIn(connection)
-                continue
-            }
-            let remaining = max(.zero, ContinuousClock.now.duration(to: deadline))
-            let answer = await send(make(.milliseconds(remaining.wholeMilliseconds)), on: connection, wait: remaining)
-            handle.detach()
-            switch answer {
-            case .success(.error(let text)):
-                waiting.checkIn(connection)
-                let error = SynclineError(serverText: text)
-                // The server may take a connection that broke for a client that has gone.
-                guard error.isTransient || error.code == .cancelled else { throw error }
-                if ContinuousClock.now >= limit { throw error.after(unknownSending: isUnknown) }
-                if error.outcome == .unknown { isUnknown = true }
-            case .success(let value):
-                waiting.checkIn(connection)
-                return value
-            case .failure(let failure):
-                waiting.discard(connection)
-                if failure.wasSent { isUnknown = true }
-                if handle.end == nil { waiting.avoid(connection.endpoint) }
-            }
-            round += 1
+            if handle.end != nil { throw .taskCancelled.after(unknownSending: state.isUnknown) }
+            guard ContinuousClock.now <= limit else { throw .deadlinePassed.after(unknownSending: true) }
+            if state.isUnknown, let recover { try await recover() }
+            guard let value = try await waitOnce(&state, handle, make) else { continue }
+            guard case .error(let text) = value else { return value }
+            let error = SynclineError(serverText: text)
+            // The server may mistake a broken connection for a client that has gone.
+            guard error.isTransient || error.code == .cancelled else { throw error }
+            if ContinuousClock.now >= limit { throw error.after(unknownSending: state.isUnknown) }
+            if error.outcome == .unknown { state.isUnknown = true }
         }
     }
 
-    private static func cancelled(after isUnknown: Bool) -> SynclineError {
-        SynclineError(
-            code: .cancelled,
-            message: "the task was cancelled",
-            outcome: isUnknown ? .unknown : .notDone
-        )
+    /// Makes one attempt with what is left of the wait. Returns nil if the connection broke or the wait was ended.
+    func waitOnce(
+        _ state: inout WaitState,
+        _ handle: WaitHandle,
+        _ make: (LockWait) -> Command
+    ) async throws(SynclineError) -> RESPValue? {
+        let limit = (state.deadline ?? .now) + configuration.requestTimeout
+        let connection: Connection
+        do throws(SynclineError) {
+            guard ContinuousClock.now <= limit else { throw .deadlinePassed }
+            guard let fresh = try await checkOut(round: state.round, deadline: limit, handle) else { return nil }
+            connection = fresh
+        } catch {
+            if handle.end != nil { return nil }
+            throw error.after(unknownSending: state.isUnknown)
+        }
+        state.round += 1
+        let left = state.deadline.map { max(.zero, ContinuousClock.now.duration(to: $0)) }
+        do {
+            return try await send(make(left.map(LockWait.upTo) ?? .forever), on: connection, wait: left, handle)
+        } catch {
+            if ConnectionFailure.from(error).wasSent { state.isUnknown = true }
+            return nil
+        }
     }
 
     /// A connection to wait on, after a pause if this is not the first attempt. Nil as soon as the wait is ended: what
     /// comes of the connecting is kept for others.
-    func checkOut(
+    private func checkOut(
         round: Int,
         deadline: ContinuousClock.Instant,
         _ handle: WaitHandle
@@ -88,26 +86,25 @@ extension SynclineClient {
             }
             source.finish()
         }
-        let isBegun = handle.connecting {
+        let interrupt: @Sendable () -> Void = {
             source.finish()
             attempt.cancel()
         }
-        if !isBegun {
-            source.finish()
-            attempt.cancel()
-        }
+        if !handle.attach(interrupt) { interrupt() }
         defer { handle.detach() }
         for await result in results { return try result.get() }
         attempt.cancel()
         return nil
     }
 
-    /// Sends a command that may wait for `wait` (nil: for ever) on a connection that nothing else uses.
-    func send(
-        _ command: Command,
-        on connection: Connection,
-        wait: Duration?
-    ) async -> Result<RESPValue, ConnectionFailure> {
+    /// Sends a command that may wait for `wait` (nil: forever) on a connection of the pool, and gives that back.
+    func send(_ command: Command, on connection: Connection, wait: Duration?, _ handle: WaitHandle) async throws
+        -> RESPValue
+    {
+        guard handle.attach({ connection.close() }) else {
+            waiting.checkIn(connection)
+            throw ConnectionFailure(message: "the wait has ended")
+        }
         // A node that hangs keeps its connections open; a fresh connection to it shows whether it still answers.
         let interval = configuration.probeInterval
         let probe = Task {
@@ -119,9 +116,15 @@ extension SynclineClient {
         defer { probe.cancel() }
         do {
             let timeout = wait.map { $0 + configuration.requestTimeout }
-            return .success(try await connection.send(command.encoded(), timeout: timeout))
+            let value = try await connection.send(command.encoded(), timeout: timeout)
+            handle.detach()
+            waiting.checkIn(connection)
+            return value
         } catch {
-            return .failure(error as? ConnectionFailure ?? .sent("\(error)"))
+            handle.detach()
+            waiting.discard(connection)
+            if handle.end == nil { selector.avoid(connection.endpoint) }
+            throw error
         }
     }
 }

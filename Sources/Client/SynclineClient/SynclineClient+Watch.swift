@@ -24,10 +24,10 @@ public struct LockEvent: Sendable, Hashable {
     public let kind: Kind
     public let namespace: String
     public let name: String
-    public let session: String?
-    public let mode: LockMode?
-    public let token: UInt64?
-    public let reason: String?
+    public private(set) var session: String?
+    public private(set) var mode: LockMode?
+    public private(set) var token: UInt64?
+    public private(set) var reason: String?
 }
 
 extension SynclineClient {
@@ -64,8 +64,7 @@ extension SynclineClient {
         _ namespace: String,
         _ continuation: AsyncThrowingStream<LockEvent, any Error>.Continuation
     ) async throws {
-        var command = Command("LOCK.WATCH")
-        if namespace != "default" { command.append("NAMESPACE", namespace) }
+        var command = Command("LOCK.WATCH").inNamespace(namespace)
         for name in names { command.append(name) }
         var isFirst = true
         while !Task.isCancelled {
@@ -79,7 +78,9 @@ extension SynclineClient {
             do {
                 let reply = try await connection.send(command.encoded(), timeout: configuration.attemptTimeout)
                 if case .error(let text) = reply { throw SynclineError(serverText: text) }
-                gate.open(after: isFirst ? nil : LockEvent(kind: .resumed, namespace: namespace, names: names))
+                gate.open(
+                    after: isFirst ? nil : LockEvent(kind: .resumed, namespace: namespace, name: names.first ?? "")
+                )
                 isFirst = false
                 let pings = Task { try await ping(connection) }
                 defer { pings.cancel() }
@@ -90,9 +91,7 @@ extension SynclineClient {
             if !Task.isCancelled { selector.avoid(connection.endpoint) }
         }
     }
-}
 
-extension SynclineClient {
     /// Asks now and then, until it is cancelled. A node that is frozen keeps its connections open and tells nothing, as
     /// does one where nothing happens; the connection is given up when the answer is missing.
     private func ping(_ connection: Connection) async throws {
@@ -127,17 +126,6 @@ private final class EventGate: Sendable {
 }
 
 extension LockEvent {
-    fileprivate init(kind: Kind, namespace: String, names: [String]) {
-        self.init(
-            kind: kind,
-            namespace: namespace,
-            name: names.first ?? "",
-            session: nil,
-            mode: nil,
-            token: nil,
-            reason: nil
-        )
-    }
 
     /// `lock`, event, namespace, name, session, mode, token, and a reason for some.
     init?(push parts: [RESPValue]) {

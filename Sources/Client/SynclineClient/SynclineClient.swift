@@ -49,7 +49,7 @@ public final class SynclineClient: Sendable {
     /// For the cache: apart from the rest, since its values may be large.
     let values: CommandChannel
     /// For what waits at the server.
-    let waiting: WaitingConnections
+    let waiting: ConnectionPool
     let identity = PublishIdentity()
     let selector: EndpointSelector
 
@@ -57,18 +57,13 @@ public final class SynclineClient: Sendable {
     public init(endpoints: [Endpoint], configuration: Configuration = Configuration()) {
         self.endpoints = endpoints
         self.configuration = configuration
-        let selector = EndpointSelector(
-            endpoints,
-            connectTimeout: configuration.connectTimeout,
-            refusalTimeout: configuration.refusalTimeout,
-            beginsWithFirst: configuration.beginsWithFirst
-        )
+        let selector = EndpointSelector(endpoints, configuration)
         self.selector = selector
-        self.commands = CommandChannel(selector: selector, attemptTimeout: configuration.attemptTimeout)
-        self.renewals = CommandChannel(selector: selector, attemptTimeout: configuration.attemptTimeout)
-        self.queues = CommandChannel(selector: selector, attemptTimeout: configuration.attemptTimeout)
-        self.values = CommandChannel(selector: selector, attemptTimeout: configuration.attemptTimeout)
-        self.waiting = WaitingConnections(selector: selector, limit: configuration.waitingLimit)
+        self.commands = CommandChannel(selector, configuration)
+        self.renewals = CommandChannel(selector, configuration)
+        self.queues = CommandChannel(selector, configuration)
+        self.values = CommandChannel(selector, configuration)
+        self.waiting = ConnectionPool(selector: selector, limit: configuration.waitingLimit)
     }
 
     var requestDeadline: ContinuousClock.Instant { .now + configuration.requestTimeout }
@@ -98,15 +93,14 @@ public final class SynclineClient: Sendable {
         lockDelay: Duration = .zero
     ) async throws(SynclineError) -> Session {
         // Chosen here, so that sending it again opens no second session.
-        let suffix =
-            String(UInt64.random(in: .min ... .max), radix: 36) + String(UInt64.random(in: .min ... .max), radix: 36)
+        let suffix = randomName() + randomName()
         let chosen = namespace == "default" ? suffix : "\(namespace)/\(suffix)"
         var command = Command("SESSION.OPEN", "ID", chosen, "TTL", "\(ttl.wholeMilliseconds)")
         if !label.isEmpty { command.append("LABEL", label) }
         if !owner.isEmpty { command.append("OWNER", owner) }
-        if namespace != "default" { command.append("NAMESPACE", namespace) }
+        command = command.inNamespace(namespace)
         if lockDelay > .zero { command.append("LOCKDELAY", "\(lockDelay.wholeMilliseconds)") }
-        let reply = try await commands.call(command, deadline: requestDeadline)
+        let reply = try await commands.call([command])[0].get()
         let id = try Reply.text(reply.value, "SESSION.OPEN")
         // Counted from the first sending: that may be the one that opened it.
         return Session(id: id, client: self, lease: SessionLease(ttl: ttl, sent: reply.firstSent), renewals: renewals)
@@ -114,13 +108,7 @@ public final class SynclineClient: Sendable {
 
     /// What the cluster knows of a session; nil when it does not know it.
     public func sessionInfo(_ id: String) async throws(SynclineError) -> SessionInfo? {
-        do throws(SynclineError) {
-            let value = try await read(Command("SESSION.INFO", id))
-            return value.isNull ? nil : try Reply.sessionInfo(value)
-        } catch {
-            if error.code == .noSession { return nil }
-            throw error
-        }
+        try await commands.find(Command("SESSION.INFO", id), absent: .noSession).map(Reply.sessionInfo)
     }
 
     /// Ends any session by its id, as if its client had closed it.
@@ -128,14 +116,11 @@ public final class SynclineClient: Sendable {
     /// - Returns: how many locks, permits and elections were released.
     @discardableResult
     public func closeSession(_ id: String) async throws(SynclineError) -> Int {
-        let reply = try await commands.call(Command("SESSION.CLOSE", id), repeatable: .no, deadline: requestDeadline)
-        return try Reply.count(reply.value, "SESSION.CLOSE")
+        try await commands.count(Command("SESSION.CLOSE", id), repeatable: .no)
     }
 
     /// Returns the INFO text of the node that answers.
-    package func nodeInfo() async throws(SynclineError) -> String { try await read(Command("INFO")).string ?? "" }
-
-    func read(_ command: Command) async throws(SynclineError) -> RESPValue {
-        try await commands.call(command, deadline: requestDeadline).value
+    package func nodeInfo() async throws(SynclineError) -> String {
+        try await commands.call(Command("INFO")).string ?? ""
     }
 }

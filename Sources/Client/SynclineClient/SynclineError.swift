@@ -112,6 +112,17 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
     }
 }
 
+extension SynclineError {
+    static let clientClosed = Self(code: .closed, message: "the client is closed")
+    static let taskCancelled = Self(code: .cancelled, message: "the task was cancelled")
+    static let deadlinePassed = Self(code: .timeout, message: "no node answered within the deadline")
+}
+
+/// Captures the outcome of `body`, as `Result(catching:)` does for synchronous code.
+func attempt<Value>(_ body: () async throws(SynclineError) -> Value) async -> Result<Value, SynclineError> {
+    do { return .success(try await body()) } catch { return .failure(error) }
+}
+
 /// One step of a deadlock: this session wants this lock, and somebody later in the cycle has it.
 public struct DeadlockEdge: Sendable, Hashable, Codable {
     public let session: String

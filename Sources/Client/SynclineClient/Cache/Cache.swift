@@ -37,8 +37,7 @@ public struct Cache: Sendable {
 
     /// The latest value; nil when there is no such key.
     public func get(_ key: some CacheBytes) async throws(SynclineError) -> [UInt8]? {
-        let value = try await read(Command("GET", key))
-        if value.isNull { return nil }
+        guard let value = try await client.values.find(Command("GET", key)) else { return nil }
         guard let bytes = Reply.bytes(value) else { throw Reply.unexpected("GET") }
         return bytes
     }
@@ -53,19 +52,19 @@ public struct Cache: Sendable {
         if keys.isEmpty { return [] }
         var command = Command("MGET")
         for key in keys { command.append(bytes: key.cacheBytes) }
-        guard let items = try await read(command).elements, items.count == keys.count else {
+        guard let items = try await client.values.call(command).elements, items.count == keys.count else {
             throw Reply.unexpected("MGET")
         }
         return items.map { $0.isNull ? nil : Reply.bytes($0) }
     }
 
     public func exists(_ key: some CacheBytes) async throws(SynclineError) -> Bool {
-        try await Reply.count(read(Command("EXISTS", key)), "EXISTS") == 1
+        try await client.values.count(Command("EXISTS", key)) == 1
     }
 
     /// How long a key has left.
     public func timeToLive(_ key: some CacheBytes) async throws(SynclineError) -> TimeToLive {
-        switch try await read(Command("PTTL", key)).int {
+        switch try await client.values.call(Command("PTTL", key)).int {
         case .some(-2): return .absent
         case .some(-1): return .forever
         case .some(let left) where left >= 0: return .left(.milliseconds(left))
@@ -112,11 +111,8 @@ public struct Cache: Sendable {
             command.append("KEEPTTL")
         }
         if let durability = options.durability { command.append("DURABILITY", durability.rawValue) }
-        if let lock = options.lock {
-            command.append("LOCK", lock.name, "TOKEN", "\(lock.token)")
-            if let namespace = lock.namespace { command.append("NAMESPACE", namespace) }
-        }
-        return try await !change(command).isNull
+        command.append(fence: options.lock)
+        return try await !client.values.call(command, repeatable: .no).isNull
     }
 
     /// Sets a value only while another stands there; with nil, only where there is none.
@@ -137,7 +133,7 @@ public struct Cache: Sendable {
     /// - Returns: whether it was there.
     @discardableResult
     public func delete(_ key: some CacheBytes) async throws(SynclineError) -> Bool {
-        try await Reply.count(change(Command("DEL", key)), "DEL") == 1
+        try await client.values.count(Command("DEL", key), repeatable: .no) == 1
     }
 
     /// Adds to a number in decimal notation; an absent key counts as 0.
@@ -145,9 +141,10 @@ public struct Cache: Sendable {
     /// - Returns: the new number.
     @discardableResult
     public func increment(_ key: some CacheBytes, by addend: Int64 = 1) async throws(SynclineError) -> Int64 {
-        var command = Command("INCRBY", key)
-        command.append("\(addend)")
-        guard let number = try await change(command).int else { throw Reply.unexpected("INCRBY") }
+        let command = Command("INCRBY", key).appending("\(addend)")
+        guard let number = try await client.values.call(command, repeatable: .no).int else {
+            throw Reply.unexpected("INCRBY")
+        }
         return number
     }
 
@@ -156,9 +153,8 @@ public struct Cache: Sendable {
     /// - Returns: false when there is no such key.
     @discardableResult
     public func expire(_ key: some CacheBytes, after time: Duration) async throws(SynclineError) -> Bool {
-        var command = Command("PEXPIRE", key)
-        command.append("\(time.wholeMilliseconds)")
-        return try await Reply.count(change(command), "PEXPIRE") == 1
+        let command = Command("PEXPIRE", key).appending("\(time.wholeMilliseconds)")
+        return try await client.values.count(command, repeatable: .no) == 1
     }
 
     /// Takes a key's expiry away.
@@ -166,7 +162,7 @@ public struct Cache: Sendable {
     /// - Returns: whether it had one.
     @discardableResult
     public func persist(_ key: some CacheBytes) async throws(SynclineError) -> Bool {
-        try await Reply.count(change(Command("PERSIST", key)), "PERSIST") == 1
+        try await client.values.count(Command("PERSIST", key), repeatable: .no) == 1
     }
 
     // MARK: Many keys
@@ -185,7 +181,7 @@ public struct Cache: Sendable {
     ) async throws(SynclineError) -> (keys: [[UInt8]], cursor: UInt64) {
         var command = Command("SCAN", "\(cursor)", "COUNT", "\(limit)")
         if let pattern { command.append("MATCH", pattern) }
-        let value = try await read(command)
+        let value = try await client.values.call(command)
         guard let parts = value.elements, parts.count == 2, let next = parts[0].string.flatMap({ UInt64($0) }),
             let items = parts[1].elements
         else { throw Reply.unexpected("SCAN") }
@@ -194,22 +190,24 @@ public struct Cache: Sendable {
 
     /// How many keys the cluster has.
     public func count() async throws(SynclineError) -> Int {
-        try await Reply.count(read(Command("DBSIZE")), "DBSIZE")
+        try await client.values.count(Command("DBSIZE"))
     }
 
     /// Removes every key of the cluster.
-    public func removeAll() async throws(SynclineError) { _ = try await change(Command("FLUSHALL")) }
+    public func removeAll() async throws(SynclineError) {
+        _ = try await client.values.call(Command("FLUSHALL"), repeatable: .no)
+    }
 
     // MARK: The node
 
     /// What every node holds of a key.
     public func line(_ key: some CacheBytes) async throws(SynclineError) -> CacheLine {
-        try await Reply.cacheLine(read(Command("LINE", key)))
+        try await Reply.cacheLine(client.values.call(Command("LINE", key)))
     }
 
     /// Figures of the node that answers: the first endpoint as a rule.
     public func stats() async throws(SynclineError) -> CacheStats {
-        try await Reply.cacheStats(read(Command("CACHE.STATS")))
+        try await Reply.cacheStats(client.values.call(Command("CACHE.STATS")))
     }
 
     /// Writes back what only the memory of the node that answers, or `everywhere` of every node, has until now.
@@ -221,7 +219,7 @@ public struct Cache: Sendable {
     public func flush(everywhere: Bool = false) async throws(SynclineError) -> Int {
         // What was written back is not written again, so a second sending is harmless.
         let command = everywhere ? Command("CACHE.FLUSH", "ALL") : Command("CACHE.FLUSH")
-        return try await Reply.count(patient(command), "CACHE.FLUSH")
+        return try await slowCount(command)
     }
 
     /// Drops the copy of a key of the node that answers, written back if need be. The key stays.
@@ -229,23 +227,15 @@ public struct Cache: Sendable {
     /// - Returns: whether it had one.
     @discardableResult
     public func evict(_ key: some CacheBytes) async throws(SynclineError) -> Bool {
-        try await Reply.count(patient(Command("CACHE.EVICT", key)), "CACHE.EVICT") == 1
+        try await slowCount(Command("CACHE.EVICT", key)) == 1
     }
 
     // MARK: Help
 
-    private func read(_ command: Command) async throws(SynclineError) -> RESPValue {
-        try await client.values.call(command, deadline: client.requestDeadline).value
-    }
-
-    /// Of what a node takes its own time for, and says itself when that was not enough.
-    private func patient(_ command: Command) async throws(SynclineError) -> RESPValue {
-        let limit = client.configuration.requestTimeout
-        return try await client.values.call(command, deadline: client.requestDeadline, attempt: limit).value
-    }
-
-    private func change(_ command: Command) async throws(SynclineError) -> RESPValue {
-        try await client.values.call(command, repeatable: .no, deadline: client.requestDeadline).value
+    /// Sends a command that may take a node a long time. The node itself reports when the time was not enough.
+    private func slowCount(_ command: Command) async throws(SynclineError) -> Int {
+        let reply = try await client.values.call([command], attempt: client.configuration.requestTimeout)[0].get()
+        return try Reply.count(reply.value, command.verb)
     }
 }
 

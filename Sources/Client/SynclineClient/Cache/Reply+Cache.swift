@@ -3,30 +3,18 @@ import RESP
 
 extension Reply {
     static func cacheLine(_ value: RESPValue) throws(SynclineError) -> CacheLine {
-        guard let shard = integer(value, "shard"), let items = value["nodes"]?.elements else {
-            throw unexpected("LINE")
-        }
-        var nodes: [CacheLine.Node] = []
-        for item in items {
-            guard let name = item["node"]?.string,
-                let state = item["state"]?.string.flatMap({ CacheLine.State(rawValue: $0) })
-            else { throw unexpected("LINE") }
-            nodes.append(
-                CacheLine.Node(
-                    node: name,
-                    state: state,
-                    version: item["version"]?.string,
-                    leaseMilliseconds: integer(item, "lease_ms"),
-                    isReachable: isSet(item["reachable"])
-                )
+        guard let shard = integer(value, "shard") else { throw unexpected("LINE") }
+        let nodes = try list(value["nodes"], "LINE").map { item throws(SynclineError) in
+            guard let state = CacheLine.State(rawValue: item["state"]?.string ?? "") else { throw unexpected("LINE") }
+            return CacheLine.Node(
+                node: try text(item["node"], "LINE"),
+                state: state,
+                version: item["version"]?.string,
+                leaseMilliseconds: integer(item, "lease_ms"),
+                isReachable: isSet(item["reachable"])
             )
         }
-        return CacheLine(
-            shard: shard,
-            home: value["home"]?.string,
-            epoch: integer(value, "epoch") ?? 0,
-            nodes: nodes
-        )
+        return CacheLine(shard: shard, home: value["home"]?.string, epoch: integer(value, "epoch") ?? 0, nodes: nodes)
     }
 
     static func cacheStats(_ value: RESPValue) throws(SynclineError) -> CacheStats {
@@ -39,13 +27,8 @@ extension Reply {
     }
 
     private static func figures(_ pairs: [RESPValue.Pair]) -> [String: Int] {
-        var figures: [String: Int] = [:]
-        for pair in pairs {
-            guard let name = pair.key.string, let number = pair.value.int.flatMap({ Int(exactly: $0) }) else {
-                continue
-            }
-            figures[name] = number
+        pairs.reduce(into: [:]) { figures, pair in
+            if let name = pair.key.string, let number = pair.value.int { figures[name] = Int(exactly: number) }
         }
-        return figures
     }
 }

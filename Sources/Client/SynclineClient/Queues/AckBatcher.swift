@@ -7,27 +7,17 @@ extension Queue {
         _ receipts: [String],
         _ options: [String] = []
     ) async -> [(receipt: String, result: Result<Void, SynclineError>)] {
-        let all = await settled(verb, receipts, options)
+        func settled(_ receipts: [String]) async -> Result<Void, SynclineError> {
+            await attempt { () async throws(SynclineError) in _ = try await settle(verb, receipts, options) }
+        }
+        let all = await settled(receipts)
         // A refusal of several is of some of them only, and does not say of which.
         guard receipts.count > 1, case .failure(let error) = all, error.code == .stale else {
             return receipts.map { ($0, all) }
         }
         var results: [(receipt: String, result: Result<Void, SynclineError>)] = []
-        for receipt in receipts { results.append((receipt, await settled(verb, [receipt], options))) }
+        for receipt in receipts { results.append((receipt, await settled([receipt]))) }
         return results
-    }
-
-    private func settled(
-        _ verb: String,
-        _ receipts: [String],
-        _ options: [String]
-    ) async -> Result<Void, SynclineError> {
-        do throws(SynclineError) {
-            _ = try await settle(verb, receipts, options)
-            return .success(())
-        } catch {
-            return .failure(error)
-        }
     }
 }
 

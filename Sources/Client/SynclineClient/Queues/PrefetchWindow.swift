@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import NIOCore
 
 /// What a consumer has of its queue: a value without clock, connection or task.
 struct PrefetchWindow: Sendable {
@@ -9,8 +10,7 @@ struct PrefetchWindow: Sendable {
     }
 
     let prefetch: Int
-    private var unread: [Delivery] = []
-    private var head = 0
+    private var unread = CircularBuffer<QueueMessage>()
     private var places: [String: Place] = [:]
     /// Deliveries that ended while the program had them.
     private var lost: Set<String> = []
@@ -21,18 +21,18 @@ struct PrefetchWindow: Sendable {
     /// How many to ask the cluster for; 0 until it is worth a request.
     var wanted: Int {
         let room = prefetch - places.count
-        return !isEnded && (room * 2 >= prefetch || head == unread.count) ? max(0, room) : 0
+        return !isEnded && (room * 2 >= prefetch || unread.isEmpty) ? max(0, room) : 0
     }
 
     /// Everything here that is not settled.
     var held: [String] { Array(places.keys) }
 
-    var unreadReceipts: [String] { unread[head...].map(\.receipt) }
+    var unreadReceipts: [String] { unread.map(\.receipt) }
 
     var isEmpty: Bool { places.isEmpty }
 
     /// Messages have come. Returns the receipts of those that came too late and are to be given back.
-    mutating func received(_ deliveries: [Delivery]) -> [String] {
+    mutating func received(_ deliveries: [QueueMessage]) -> [String] {
         guard !isEnded else { return deliveries.map(\.receipt) }
         for delivery in deliveries where places[delivery.receipt] == nil {
             places[delivery.receipt] = .unread
@@ -42,14 +42,8 @@ struct PrefetchWindow: Sendable {
     }
 
     /// The next one for the program.
-    mutating func next() -> Delivery? {
-        guard head < unread.count else { return nil }
-        let delivery = unread[head]
-        head += 1
-        if head == unread.count {
-            unread = []
-            head = 0
-        }
+    mutating func next() -> QueueMessage? {
+        guard let delivery = unread.popFirst() else { return nil }
         places[delivery.receipt] = .handedOut
         return delivery
     }
@@ -67,8 +61,7 @@ struct PrefetchWindow: Sendable {
         for receipt in receipts {
             if places.removeValue(forKey: receipt) == .handedOut { lost.insert(receipt) }
         }
-        unread = unread[head...].filter { places[$0.receipt] != nil }
-        head = 0
+        unread.removeAll { [places] in places[$0.receipt] == nil }
     }
 
     func isLost(_ receipt: String) -> Bool { lost.contains(receipt) }
@@ -77,8 +70,7 @@ struct PrefetchWindow: Sendable {
     mutating func end() -> [String] {
         isEnded = true
         let receipts = unreadReceipts
-        unread = []
-        head = 0
+        unread.removeAll()
         for receipt in receipts { places[receipt] = nil }
         return receipts
     }

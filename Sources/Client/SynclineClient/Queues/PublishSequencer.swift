@@ -61,8 +61,7 @@ final class PublishSequencer: Sendable {
 
 /// The names under which a client publishes: one producer, and a sequence for each queue.
 final class PublishIdentity: Sendable {
-    let producer =
-        String(UInt64.random(in: .min ... .max), radix: 36) + String(UInt64.random(in: .min ... .max), radix: 36)
+    let producer = randomName() + randomName()
     private let sequencers = Mutex<[String: PublishSequencer]>([:])
 
     /// Kept as long as the client is, since a number must not be used twice.

@@ -20,32 +20,22 @@ extension Queue {
         lease: Duration? = nil,
         maxBytes: Int? = nil
     ) async throws(SynclineError) -> [QueueMessage] {
-        let name = name
-        let make: @Sendable (RemainingWait) -> Command = { wait in
-            var command = Command("QUEUE.RECEIVE", name, "COUNT", "\(count)")
-            command.append(wait: wait)
-            if let lease { command.append("LEASE", "\(lease.wholeMilliseconds)") }
-            if let maxBytes { command.append("MAXBYTES", "\(maxBytes)") }
-            return command
+        func make(_ wait: LockWait) -> Command {
+            let command = receiveCommand(count: count, wait: wait, lease: lease)
+            return maxBytes.map { command.appending("MAXBYTES", "\($0)") } ?? command
         }
-        let value: RESPValue
-        if wait <= .zero {
-            value = try await call(make(.none))
-        } else {
-            let client = client
-            let handle = WaitHandle()
-            let result: Result<RESPValue, SynclineError> = await withTaskCancellationHandler {
-                do throws(SynclineError) {
-                    return .success(try await client.wait(wait, handle, make))
-                } catch {
-                    return .failure(error)
-                }
-            } onCancel: {
-                handle.stop(.cancelled)
-            }
-            value = try result.get()
+        let handle = WaitHandle()
+        let value = try await handle.run { () async throws(SynclineError) in
+            try await wait > .zero ? client.wait(wait, handle, make) : call(make(.none))
         }
-        return try Reply.deliveries(value, "QUEUE.RECEIVE").map { QueueMessage($0, queue: self, ticket: nil) }
+        return try Reply.deliveries(value, from: self)
+    }
+
+    func receiveCommand(count: Int, wait: LockWait, lease: Duration?) -> Command {
+        var command = Command("QUEUE.RECEIVE", name, "COUNT", "\(count)")
+        command.append(wait: wait)
+        if let lease { command.append("LEASE", "\(lease.wholeMilliseconds)") }
+        return command
     }
 
     // MARK: Settling by receipt
@@ -115,7 +105,7 @@ extension Queue {
         guard !receipts.isEmpty else { return 0 }
         var command = Command(verb, name)
         for word in receipts + options { command.append(word) }
-        let reply = try await client.queues.call(command, deadline: client.requestDeadline, doubtful: doubtful)
+        let reply = try await client.queues.call([command], doubtful: doubtful)[0].get()
         return try Reply.count(reply.value, verb)
     }
 }

@@ -23,7 +23,8 @@ extension SynclineClient {
         var command = Command("QUEUE.LIST", "COUNT", "\(limit)")
         if !prefix.isEmpty { command.append("PREFIX", prefix) }
         if !after.isEmpty { command.append("AFTER", after) }
-        return try Reply.queuePage(await queues.call(command, deadline: requestDeadline).value)
+        let page = try await queues.call(command)
+        return (try Reply.list(page["queues"], command.verb).map(Reply.queueStats), page["next"]?.string ?? "")
     }
 }
 
@@ -70,7 +71,7 @@ public struct Queue: Sendable {
         let command = publishCommand(message, number)
         // The lock may have passed on since a first sending was carried out.
         let doubtful: SynclineError.Code? = message.lock == nil ? nil : .fenced
-        let reply = try await client.queues.call(command, deadline: client.requestDeadline, doubtful: doubtful)
+        let reply = try await client.queues.call([command], doubtful: doubtful)[0].get()
         return try Reply.text(reply.value, "QUEUE.PUBLISH")
     }
 
@@ -92,16 +93,8 @@ public struct Queue: Sendable {
             defer { for number in numbers { sequencer.finish(number) } }
             let chunk = messages[results.count..<results.count + numbers.count]
             let commands = zip(chunk, numbers).map { publishCommand($0, $1) }
-            for answer in await client.queues.callInOrder(commands, deadline: client.requestDeadline) {
-                results.append(
-                    answer.flatMap { value in
-                        do throws(SynclineError) {
-                            return .success(try Reply.text(value, "QUEUE.PUBLISH"))
-                        } catch {
-                            return .failure(error)
-                        }
-                    }
-                )
+            results += await client.queues.call(commands).map { reply in
+                Result { () throws(SynclineError) in try Reply.text(reply.get().value, "QUEUE.PUBLISH") }
             }
         }
         return results
@@ -124,10 +117,7 @@ public struct Queue: Sendable {
             command.append(bytes: header.value)
         }
         if let tenant = message.tenant { command.append("TENANT", tenant) }
-        if let lock = message.lock {
-            command.append("LOCK", lock.name, "TOKEN", "\(lock.token)")
-            if let namespace = lock.namespace { command.append("NAMESPACE", namespace) }
-        }
+        command.append(fence: message.lock)
         command.append("PRODUCER", client.identity.producer, "SEQUENCE", "\(number)")
         return command
     }
@@ -148,13 +138,7 @@ public struct Queue: Sendable {
 
     /// Depths, totals and settings; nil when there is no such queue.
     public func stats() async throws(SynclineError) -> QueueStats? {
-        do throws(SynclineError) {
-            let value = try await call(Command("QUEUE.STATS", name))
-            return value.isNull ? nil : try Reply.queueStats(value)
-        } catch {
-            if error.code == .noQueue { return nil }
-            throw error
-        }
+        try await client.queues.find(Command("QUEUE.STATS", name), absent: .noQueue).map(Reply.queueStats)
     }
 
     /// Stops one side: publishes are refused with ``SynclineError/Code/paused``, or receives get nothing and wait.
@@ -171,7 +155,7 @@ public struct Queue: Sendable {
     /// - Returns: how many there were.
     @discardableResult
     public func purge() async throws(SynclineError) -> Int {
-        try await Reply.count(callOnce(Command("QUEUE.PURGE", name)), "QUEUE.PURGE")
+        try await client.queues.count(Command("QUEUE.PURGE", name), repeatable: .no)
     }
 
     /// Removes the queue with its messages. Not sent again when its answer is lost.
@@ -179,7 +163,7 @@ public struct Queue: Sendable {
     /// - Returns: how many messages there were.
     @discardableResult
     public func delete() async throws(SynclineError) -> Int {
-        try await Reply.count(callOnce(Command("QUEUE.DELETE", name)), "QUEUE.DELETE")
+        try await client.queues.count(Command("QUEUE.DELETE", name), repeatable: .no)
     }
 
     // MARK: Single messages
@@ -205,23 +189,18 @@ public struct Queue: Sendable {
         let word = state.rawValue.uppercased().filter { $0 != "_" }
         var command = Command("QUEUE.PEEK", name, "STATE", word, "COUNT", "\(count)")
         if let after { command.append("AFTER", after) }
-        let value = try await call(command)
-        guard let items = value.elements else { throw Reply.unexpected("QUEUE.PEEK") }
-        var messages: [PeekedMessage] = []
-        for item in items { messages.append(try Reply.peekedMessage(item)) }
-        return messages
+        return try await Reply.list(call(command), command.verb).map(Reply.peekedMessage)
     }
 
     /// One message in any state; nil when it is not there (any more).
     public func message(_ id: String) async throws(SynclineError) -> PeekedMessage? {
-        let value = try await call(Command("QUEUE.GET", name, id))
-        return value.isNull ? nil : try Reply.peekedMessage(value)
+        try await client.queues.find(Command("QUEUE.GET", name, id)).map(Reply.peekedMessage)
     }
 
     /// Removes a message that no consumer has. Not sent again when its answer is lost.
     public func cancel(_ id: String) async throws(SynclineError) -> CancelOutcome {
         do throws(SynclineError) {
-            return try await Reply.count(callOnce(Command("QUEUE.CANCEL", name, id)), "QUEUE.CANCEL") == 0
+            return try await client.queues.count(Command("QUEUE.CANCEL", name, id), repeatable: .no) == 0
                 ? .notFound : .cancelled
         } catch {
             if error.code.rawValue == "INFLIGHT" { return .inFlight }
@@ -249,23 +228,21 @@ public struct Queue: Sendable {
         if let rate { command.append("RATE", "\(rate)") }
         if let target { command.append("TO", target) }
         if let cause { command.append("CAUSE", cause.rawValue.uppercased()) }
-        return try await Reply.redrive(callOnce(command), "QUEUE.REDRIVE")
+        return try await progress(of: command)
     }
 
     /// Ends a redrive under way; what it has moved stays where it is.
     @discardableResult
     public func cancelRedrive() async throws(SynclineError) -> RedriveProgress {
-        try await Reply.redrive(callOnce(Command("QUEUE.REDRIVECANCEL", name)), "QUEUE.REDRIVECANCEL")
+        try await progress(of: Command("QUEUE.REDRIVECANCEL", name))
     }
 
     // MARK: Help
 
-    func call(_ command: Command) async throws(SynclineError) -> RESPValue {
-        try await client.queues.call(command, deadline: client.requestDeadline).value
-    }
+    func call(_ command: Command) async throws(SynclineError) -> RESPValue { try await client.queues.call(command) }
 
-    private func callOnce(_ command: Command) async throws(SynclineError) -> RESPValue {
-        try await client.queues.call(command, repeatable: .no, deadline: client.requestDeadline).value
+    private func progress(of command: Command) async throws(SynclineError) -> RedriveProgress {
+        try await Reply.redrive(client.queues.call(command, repeatable: .no), command.verb)
     }
 }
 
@@ -286,12 +263,5 @@ extension Command {
         if let ttl = options.ttl { command.append("TTL", "\(ttl.wholeMilliseconds)") }
         if let window = options.dedupWindow { command.append("DEDUP", "\(window.wholeMilliseconds)") }
         return command
-    }
-}
-
-extension LockGrant {
-    /// Of the session that holds it, whose id begins with it; nil for the default one.
-    var namespace: String? {
-        session.firstIndex(of: "/").map { String(session[..<$0]) }
     }
 }

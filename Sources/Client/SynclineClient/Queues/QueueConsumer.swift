@@ -5,21 +5,19 @@ import Synchronization
 /// One sequence's consumer in the cluster: opened with the first message asked for, renewed, refilled, its leases
 /// extended, and closed when it has ended and nothing of it is unsettled.
 final class QueueConsumer: Sendable {
-    private typealias Waiter = CheckedContinuation<Result<Delivery?, SynclineError>, Never>
+    private typealias Waiter = CheckedContinuation<Result<QueueMessage?, SynclineError>, Never>
 
     private struct State {
         var window: PrefetchWindow
         var waiters: [Waiter] = []
         var failure: SynclineError?
-        var isStarted = false
-        var isFinished = false
+        var task: Task<Void, Never>?
         /// The cluster knows the consumer.
         var isOpen = false
         /// The receive under way, to be broken off when the sequence ends.
         var fetch: WaitHandle?
         /// Smallest lease seen.
         var lease: Duration?
-        var finishWaiters: [CheckedContinuation<Void, Never>] = []
     }
 
     let id: String
@@ -29,13 +27,13 @@ final class QueueConsumer: Sendable {
     /// Something has changed that the fetching or closing task may wait for.
     private let changes: AsyncStream<Void>
     private let change: AsyncStream<Void>.Continuation
-    private let acks: AckBatcher
+    let acks: AckBatcher
 
     /// How long one receive waits at the server before it is sent anew.
     static let patience = Duration.seconds(20)
 
     init(queue: Queue, options: ConsumeOptions) {
-        id = "c-" + String(UInt64.random(in: .min ... .max), radix: 36)
+        id = "c-" + randomName()
         self.queue = queue
         self.options = options
         state = Mutex(State(window: PrefetchWindow(prefetch: min(options.prefetch, 1000))))
@@ -50,7 +48,7 @@ final class QueueConsumer: Sendable {
         start()
         let result = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                let answer: Result<Delivery?, SynclineError>? = state.withLock { state in
+                let answer: Result<QueueMessage?, SynclineError>? = state.withLock { state in
                     if let delivery = state.window.next() { return .success(delivery) }
                     if let failure = state.failure { return .failure(failure) }
                     if state.window.isEnded { return .success(nil) }
@@ -63,35 +61,17 @@ final class QueueConsumer: Sendable {
             stop()
         }
         change.yield()
-        guard let delivery = try result.get() else { return nil }
-        return QueueMessage(delivery, queue: queue, ticket: DeliveryTicket(self, delivery.receipt))
+        guard var message = try result.get() else { return nil }
+        message.ticket = DeliveryTicket(self, message.receipt)
+        return message
     }
 
     func stop() { end(nil) }
 
     /// Returns when the consumer is closed and nothing of it is unsettled.
-    func ended() async {
-        await withCheckedContinuation { continuation in
-            let isOver = state.withLock { state in
-                if state.isFinished || !state.isStarted { return true }
-                state.finishWaiters.append(continuation)
-                return false
-            }
-            if isOver { continuation.resume() }
-        }
-    }
+    func ended() async { await state.withLock { $0.task }?.value }
 
     // MARK: For its messages
-
-    func ack(_ receipt: String) async throws(SynclineError) {
-        do throws(SynclineError) {
-            try await acks.ack(receipt)
-            settled(receipt)
-        } catch {
-            if error.code == .stale { lost([receipt]) }
-            throw error
-        }
-    }
 
     func settled(_ receipt: String) { update { $0.window.settled(receipt) } }
 
@@ -106,33 +86,24 @@ final class QueueConsumer: Sendable {
         change.yield()
     }
 
-    // MARK: Life
+    // MARK: Starting and ending
 
     private func start() {
-        let isFirst = state.withLock { state in
-            guard !state.isStarted, !state.window.isEnded else { return false }
-            state.isStarted = true
-            return true
+        state.withLock { state in
+            if state.task == nil, !state.window.isEnded { state.task = Task { await run() } }
         }
-        guard isFirst else { return }
-        change.yield()
-        Task { await run() }
     }
 
     private func run() async {
+        change.yield()
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await self.renew() }
             group.addTask { await self.extend() }
             await fetch()
             group.cancelAll()
         }
-        await close()
-        let finished = state.withLock { state in
-            state.isFinished = true
-            defer { state.finishWaiters = [] }
-            return state.finishWaiters
-        }
-        for continuation in finished { continuation.resume() }
+        // If this gets no answer, the cluster ends the consumer after its time to live.
+        if state.withLock({ $0.isOpen }) { _ = try? await queue.call(command("CLOSE")) }
     }
 
     private func end(_ failure: SynclineError?) {
@@ -181,7 +152,7 @@ final class QueueConsumer: Sendable {
         }
     }
 
-    private func receive(_ count: Int) async throws(SynclineError) -> [Delivery] {
+    private func receive(_ count: Int) async throws(SynclineError) -> [QueueMessage] {
         let handle = WaitHandle()
         let isRunning = state.withLock { state in
             guard !state.window.isEnded else { return false }
@@ -190,26 +161,17 @@ final class QueueConsumer: Sendable {
         }
         guard isRunning else { return [] }
         defer { state.withLock { $0.fetch = nil } }
-        let (name, id, lease) = (queue.name, id, options.lease)
-        let value = try await queue.client.wait(
-            Self.patience,
-            handle,
-            recover: { () async throws(SynclineError) in try await self.resume() }
-        ) { wait in
-            var command = Command("QUEUE.RECEIVE", name, "COUNT", "\(count)")
-            command.append(wait: wait)
-            if let lease { command.append("LEASE", "\(lease.wholeMilliseconds)") }
-            command.append("CONSUMER", id)
-            return command
+        let value = try await queue.client.wait(Self.patience, handle, recover: resume) { wait in
+            queue.receiveCommand(count: count, wait: wait, lease: options.lease).appending("CONSUMER", id)
         }
-        return try Reply.deliveries(value, "QUEUE.RECEIVE")
+        return try Reply.deliveries(value, from: queue)
     }
 
-    private func deliver(_ deliveries: [Delivery]) {
+    private func deliver(_ deliveries: [QueueMessage]) {
         let (late, handed) = state.withLock { state in
             let late = state.window.received(deliveries)
             for delivery in deliveries { state.lease = min(state.lease ?? delivery.lease, delivery.lease) }
-            var handed: [(Waiter, Delivery)] = []
+            var handed: [(Waiter, QueueMessage)] = []
             while let waiter = state.waiters.first, let delivery = state.window.next() {
                 state.waiters.removeFirst()
                 handed.append((waiter, delivery))
@@ -239,8 +201,7 @@ final class QueueConsumer: Sendable {
     private func open() async throws(SynclineError) {
         // Twice the prefetch: what was delivered to a connection that broke counts until it is resumed.
         let credit = min(max(options.prefetch * 2, 16), 4096)
-        var command = Command("QUEUE.CONSUMER", "OPEN", queue.name, id, "TTL", "\(options.ttl.wholeMilliseconds)")
-        command.append("CREDIT", "\(credit)")
+        var command = command("OPEN").appending("TTL", "\(options.ttl.wholeMilliseconds)", "CREDIT", "\(credit)")
         if !options.label.isEmpty { command.append("LABEL", options.label) }
         _ = try await queue.call(command)
         state.withLock { $0.isOpen = true }
@@ -251,7 +212,7 @@ final class QueueConsumer: Sendable {
 
     /// After a receive whose answer got lost: what it had come with returns at once, except what is here.
     private func resume() async throws(SynclineError) {
-        var command = Command("QUEUE.CONSUMER", "RESUME", queue.name, id)
+        var command = command("RESUME")
         for receipt in state.withLock({ $0.window.held }) { command.append(receipt) }
         _ = try await queue.call(command)
     }
@@ -262,11 +223,8 @@ final class QueueConsumer: Sendable {
             do {
                 try await Task.sleep(for: interval)
                 guard state.withLock({ $0.isOpen }) else { continue }
-                _ = try await queue.client.renewals.call(
-                    Command("QUEUE.CONSUMER", "RENEW", queue.name, id),
-                    deadline: .now + options.ttl,
-                    attempt: min(max(options.ttl / 6, .milliseconds(100)), .seconds(3))
-                )
+                let (end, attempt) = (ContinuousClock.now + options.ttl, SessionLease.attemptTimeout(ttl: options.ttl))
+                _ = try await queue.client.renewals.call([command("RENEW")], deadline: end, attempt: attempt)[0].get()
             } catch let error as SynclineError where error.code == .noConsumer {
                 state.withLock { $0.isOpen = false }
                 _ = try? await open()
@@ -299,12 +257,5 @@ final class QueueConsumer: Sendable {
         if !ended.isEmpty { lost(ended) }
     }
 
-    private func close() async {
-        guard state.withLock({ $0.isOpen }) else { return }
-        // Not answered: the cluster ends it after its time to live.
-        _ = try? await queue.client.queues.call(
-            Command("QUEUE.CONSUMER", "CLOSE", queue.name, id),
-            deadline: queue.client.requestDeadline
-        )
-    }
+    private func command(_ action: String) -> Command { Command("QUEUE.CONSUMER", action, queue.name, id) }
 }

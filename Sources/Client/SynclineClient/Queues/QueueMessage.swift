@@ -52,25 +52,7 @@ public struct QueueMessage: Sendable {
     /// Where it came from.
     public let queue: Queue
     /// Its place in a sequence's window; nil when it was received by itself.
-    let ticket: DeliveryTicket?
-
-    init(_ delivery: Delivery, queue: Queue, ticket: DeliveryTicket?) {
-        id = delivery.id
-        receipt = delivery.receipt
-        body = delivery.body
-        headers = delivery.headers
-        key = delivery.key
-        attempt = delivery.attempt
-        priority = delivery.priority
-        publishedMilliseconds = delivery.publishedMilliseconds
-        publishedAt = delivery.publishedAt
-        ageMilliseconds = delivery.ageMilliseconds
-        lease = delivery.lease
-        redeliveryCause = delivery.cause
-        deadLetter = delivery.deadLetter
-        self.queue = queue
-        self.ticket = ticket
-    }
+    var ticket: DeliveryTicket?
 
     /// The body, when it is UTF-8.
     public var text: String? { String(validating: body, as: UTF8.self) }
@@ -88,7 +70,9 @@ public struct QueueMessage: Sendable {
     /// - Throws: ``SynclineError`` with ``SynclineError/Code/stale`` when the delivery had ended before: the message
     ///   comes, or has come, again.
     public func ack() async throws(SynclineError) {
-        if let ticket { try await ticket.consumer.ack(receipt) } else { try await queue.ack([receipt]) }
+        try await settled { () throws(SynclineError) in
+            if let ticket { try await ticket.consumer.acks.ack(receipt) } else { try await queue.ack([receipt]) }
+        }
     }
 
     /// Could not be dealt with: counts as an attempt, and comes again after the delay or becomes a dead letter.
@@ -97,9 +81,7 @@ public struct QueueMessage: Sendable {
     ///   - delay: at most 366 days.
     ///   - reason: at most 1024 bytes; kept with a dead letter.
     public func nack(delay: Duration = .zero, reason: String = "") async throws(SynclineError) {
-        try await settled { () throws(SynclineError) in
-            try await queue.nack([receipt], delay: delay, reason: reason)
-        }
+        try await settled { () throws(SynclineError) in try await queue.nack([receipt], delay: delay, reason: reason) }
     }
 
     /// Back unread, which does not count as an attempt.
@@ -117,9 +99,9 @@ public struct QueueMessage: Sendable {
     /// - Parameter lease: 1 ms to 12 hours.
     public func extend(lease: Duration) async throws(SynclineError) { try await queue.extend(receipt, lease: lease) }
 
-    private func settled(_ body: () async throws(SynclineError) -> Int) async throws(SynclineError) {
+    private func settled(_ body: () async throws(SynclineError) -> Void) async throws(SynclineError) {
         do throws(SynclineError) {
-            _ = try await body()
+            try await body()
             ticket?.consumer.settled(receipt)
         } catch {
             if error.code == .stale { ticket?.consumer.lost([receipt]) }

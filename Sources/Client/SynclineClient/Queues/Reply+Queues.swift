@@ -2,37 +2,16 @@
 import NIOCore
 import RESP
 
-/// A message as a node delivers it.
-struct Delivery: Sendable, Hashable {
-    var id: String
-    var receipt: String
-    var body: [UInt8]
-    var headers: [QueueHeader]
-    var key: String?
-    var attempt: Int
-    var priority: Int
-    var publishedMilliseconds: Int64
-    var publishedAt: Int64?
-    var ageMilliseconds: Int64?
-    var lease: Duration
-    var cause: RedeliveryCause?
-    var deadLetter: DeadLetter?
-}
-
 extension Reply {
-    static func deliveries(_ value: RESPValue, _ what: String) throws(SynclineError) -> [Delivery] {
+    static func deliveries(_ value: RESPValue, from queue: Queue) throws(SynclineError) -> [QueueMessage] {
         if value.isNull { return [] }
-        guard let items = value.elements else { throw unexpected(what) }
-        var found: [Delivery] = []
-        found.reserveCapacity(items.count)
-        for item in items { found.append(try delivery(item, what)) }
-        return found
+        return try list(value, "QUEUE.RECEIVE").map { item throws(SynclineError) in try delivery(item, from: queue) }
     }
 
-    private static func delivery(_ value: RESPValue, _ what: String) throws(SynclineError) -> Delivery {
+    static func delivery(_ value: RESPValue, from queue: Queue) throws(SynclineError) -> QueueMessage {
         guard let id = value["id"]?.string, let receipt = value["receipt"]?.string, let body = bytes(value["body"])
-        else { throw unexpected(what) }
-        return Delivery(
+        else { throw unexpected("QUEUE.RECEIVE") }
+        return QueueMessage(
             id: id,
             receipt: receipt,
             body: body,
@@ -44,8 +23,9 @@ extension Reply {
             publishedAt: value["published_at"]?.int,
             ageMilliseconds: value["age_ms"]?.int,
             lease: .milliseconds(value["lease_ms"]?.int ?? 30_000),
-            cause: text(value, "cause").flatMap { $0 == "none" ? nil : RedeliveryCause(rawValue: $0) },
-            deadLetter: deadLetter(value["dead_letter"])
+            redeliveryCause: text(value, "cause").flatMap { $0 == "none" ? nil : RedeliveryCause(rawValue: $0) },
+            deadLetter: deadLetter(value["dead_letter"]),
+            queue: queue
         )
     }
 
@@ -75,13 +55,6 @@ extension Reply {
             consumer: text(value, "consumer"),
             deadLetter: deadLetter(value["dead_letter"])
         )
-    }
-
-    static func queuePage(_ value: RESPValue) throws(SynclineError) -> (queues: [QueueStats], next: String) {
-        guard let items = value["queues"]?.elements else { throw unexpected("QUEUE.LIST") }
-        var queues: [QueueStats] = []
-        for item in items { queues.append(try queueStats(item)) }
-        return (queues, value["next"]?.string ?? "")
     }
 
     static func queueStats(_ value: RESPValue) throws(SynclineError) -> QueueStats {
@@ -171,7 +144,7 @@ extension Reply {
 
 extension MessageState {
     /// As nodes write it: `in_flight`, `INFLIGHT`, `inflight`.
-    fileprivate init?(word: String) {
+    package init?(word: String) {
         let plain = word.lowercased().filter { $0 != "_" && $0 != "-" }
         guard let state = Self.allCases.first(where: { $0.rawValue.filter { $0 != "_" } == plain }) else { return nil }
         self = state

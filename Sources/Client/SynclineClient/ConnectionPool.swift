@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-import NIOCore
-import RESP
 import Synchronization
 
 /// Connections for commands that wait at the server, one command each: closing the connection ends the wait there.
-final class WaitingConnections: Sendable {
+final class ConnectionPool: Sendable {
     private struct State {
         var idle: [Connection] = []
         var isClosed = false
@@ -24,7 +22,7 @@ final class WaitingConnections: Sendable {
 
     func checkOut(deadline: ContinuousClock.Instant) async throws(SynclineError) -> Connection {
         let idle = try state.withLock { state throws(SynclineError) -> Connection? in
-            guard !state.isClosed else { throw SynclineError(code: .closed, message: "the client is closed") }
+            guard !state.isClosed else { throw .clientClosed }
             guard state.inUse < limit else {
                 throw SynclineError(code: .busy, message: "\(limit) requests of this client wait already")
             }
@@ -59,8 +57,6 @@ final class WaitingConnections: Sendable {
         connection.close()
         state.withLock { $0.inUse -= 1 }
     }
-
-    func avoid(_ endpoint: Endpoint) { selector.avoid(endpoint) }
 
     func close() {
         let idle = state.withLock { state in
@@ -98,13 +94,13 @@ final class WaitHandle: Sendable {
         interrupt?()
     }
 
-    /// The wait is on this connection now, which is closed when it is ended. False when it has been ended already.
-    func attach(_ connection: Connection) -> Bool { interrupt { connection.close() } }
+    /// Runs a wait that ends when the current task is cancelled.
+    func run<Value>(_ body: () async throws(SynclineError) -> Value) async throws(SynclineError) -> Value {
+        try await withTaskCancellationHandler(operation: { await attempt(body) }, onCancel: { stop(.cancelled) }).get()
+    }
 
-    /// The wait has no connection yet; `stop` is called when it is ended. False when it has been ended already.
-    func connecting(_ stop: @escaping @Sendable () -> Void) -> Bool { interrupt(stop) }
-
-    private func interrupt(_ interrupt: @escaping @Sendable () -> Void) -> Bool {
+    /// Sets what breaks off the current step of the wait. Returns false if the wait has already been ended.
+    func attach(_ interrupt: @escaping @Sendable () -> Void) -> Bool {
         state.withLock { state in
             guard state.end == nil else { return false }
             state.interrupt = interrupt
