@@ -10,16 +10,16 @@ import Testing
 @Suite("What the tool shows of locks, sessions and nodes", .timeLimit(.minutes(1)))
 struct ListingTests {
     @Test("pages are asked for until there is no more, or enough")
-    func pages() async {
+    func pages() async throws {
         let entries = Array(0..<25)
         func page(_ cursor: UInt64, _ count: Int) -> ([Int], UInt64) {
             let start = Int(cursor)
             let end = min(start + min(count, 10), entries.count)
             return (Array(entries[start..<end]), end == entries.count ? 0 : UInt64(end))
         }
-        let all = await Paging.collect(limit: 1000) { page($0, $1) }
+        let all = try await Paging.parse(["--limit", "1000"]).collect(from: 0) { page($0, $1) }
         #expect(all.entries == entries && !all.hasMore)
-        let some = await Paging.collect(limit: 12) { page($0, $1) }
+        let some = try await Paging.parse(["--limit", "12"]).collect(from: 0) { page($0, $1) }
         #expect(some.entries == Array(0..<12) && some.hasMore)
     }
 

@@ -2,7 +2,7 @@
 import ArgumentParser
 import SynclineClient
 
-struct CacheScan: AsyncParsableCommand {
+struct CacheScan: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "scan",
         abstract: "List keys, in no order.",
@@ -12,37 +12,24 @@ struct CacheScan: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Only keys like this: *, ? and [a-z] stand for others.", valueName: "pattern"))
     var match: String?
 
-    @Option(help: ArgumentHelp("At most so many.", valueName: "n"))
-    var limit = 1000
-
+    @OptionGroup var paging: Paging
     @OptionGroup var connection: ConnectionOptions
 
-    func validate() throws {
-        guard limit > 0 else { throw ValidationError("--limit must be at least 1") }
-    }
-
-    func run() async throws {
-        try await connection.withClient { client in
-            var found: [[UInt8]] = []
-            var seen: Set<[UInt8]> = []
-            var cursor: UInt64 = 0
-            repeat {
-                let page = try await client.cache.keys(matching: match, cursor: cursor, limit: 1_000)
-                for key in page.keys where seen.insert(key).inserted { found.append(key) }
-                cursor = page.cursor
-            } while cursor != 0 && found.count < limit
-            let hasMore = cursor != 0 || found.count > limit
-            let keys = found.prefix(limit)
-            switch connection.output {
-            case .json: Console.out(JSONText.encode(keys.map { CacheEntryReport(key: $0) }))
-            case .table: for key in keys { Console.out(LockTable.text(key)) }
-            }
-            if hasMore { Console.note("there are more: raise --limit or narrow with --match") }
+    func run(client: SynclineClient) async throws {
+        var seen: Set<[UInt8]> = []
+        let (keys, hasMore) = try await paging.collect(from: UInt64(0)) { cursor, _ in
+            let page = try await client.cache.keys(matching: match, cursor: cursor, limit: 1_000)
+            return (page.keys.filter { seen.insert($0).inserted }, page.cursor)
         }
+        switch connection.output {
+        case .json: Console.out(JSONText.encode(keys.map { CacheEntryReport(key: $0) }))
+        case .table: for key in keys { Console.out(LockTable.text(key)) }
+        }
+        if hasMore { Paging.noteMore(filter: "--match") }
     }
 }
 
-struct CacheLineCommand: AsyncParsableCommand {
+struct CacheLineCommand: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "line",
         abstract: "Show what every node holds of a key.",
@@ -57,11 +44,9 @@ struct CacheLineCommand: AsyncParsableCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    func run() async throws {
-        try await connection.withClient { client in
-            let line = try await client.cache.line(key)
-            Console.out(connection.output == .json ? JSONText.encode(line) : CacheTable.show(line, key: key))
-        }
+    func run(client: SynclineClient) async throws {
+        let line = try await client.cache.line(key)
+        connection.report(CacheTable.show(line, key: key), line)
     }
 }
 
@@ -92,17 +77,12 @@ struct CacheStatistics: AsyncParsableCommand {
             }
             // The others' figures are worth having all the same.
             if found.isEmpty, let first = failures.first { throw first.error }
-            switch connection.output {
-            case .json:
-                let reports =
-                    found.map { CacheStatsReport(endpoint: $0.endpoint.description, stats: $0.stats) }
-                    + failures.map { CacheStatsReport(endpoint: $0.endpoint.description, error: $0.error.message) }
-                Console.out(JSONText.encode(reports))
-            case .table:
-                Console.out(CacheTable.show(found))
-                for failure in failures {
-                    Console.error("\(failure.endpoint) does not answer: \(failure.error.message)")
-                }
+            let reports =
+                found.map { CacheStatsReport(endpoint: $0.endpoint.description, stats: $0.stats) }
+                + failures.map { CacheStatsReport(endpoint: $0.endpoint.description, error: $0.error.message) }
+            connection.report(CacheTable.show(found), reports)
+            for failure in failures where connection.output == .table {
+                Console.error("\(failure.endpoint) does not answer: \(failure.error.message)")
             }
         }
     }
@@ -115,7 +95,7 @@ struct CacheStatsReport: Encodable {
     var error: String?
 }
 
-struct CacheFlush: AsyncParsableCommand {
+struct CacheFlush: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "flush",
         abstract: "Write back what only a node's own memory has (modes local and volatile)."
@@ -126,11 +106,9 @@ struct CacheFlush: AsyncParsableCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    func run() async throws {
-        try await connection.withClient { client in
-            let lines = try await client.cache.flush(everywhere: all)
-            connection.report("\(lines) lines written back", ["lines": lines])
-        }
+    func run(client: SynclineClient) async throws {
+        let lines = try await client.cache.flush(everywhere: all)
+        connection.report("\(lines) lines written back", ["lines": lines])
     }
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 public import ArgumentParser
-import FoundationEssentials
 public import SynclineClient
 
 struct CacheTool: AsyncParsableCommand {
@@ -21,7 +20,7 @@ struct FenceOptions: ParsableArguments {
     @Option(help: "Write only while the token of this lock is its latest.")
     var lock: String?
 
-    @Option(help: ArgumentHelp("The lock's fencing token.", valueName: "n"))
+    @Option(help: .number("The lock's fencing token."))
     var token: UInt64?
 
     @Option(help: "The lock's namespace.")
@@ -40,25 +39,14 @@ struct FenceOptions: ParsableArguments {
 }
 
 /// A key with its value, for programs. Bytes that are no text stand in base 64 under names that say so.
-struct CacheEntryReport: Encodable {
+struct CacheEntryReport: SnakeCaseReport {
     var key: String?
     var keyBase64: String?
     var value: String?
     var valueBase64: String?
 
-    enum CodingKeys: String, CodingKey {
-        case key, value
-        case keyBase64 = "key_base64"
-        case valueBase64 = "value_base64"
-    }
-
     init(key bytes: [UInt8], value: [UInt8]? = nil) {
-        (key, keyBase64) = Self.shown(bytes)
-        if let value { (self.value, valueBase64) = Self.shown(value) }
-    }
-
-    private static func shown(_ bytes: [UInt8]) -> (text: String?, base64: String?) {
-        if let text = String(validating: bytes, as: UTF8.self) { return (text, nil) }
-        return (nil, Data(bytes).base64EncodedString())
+        (key, keyBase64) = JSONText.shown(bytes)
+        if let value { (self.value, valueBase64) = JSONText.shown(value) }
     }
 }

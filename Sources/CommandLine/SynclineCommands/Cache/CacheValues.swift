@@ -2,7 +2,7 @@
 import ArgumentParser
 import SynclineClient
 
-struct CacheGet: AsyncParsableCommand {
+struct CacheGet: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "get",
         abstract: "Print a key's value as it is.",
@@ -14,23 +14,20 @@ struct CacheGet: AsyncParsableCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    func run() async throws {
-        try await connection.withClient { client in
-            guard let value = try await client.cache.get(key) else {
-                Console.error("there is no key '\(key)'")
-                throw ExitStatus.noKey
-            }
-            guard connection.output == .table else {
-                return Console.out(JSONText.encode(CacheEntryReport(key: Array(key.utf8), value: value)))
-            }
-            Console.raw(value)
-            // What is piped gets the value alone.
-            if Console.outIsTerminal { Console.out("") }
+    func run(client: SynclineClient) async throws {
+        guard let value = try await client.cache.get(key) else {
+            throw ExitStatus.noKey.reporting("there is no key '\(key)'")
         }
+        guard connection.output == .table else {
+            return Console.out(JSONText.encode(CacheEntryReport(key: Array(key.utf8), value: value)))
+        }
+        Console.raw(value)
+        // What is piped gets the value alone.
+        if Console.outIsTerminal { Console.out("") }
     }
 }
 
-struct CacheSet: AsyncParsableCommand {
+struct CacheSet: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "set",
         abstract: "Set a key's value.",
@@ -50,7 +47,7 @@ struct CacheSet: AsyncParsableCommand {
     @Argument(help: "The value, or - for standard input.")
     var value: String
 
-    @Option(help: ArgumentHelp("How long it lives: 500ms, 30s, 5m, 2h; for ever when not given.", valueName: "time"))
+    @Option(help: .time("How long it lives: 500ms, 30s, 5m, 2h; for ever when not given."))
     var ttl: TimeSpan?
 
     @Flag(help: "It expires when the value before would have.")
@@ -84,25 +81,20 @@ struct CacheSet: AsyncParsableCommand {
         if try ttl?.finite("--ttl") == .zero { throw ValidationError("--ttl must be at least 1ms") }
     }
 
-    func run() async throws {
+    func run(client: SynclineClient) async throws {
         var options = Cache.SetOptions()
         options.ttl = ttl?.duration
         options.keepsTTL = keepTtl
         options.condition = condition
         options.durability = durability
         options.lock = fence.grant
-        try await connection.withClient { client in
-            let bytes = value == "-" ? try StandardInput().all() : Array(value.utf8)
-            let isSet = try await client.cache.set(key, bytes, options)
-            if connection.output == .json { Console.out(JSONText.encode(["set": isSet])) }
-            guard isSet else {
-                if connection.output == .table {
-                    Console.error("'\(key)' is not as the condition wants it; nothing was set")
-                }
-                throw ExitStatus.noKey
-            }
-            if connection.output == .table { Console.out("set") }
+        let bytes = value == "-" ? try StandardInput().all() : Array(value.utf8)
+        let isSet = try await client.cache.set(key, bytes, options)
+        if !isSet, connection.output == .table {
+            throw ExitStatus.noKey.reporting("'\(key)' does not meet the condition, so nothing was set")
         }
+        connection.report("set", ["set": isSet])
+        if !isSet { throw ExitStatus.noKey }
     }
 
     private var condition: Cache.Condition {
@@ -113,7 +105,7 @@ struct CacheSet: AsyncParsableCommand {
     }
 }
 
-struct CacheDelete: AsyncParsableCommand {
+struct CacheDelete: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "del",
         abstract: "Remove keys, one after the other.",
@@ -126,42 +118,35 @@ struct CacheDelete: AsyncParsableCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    func run() async throws {
+    func run(client: SynclineClient) async throws {
         var report = CacheRemovalReport()
         var failure: SynclineError?
-        try await connection.withClient { client in
-            for (index, key) in keys.enumerated() {
-                do throws(SynclineError) {
-                    if try await client.cache.delete(key) { report.removed += 1 }
-                } catch {
-                    failure = failure ?? error
-                    if error.outcome == .unknown { report.unknown.append(key) } else { report.notDone.append(key) }
-                    // Other keys are in other shards, which may serve. Without a node there is nobody to ask.
-                    guard error.code == .unreachable else { continue }
-                    report.notDone += keys[(index + 1)...]
-                    break
-                }
+        for (index, key) in keys.enumerated() {
+            do throws(SynclineError) {
+                if try await client.cache.delete(key) { report.removed += 1 }
+            } catch {
+                failure = failure ?? error
+                if error.outcome == .unknown { report.unknown.append(key) } else { report.notDone.append(key) }
+                // Other keys are in other shards, which may serve. Without a node there is nobody to ask.
+                guard error.code == .unreachable else { continue }
+                report.notDone += keys[(index + 1)...]
+                break
             }
-            guard let failure else {
-                return connection.report("removed \(report.removed) of \(keys.count)", ["removed": report.removed])
-            }
-            connection.report(report.text(of: keys.count), report)
-            throw failure
         }
+        guard let failure else {
+            return connection.report("removed \(report.removed) of \(keys.count)", ["removed": report.removed])
+        }
+        connection.report(report.text(of: keys.count), report)
+        throw failure
     }
 }
 
 /// What became of keys that were to be removed, when not all were answered.
-struct CacheRemovalReport: Encodable {
+struct CacheRemovalReport: SnakeCaseReport {
     var removed = 0
     /// Perhaps removed.
     var unknown: [String] = []
     var notDone: [String] = []
-
-    enum CodingKeys: String, CodingKey {
-        case removed, unknown
-        case notDone = "not_done"
-    }
 
     func text(of count: Int) -> String {
         var lines = ["removed \(removed) of \(count)"]
@@ -171,7 +156,7 @@ struct CacheRemovalReport: Encodable {
     }
 }
 
-struct CacheIncrement: AsyncParsableCommand {
+struct CacheIncrement: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "incr",
         abstract: "Add to a number and print the new one; an absent key counts as 0."
@@ -180,15 +165,13 @@ struct CacheIncrement: AsyncParsableCommand {
     @Argument(help: "The key.")
     var key: String
 
-    @Option(parsing: .unconditional, help: ArgumentHelp("How much; may be negative.", valueName: "n"))
+    @Option(parsing: .unconditional, help: .number("How much; may be negative."))
     var by: Int64 = 1
 
     @OptionGroup var connection: ConnectionOptions
 
-    func run() async throws {
-        try await connection.withClient { client in
-            let value = try await client.cache.increment(key, by: by)
-            connection.report("\(value)", ["value": value])
-        }
+    func run(client: SynclineClient) async throws {
+        let value = try await client.cache.increment(key, by: by)
+        connection.report("\(value)", ["value": value])
     }
 }

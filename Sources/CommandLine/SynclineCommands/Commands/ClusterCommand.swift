@@ -11,7 +11,6 @@ struct ClusterCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "status",
             abstract: "Show the nodes of the cluster, as one of them sees it."
         )
 
@@ -35,16 +34,13 @@ struct ClusterCommand: AsyncParsableCommand {
                 let state = cluster.isReady ? style.green("ready") : style.red("not ready")
                 Console.out("cluster \(cluster.clusterID), asked \(cluster.node): \(state)")
                 for reason in cluster.notReady { Console.out("  \(reason)") }
-                Console.out(
-                    TextTable.render(["NODE", "STATE", "LEADS", "PEERS", "CLIENTS", "HTTP"], rows, style: style)
-                )
+                Console.out(TextTable.render(["NODE", "STATE", "LEADS", "PEERS", "CLIENTS", "HTTP"], rows))
             }
         }
     }
 
     struct Shards: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "shards",
             abstract: "Show each shard's leader and log, as one node sees them."
         )
 
@@ -54,26 +50,21 @@ struct ClusterCommand: AsyncParsableCommand {
         func run() async throws {
             try await Failure.reporting {
                 let shards = try await ClusterRequests.shards(try http.addresses(connection))
-                guard connection.output == .table else { return Console.out(JSONText.encode(shards)) }
-                let rows = shards.map { shard in
+                let headers = [
+                    "SHARD", "LEADER", "ROLE HERE", "TERM", "LAST", "COMMITTED", "APPLIED", "SESSIONS", "LOCKS",
+                ]
+                connection.report(shards, headers: headers) { shard in
                     [
                         "\(shard.shard)", shard.leader ?? "none", shard.role, "\(shard.term)", "\(shard.lastIndex)",
                         "\(shard.commitIndex)", "\(shard.appliedIndex)", "\(shard.sessions)", "\(shard.objects)",
                     ]
                 }
-                Console.out(
-                    TextTable.render(
-                        ["SHARD", "LEADER", "ROLE HERE", "TERM", "LAST", "COMMITTED", "APPLIED", "SESSIONS", "LOCKS"],
-                        rows
-                    )
-                )
             }
         }
     }
 
     struct Transfer: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "transfer",
             abstract: "Hand a shard's leadership to another node, as before maintenance.",
             discussion: "Ask the node that leads (--http), or name the shard and any node finds it."
         )
@@ -90,13 +81,9 @@ struct ClusterCommand: AsyncParsableCommand {
         func run() async throws {
             try await Failure.reporting {
                 let moved = try await ClusterRequests.transfer(shard: shard, to: to, try http.addresses(connection))
-                guard connection.output == .table else { return Console.out(JSONText.encode(moved)) }
                 let list = moved.shards.map { "\($0)" }.joined(separator: ", ")
-                Console.out(
-                    moved.shards.isEmpty
-                        ? "this node leads nothing; nothing to hand over"
-                        : "handing over shard(s) \(list); see the result with: syncline cluster shards"
-                )
+                let text = "handing over shard(s) \(list); see the result with: syncline cluster shards"
+                connection.report(list.isEmpty ? "this node leads no shard, so nothing was handed over" : text, moved)
             }
         }
     }
@@ -117,12 +104,12 @@ enum ClusterRequests {
             var target: String?
         }
         let body = JSONText.encode(Body(shard: shard, target: target))
-        var answer = try await HTTPRequest.send("/v1/cluster/transfer", method: "POST", body: body, to: addresses)
+        var answer = try await HTTPRequest.send("/v1/cluster/transfer", body: body, to: addresses)
         // Only the leader can hand over; the node that was asked says who that is.
         if answer.status == 409, let leader = try? answer.decoded(ProblemView.self).leader {
             let member = try await cluster(addresses).nodes.first { $0.name == leader }
             if let address = member?.httpAddress.flatMap({ Endpoint($0) }) {
-                answer = try await HTTPRequest.send("/v1/cluster/transfer", method: "POST", body: body, to: [address])
+                answer = try await HTTPRequest.send("/v1/cluster/transfer", body: body, to: [address])
             }
         }
         return try checked(answer).decoded(TransferView.self)

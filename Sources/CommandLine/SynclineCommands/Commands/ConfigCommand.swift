@@ -11,7 +11,6 @@ struct ConfigCommand: ParsableCommand {
 
     struct Print: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "print",
             abstract: "Print each setting and where it comes from; secrets are hidden.",
             discussion: "Takes the flags of syncline node."
         )
@@ -24,7 +23,6 @@ struct ConfigCommand: ParsableCommand {
 
     struct Check: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "check",
             abstract: "Find what is wrong with the settings, without starting anything.",
             discussion: "Takes the flags of syncline node."
         )
@@ -40,10 +38,7 @@ struct ConfigCommand: ParsableCommand {
     }
 
     struct Docs: ParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "docs",
-            abstract: "Print the settings as a Markdown page."
-        )
+        static let configuration = CommandConfiguration(abstract: "Print the settings as a Markdown page.")
 
         func run() { Console.raw(SettingsReport.markdown()) }
     }

@@ -25,16 +25,12 @@ struct HealthCommand: AsyncParsableCommand {
         try await Failure.reporting {
             let path = ready ? "/readyz" : "/livez"
             let answer = try await HTTPRequest.send(path, to: try http.addresses(connection), timeout: .seconds(3))
-            let isWell = answer.status == 200
-            if connection.output == .json {
-                if !quiet { Console.out(JSONText.encode(HealthReport(isReady: ready, answer))) }
-            } else if !quiet {
-                Console.out(
-                    isWell ? (ready ? "ready" : "alive") : "not \(ready ? "ready" : "alive") (HTTP \(answer.status))"
-                )
-                if !isWell, !answer.body.isEmpty { Console.out(answer.body) }
-            }
-            if !isWell { throw ExitStatus.failure }
+            let report = HealthReport(isReady: ready, answer)
+            var text = ready ? "ready" : "alive"
+            if !report.ok { text = "not \(text) (HTTP \(answer.status))" }
+            if !report.ok, !answer.body.isEmpty { text += "\n" + answer.body }
+            if !quiet { connection.report(text, report) }
+            if !report.ok { throw ExitStatus.failure }
         }
     }
 }
@@ -53,11 +49,7 @@ struct HealthReport: Codable, Equatable {
         check = isReady ? "ready" : "live"
         status = answer.status
         ok = answer.status == 200
-        let problem = try? answer.decoded(Problem.self)
+        let problem = try? answer.decoded(ProblemView.self)
         detail = ok ? nil : problem?.detail ?? answer.body
-    }
-
-    private struct Problem: Decodable {
-        let detail: String
     }
 }

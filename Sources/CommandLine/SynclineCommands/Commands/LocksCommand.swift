@@ -9,9 +9,8 @@ struct LocksCommand: AsyncParsableCommand {
         subcommands: [List.self, Show.self, Break.self]
     )
 
-    struct List: AsyncParsableCommand {
+    struct List: ClientSubcommand {
         static let configuration = CommandConfiguration(
-            commandName: "list",
             abstract: "List locks, semaphores and elections with holders and waiters."
         )
 
@@ -21,38 +20,27 @@ struct LocksCommand: AsyncParsableCommand {
         @Option(help: "The namespace.")
         var namespace = "default"
 
-        @Option(help: "At most so many.")
-        var limit = 1000
-
+        @OptionGroup var paging: Paging
         @OptionGroup var connection: ConnectionOptions
 
-        func validate() throws {
-            guard limit > 0 else { throw ValidationError("--limit must be at least 1") }
-        }
-
-        func run() async throws {
-            let client = try connection.client()
-            try await Failure.reporting {
-                let (found, hasMore) = try await Paging.collect(limit: limit) { cursor, count throws(SynclineError) in
-                    try await client.listLocks(prefix: prefix, namespace: namespace, cursor: cursor, limit: count)
-                }
-                guard connection.output == .table else { return Console.out(JSONText.encode(found)) }
-                let rows = found.map { lock in
-                    [
-                        lock.name, lock.kind.rawValue, lock.holders.first?.mode.rawValue ?? "-",
-                        LockTable.holders(lock), "\(lock.waiterCount)",
-                        lock.holders.first.map { "\($0.token)" } ?? "-",
-                    ]
-                }
-                Console.out(TextTable.render(["NAME", "KIND", "MODE", "HOLDERS", "WAITERS", "TOKEN"], rows))
-                if hasMore { Console.note("there are more: raise --limit or narrow with --prefix") }
+        func run(client: SynclineClient) async throws {
+            let (found, hasMore) = try await paging.collect(from: 0) { cursor, count in
+                try await client.listLocks(prefix: prefix, namespace: namespace, cursor: cursor, limit: count)
             }
+            let headers = ["NAME", "KIND", "MODE", "HOLDERS", "WAITERS", "TOKEN"]
+            connection.report(found, headers: headers) { lock in
+                [
+                    lock.name, lock.kind.rawValue, lock.holders.first?.mode.rawValue ?? "-",
+                    LockTable.holders(lock), "\(lock.waiterCount)",
+                    lock.holders.first.map { "\($0.token)" } ?? "-",
+                ]
+            }
+            if hasMore, connection.output == .table { Paging.noteMore(filter: "--prefix") }
         }
     }
 
-    struct Show: AsyncParsableCommand {
+    struct Show: ClientSubcommand {
         static let configuration = CommandConfiguration(
-            commandName: "show",
             abstract: "Show one lock's holders and its waiting line, in the order of service."
         )
 
@@ -64,20 +52,14 @@ struct LocksCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run() async throws {
-            let client = try connection.client()
-            try await Failure.reporting {
-                let lock = try await client.lockInfo(name, namespace: namespace)
-                guard connection.output == .table else { return Console.out(JSONText.encode(lock)) }
-                guard let lock else { return Console.out("\(name) is free: nobody holds it or waits for it") }
-                Console.out(LockTable.show(lock))
-            }
+        func run(client: SynclineClient) async throws {
+            let lock = try await client.lockInfo(name, namespace: namespace)
+            connection.report(lock.map(LockTable.show) ?? "\(name) is free: nobody holds it or waits for it", lock)
         }
     }
 
-    struct Break: AsyncParsableCommand {
+    struct Break: ClientSubcommand {
         static let configuration = CommandConfiguration(
-            commandName: "break",
             abstract: "Take a lock from its holders. Only a fencing token stops one that goes on writing."
         )
 
@@ -92,16 +74,10 @@ struct LocksCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run() async throws {
-            let client = try connection.client()
-            try await Failure.reporting {
-                let count = try await client.breakLock(name, reason: reason, namespace: namespace)
-                if connection.output == .json {
-                    Console.out(JSONText.encode(["holders": count]))
-                } else {
-                    Console.out(count == 0 ? "\(name) had no holder" : "\(name) was taken from \(count) holder(s)")
-                }
-            }
+        func run(client: SynclineClient) async throws {
+            let count = try await client.breakLock(name, reason: reason, namespace: namespace)
+            let text = count == 0 ? "\(name) had no holder" : "\(name) was taken from \(counted(count, "holder"))"
+            connection.report(text, ["holders": count])
         }
     }
 }

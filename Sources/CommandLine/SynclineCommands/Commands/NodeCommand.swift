@@ -39,8 +39,7 @@ struct NodeCommand: AsyncParsableCommand {
         } catch let error as CancellationError {
             throw error
         } catch {
-            Console.error(text(error, settings))
-            throw ExitStatus.failure
+            throw ExitStatus.failure.reporting(text(error, settings))
         }
     }
 

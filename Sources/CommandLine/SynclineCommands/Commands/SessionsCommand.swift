@@ -9,49 +9,35 @@ struct SessionsCommand: AsyncParsableCommand {
         subcommands: [List.self, Close.self]
     )
 
-    struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "list",
-            abstract: "List the sessions of a namespace."
-        )
+    struct List: ClientSubcommand {
+        static let configuration = CommandConfiguration(abstract: "List the sessions of a namespace.")
 
         @Option(help: "The namespace.")
         var namespace = "default"
 
-        @Option(help: "At most so many.")
-        var limit = 1000
-
+        @OptionGroup var paging: Paging
         @OptionGroup var connection: ConnectionOptions
 
-        func validate() throws {
-            guard limit > 0 else { throw ValidationError("--limit must be at least 1") }
-        }
-
-        func run() async throws {
-            let client = try connection.client()
-            try await Failure.reporting {
-                let (found, hasMore) = try await Paging.collect(limit: limit) { cursor, count throws(SynclineError) in
-                    try await client.listSessions(namespace: namespace, cursor: cursor, limit: count)
-                }
-                guard connection.output == .table else { return Console.out(JSONText.encode(found)) }
-                let rows = found.map { session in
-                    [
-                        session.id, session.label.isEmpty ? "-" : session.label, LockTable.age(session.ageMilliseconds),
-                        LockTable.age(session.ttlMilliseconds),
-                        session.remainingMilliseconds.map { LockTable.age($0) } ?? "-",
-                        SessionTable.names(session.held, count: session.heldCount),
-                        SessionTable.names(session.waiting, count: UInt64(session.waiting.count)),
-                    ]
-                }
-                Console.out(TextTable.render(["SESSION", "LABEL", "OPEN", "TTL", "LEFT", "HOLDS", "WAITS FOR"], rows))
-                if hasMore { Console.note("there are more: raise --limit") }
+        func run(client: SynclineClient) async throws {
+            let (found, hasMore) = try await paging.collect(from: 0) { cursor, count in
+                try await client.listSessions(namespace: namespace, cursor: cursor, limit: count)
             }
+            let headers = ["SESSION", "LABEL", "OPEN", "TTL", "LEFT", "HOLDS", "WAITS FOR"]
+            connection.report(found, headers: headers) { session in
+                [
+                    session.id, session.label.isEmpty ? "-" : session.label, LockTable.age(session.ageMilliseconds),
+                    LockTable.age(session.ttlMilliseconds),
+                    session.remainingMilliseconds.map { LockTable.age($0) } ?? "-",
+                    SessionTable.names(session.held, count: session.heldCount),
+                    SessionTable.names(session.waiting, count: UInt64(session.waiting.count)),
+                ]
+            }
+            if hasMore, connection.output == .table { Paging.noteMore() }
         }
     }
 
-    struct Close: AsyncParsableCommand {
+    struct Close: ClientSubcommand {
         static let configuration = CommandConfiguration(
-            commandName: "close",
             abstract: "End a session: what it holds goes to those who wait."
         )
 
@@ -60,20 +46,13 @@ struct SessionsCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        func run() async throws {
-            let client = try connection.client()
-            try await Failure.reporting {
-                let count: Int
-                do throws(SynclineError) {
-                    count = try await client.closeSession(id)
-                } catch {
-                    guard error.code == .noSession else { throw error }
-                    Console.error("\(error.message)\n  → see which are open with: syncline sessions list")
-                    throw ExitStatus.failure
-                }
-                Console.out(
-                    connection.output == .json ? JSONText.encode(["released": count]) : "closed; \(count) released"
-                )
+        func run(client: SynclineClient) async throws {
+            do throws(SynclineError) {
+                let count = try await client.closeSession(id)
+                connection.report("closed the session and released \(counted(count, "lock"))", ["released": count])
+            } catch {
+                guard error.code == .noSession else { throw error }
+                throw ExitStatus.failure.reporting("\(error.message)\n  → list sessions with: syncline sessions list")
             }
         }
     }

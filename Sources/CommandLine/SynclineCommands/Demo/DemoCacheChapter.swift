@@ -6,35 +6,16 @@ import SynclineClient
 struct DemoCacheChapter {
     let cluster: DemoCluster
     let narrator: DemoNarrator
-    /// One for each node, which knows no other: what is read through it is read there.
-    private let caches: [Cache]
-    private let clients: [SynclineClient]
+    let caches: [Cache]
 
     private static let key = "demo/price"
     /// Reads of one node, one after the other.
     private static let reads = 2_000
 
-    init(cluster: DemoCluster, narrator: DemoNarrator) {
-        self.cluster = cluster
-        self.narrator = narrator
-        clients = cluster.nodes.map { SynclineClient(endpoints: [$0.client]) }
-        caches = clients.map(\.cache)
-    }
-
     func run() async throws {
-        do {
-            try await states()
-            try await hits()
-            try await crash()
-        } catch {
-            await close()
-            throw error
-        }
-        await close()
-    }
-
-    private func close() async {
-        for client in clients { await client.close() }
+        try await states()
+        try await hits()
+        try await crash()
     }
 
     // MARK: M, E, S and I
@@ -59,11 +40,7 @@ struct DemoCacheChapter {
         _ durability: Cache.Durability = .replicated,
         expecting states: [String]
     ) async throws {
-        let mode = " DURABILITY \(durability.rawValue)"
-        narrator.command("redis-cli -p \(cluster.nodes[node].clientPort) SET \(Self.key) \(value)\(mode)")
-        var options = Cache.SetOptions()
-        options.durability = durability
-        _ = try await caches[node].set(Self.key, value, options)
+        try await write(Self.key, value, durability, at: node)
         try await show(words, expecting: states)
     }
 
@@ -112,24 +89,26 @@ struct DemoCacheChapter {
     private func crash() async throws {
         narrator.title("kill -9 of a cache line's owner")
         let victim = cluster.nodes[2]
-        let (dying, survivor) = (caches[2], caches[0])
+        let survivor = caches[0]
         narrator.say("\(victim.name) owns two keys. One write is replicated; the other key's last one is volatile,")
         narrator.say("confirmed from the owner's memory and written back within a second.")
-        try await own("demo/kept", at: dying)
-        try await own("demo/risky", at: dying)
-        try await write("demo/kept", "replicated", .replicated, at: dying)
+        // A node owns a key that nobody else has read since it was written.
+        for key in ["demo/kept", "demo/risky"] {
+            try await caches[victim.index].set(key, "begun")
+            _ = try await caches[victim.index].get(key)
+        }
+        try await write("demo/kept", "replicated", .replicated, at: victim.index)
         // The first tells the key's home that its owner writes by itself from now on.
-        try await write("demo/risky", "first", .volatile, at: dying)
-        try await write("demo/risky", "last", .volatile, at: dying)
-        narrator.command("kill -9 \(cluster.processID(of: victim) ?? 0)        # \(victim.name)")
+        try await write("demo/risky", "first", .volatile, at: victim.index)
+        try await write("demo/risky", "last", .volatile, at: victim.index)
         let killed = ContinuousClock.now
-        await cluster.kill(victim)
+        await cluster.kill(victim, narrator)
         let kept = try await survivor.text("demo/kept")
-        let waited = milliseconds(since: killed)
+        let waited = narrator.time(since: killed)
         guard kept == "replicated" else {
             throw DemoFailure("the replicated write was lost: demo/kept is \(kept ?? "absent")")
         }
-        narrator.result("demo/kept  is “replicated” at node-0, read \(narrator.strong(waited)) after the kill:")
+        narrator.result("demo/kept  is “replicated” at node-0, read \(waited) after the kill:")
         narrator.say("  nobody answers for a dead owner before its lease has run out, or it might still answer itself")
         let risky = try await survivor.text("demo/risky")
         guard risky == "first" || risky == "last" else {
@@ -137,40 +116,20 @@ struct DemoCacheChapter {
         }
         let fate = risky == "last" ? "written back in time" : "the volatile write died with its owner"
         narrator.result("demo/risky is “\(risky ?? "")”: \(fate)")
-        try cluster.start(victim)
-        try await cluster.waitUntilReady(victim)
-        let again = try await clientText(of: victim, "demo/kept")
+        try await cluster.start([victim])
+        // The old connections ended with the process.
+        let again = try await SynclineClient(endpoints: [victim.client]).closing {
+            try await $0.cache.text("demo/kept")
+        }
         guard again == kept else { throw DemoFailure("\(victim.name) reads \(again ?? "nothing") after its return") }
         narrator.result("\(victim.name) is back, with an empty cache, and reads “replicated” too")
     }
 
-    /// A node owns a key that nobody else has read since it was written.
-    private func own(_ key: String, at cache: Cache) async throws {
-        _ = try await cache.set(key, "begun", Cache.SetOptions())
-        _ = try await cache.get(key)
-    }
-
-    private func write(_ key: String, _ value: String, _ mode: Cache.Durability, at cache: Cache) async throws {
+    private func write(_ key: String, _ value: String, _ mode: Cache.Durability, at node: Int) async throws {
         var options = Cache.SetOptions()
         options.durability = mode
-        _ = try await cache.set(key, value, options)
-        narrator.command("redis-cli -p \(cluster.nodes[2].clientPort) SET \(key) \(value) DURABILITY \(mode.rawValue)")
-    }
-
-    /// Through connections of its own: the old ones ended with the process.
-    private func clientText(of node: DemoNode, _ key: String) async throws -> String? {
-        let client = SynclineClient(endpoints: [node.client])
-        do {
-            let text = try await client.cache.text(key)
-            await client.close()
-            return text
-        } catch {
-            await client.close()
-            throw error
-        }
-    }
-
-    private func milliseconds(since start: ContinuousClock.Instant) -> String {
-        "\(Int((start.secondsAgo * 1_000).rounded())) ms"
+        _ = try await caches[node].set(key, value, options)
+        let port = cluster.nodes[node].clientPort
+        narrator.command("redis-cli -p \(port) SET \(key) \(value) DURABILITY \(mode.rawValue)")
     }
 }

@@ -43,7 +43,7 @@ final class DemoCluster: Sendable {
         } else {
             self.folder = try Self.temporaryFolder()
         }
-        executable = try Self.ownPath()
+        executable = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         let base = try basePort ?? Self.freeBase()
         nodes = (0..<3).map { index in
             let first = base + index * 10
@@ -53,65 +53,57 @@ final class DemoCluster: Sendable {
 
     var endpoints: [Endpoint] { nodes.map(\.client) }
 
-    func start(_ node: DemoNode) throws(DemoFailure) {
+    /// Starts nodes and waits until they are ready to serve.
+    func start(_ nodes: [DemoNode]) async throws {
+        for node in nodes { try launch(node) }
+        for node in nodes { try await waitUntilReady(node) }
+    }
+
+    /// Runs `body` with one cache for each node. Its client knows no other node, so it reads only there.
+    func withCaches(_ body: ([Cache]) async throws -> Void) async throws {
+        let clients = nodes.map { SynclineClient(endpoints: [$0.client]) }
+        try await ensuring {
+            try await body(clients.map(\.cache))
+        } cleanUp: {
+            for client in clients { await client.close() }
+        }
+    }
+
+    private func launch(_ node: DemoNode) throws {
         let peers = nodes.map { "\($0.name)=127.0.0.1:\($0.peerPort)" }.joined(separator: ",")
         // The nodes' settings are the demo's, not those of the shell it was started from.
         let environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("SYNCLINE_") }
-        let arguments =
-            [
-                executable, "node", "--node-id", node.name, "--host", "127.0.0.1", "--client-port",
-                "\(node.clientPort)",
-                "--http-port", "\(node.httpPort)", "--peer-port", "\(node.peerPort)", "--peers", peers,
-                "--data-dir", "\(folder)/\(node.name)", "--loops", "1", "--log-format", "text",
-            ] + settings
-        do {
-            let child = try ChildProcess(
-                ChildProcess.Launch(arguments: arguments, environment: environment, logPath: logPath(of: node))
-            )
-            children.withLock { $0[node.index] = child }
-        } catch {
-            throw DemoFailure(error.message)
-        }
+        var arguments = [executable, "node", "--node-id", node.name, "--host", "127.0.0.1", "--peers", peers]
+        arguments += ["--client-port", "\(node.clientPort)", "--http-port", "\(node.httpPort)"]
+        arguments += ["--peer-port", "\(node.peerPort)", "--data-dir", "\(folder)/\(node.name)"]
+        arguments += ["--loops", "1", "--log-format", "text"] + settings
+        let child = try ChildProcess(.init(arguments: arguments, environment: environment, logPath: logPath(of: node)))
+        children.withLock { $0[node.index] = child }
     }
 
     func processID(of node: DemoNode) -> Int32? { children.withLock { $0[node.index]?.pid } }
 
-    /// As `kill -9` does it, and waits until it is gone.
-    func kill(_ node: DemoNode) async {
-        guard let child = children.withLock({ $0.removeValue(forKey: node.index) }) else { return }
-        child.signalGroup(SIGKILL)
-        for await _ in child.events {}
+    /// Shows the command that kills a node, kills it and waits until it is gone.
+    func kill(_ node: DemoNode, _ narrator: DemoNarrator) async {
+        narrator.command("kill -9 \(processID(of: node) ?? 0)        # \(node.name)")
+        await children.withLock { $0.removeValue(forKey: node.index) }?.killAndWait()
     }
 
-    /// Waits until the node says that it is ready to serve.
-    func waitUntilReady(_ node: DemoNode) async throws {
-        let deadline = ContinuousClock.now + .seconds(60)
-        while ContinuousClock.now < deadline {
-            try Task.checkCancellation()
-            let answer = try? await HTTPRequest.send("/readyz", to: [node.http], timeout: .seconds(1))
-            if answer?.status == 200 { return }
-            if let child = children.withLock({ $0[node.index] }), child.isOver {
-                throw DemoFailure("\(node.name) has ended instead of becoming ready")
-            }
-            try await Task.sleep(for: .milliseconds(20))
+    private func waitUntilReady(_ node: DemoNode) async throws {
+        let isReady = try await waitUntil(within: .seconds(60)) {
+            let hasEnded = children.withLock { $0[node.index]?.isOver == true }
+            if hasEnded { throw DemoFailure("\(node.name) exited before it became ready") }
+            return (try? await HTTPRequest.send("/readyz", to: [node.http], timeout: .seconds(1)))?.status == 200
         }
-        throw DemoFailure("\(node.name) is not ready after 60 seconds")
+        if !isReady { throw DemoFailure("\(node.name) is not ready after 60 seconds") }
     }
 
-    /// Returns when a node ends by itself; otherwise when the task is cancelled.
+    /// Reports each node that exits, until the task is cancelled.
     func watch() async throws {
-        let running = children.withLock { $0 }
-        try await withThrowingTaskGroup(of: Int?.self) { group in
-            for (index, child) in running {
-                group.addTask {
-                    for await event in child.events where event != .stopped { return index }
-                    return nil
-                }
-            }
-            while let ended = try await group.next() {
-                if let ended, !Task.isCancelled {
-                    Console.note("node-\(ended) has ended; see \(logPath(of: nodes[ended]))")
-                }
+        await withTaskGroup(of: Void.self) { group in
+            for (index, child) in children.withLock({ $0 }) {
+                let text = "node-\(index) has exited; see \(logPath(of: nodes[index]))"
+                group.addTask { for await event in child.events where event != .stopped { Console.note(text) } }
             }
         }
         while !Task.isCancelled { try await Task.sleep(for: .seconds(3600)) }
@@ -147,13 +139,6 @@ final class DemoCluster: Sendable {
             throw DemoFailure("cannot make a folder under \(base): \(String(cString: strerror(errno)))")
         }
         return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-    }
-
-    private static func ownPath() throws -> String {
-        var buffer = [CChar](repeating: 0, count: 4096)
-        let count = readlink("/proc/self/exe", &buffer, buffer.count)
-        guard count > 0 else { throw DemoFailure("cannot find this executable: \(String(cString: strerror(errno)))") }
-        return String(decoding: buffer[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
     /// A base whose nine ports are free: 7700 if it can be had, so that commands find the demo without being told, else

@@ -1,12 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
-import FoundationEssentials
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
 
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -32,57 +25,30 @@ struct DemoCommand: AsyncParsableCommand {
     )
     var basePort: Int?
 
-    func validate() throws {
-        if let basePort, !(1...65_500).contains(basePort) {
-            throw ValidationError("--base-port must be between 1 and 65500")
-        }
-    }
+    func validate() throws { try check("--base-port", basePort, in: 1...65_500) }
 
     func run() async throws {
-        let signals = Signals.stream([SIGINT, SIGTERM, SIGHUP])
+        let signals = Signals.terminations()
         let cluster = try DemoCluster(folder: dataDir, basePort: basePort)
-        let outcome = await withTaskGroup(of: Outcome.self) { group in
-            group.addTask { await show(cluster) }
-            group.addTask {
-                for await number in signals { return .signalled(number) }
-                return .ended
-            }
-            let first = await group.next() ?? .ended
-            group.cancelAll()
-            return first
-        }
-        if case .failed(let message) = outcome { report(message, cluster) }
-        await cluster.stop()
-        switch outcome {
-        case .ended: return
-        case .failed: throw ExitStatus.failure
-        // After the tour a signal is how the demo ends; before, it cut the tour short.
-        case .signalled(let number):
-            Console.out("\nall nodes are stopped\(cluster.isTemporary ? " and their data is removed" : "")")
-            if !cluster.isStaying.isSet { throw ExitCode(128 + number) }
-        }
-    }
-
-    private enum Outcome: Sendable {
-        case ended
-        case failed(String)
-        case signalled(Int32)
-    }
-
-    private func show(_ cluster: DemoCluster) async -> Outcome {
-        do {
+        let show = Task {
             let tour = DemoTour(cluster: cluster)
             try await tour.run()
             tour.farewell(stays: !noStay)
-            if noStay { return .ended }
+            if noStay { return }
             cluster.isStaying.set()
             try await cluster.watch()
-            return .ended
-        } catch let failure as DemoFailure {
-            return .failed(failure.message)
-        } catch {
-            return .failed("\(error)")
         }
+        let signal = await Signals.cancel(show, on: signals)
+        if signal == nil, case .failure(let error) = await show.result {
+            report((error as? HTTPError)?.message ?? "\(error)", cluster)
+            await cluster.stop()
+            throw ExitStatus.failure
+        }
+        await cluster.stop()
+        guard let signal else { return }
+        Console.out("\nall nodes have stopped\(cluster.isTemporary ? " and their data has been removed" : "")")
+        // After the tour a signal is the normal way to end the demo. Before that, it cuts the tour short.
+        if !cluster.isStaying.isSet { throw ExitCode(128 + signal) }
     }
 
     private func report(_ message: String, _ cluster: DemoCluster) {
@@ -94,8 +60,8 @@ struct DemoCommand: AsyncParsableCommand {
 }
 
 /// Something was not as the tour says.
-struct DemoFailure: Error {
-    let message: String
+struct DemoFailure: Error, CustomStringConvertible {
+    let description: String
 
-    init(_ message: String) { self.message = message }
+    init(_ description: String) { self.description = description }
 }

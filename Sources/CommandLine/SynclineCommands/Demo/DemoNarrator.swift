@@ -27,5 +27,10 @@ final class DemoNarrator: Sendable {
 
     func header(_ text: String) { Console.out(style.bold(text)) }
 
-    func strong(_ text: String) -> String { style.cyan(text) }
+    func strong(_ value: some CustomStringConvertible) -> String { style.cyan(value.description) }
+
+    func time(since start: ContinuousClock.Instant) -> String {
+        let seconds = start.secondsAgo
+        return strong(seconds < 0.01 ? "\(Int((seconds * 1e6).rounded())) µs" : "\(Int((seconds * 1e3).rounded())) ms")
+    }
 }

@@ -17,7 +17,7 @@ struct DemoQueueChapter {
     func run() async throws {
         narrator.title("A queue, with a node killed under it")
         let clients = cluster.nodes.map { client(of: $0) }
-        defer { close(clients) }
+        defer { Task { for client in clients { await client.close() } } }
         let queue = clients[0].queue(Self.queue)
         var options = QueueOptions()
         options.lanes = 3
@@ -40,7 +40,8 @@ struct DemoQueueChapter {
                 work.addTask { try await disturb(victim) }
                 try await work.waitForAll()
             }
-            try await drain(books)
+            // Deliveries that the kill cut off come back when their leases expire.
+            try await waitUntil(within: .seconds(20)) { books.ledger.isDrained }
             for messages in sequences { messages.stop() }
             try await group.waitForAll()
         }
@@ -105,30 +106,18 @@ struct DemoQueueChapter {
 
     private func disturb(_ victim: DemoNode) async throws {
         try await Task.sleep(for: Self.killAfter)
-        narrator.command("kill -9 \(cluster.processID(of: victim) ?? 0)        # \(victim.name)")
-        await cluster.kill(victim)
+        await cluster.kill(victim, narrator)
         try await Task.sleep(for: Self.restartAfter - Self.killAfter)
-        try cluster.start(victim)
-        try await cluster.waitUntilReady(victim)
+        try await cluster.start([victim])
         narrator.result("\(victim.name) is back")
     }
 
-    /// Waits until what was confirmed has been acknowledged; deliveries that the kill cut off return with their leases.
-    private func drain(_ books: DemoBooks) async throws {
-        let deadline = ContinuousClock.now + .seconds(20)
-        while ContinuousClock.now < deadline, !books.ledger.isDrained {
-            try await Task.sleep(for: .milliseconds(20))
-        }
-    }
-
     private func report(_ books: DemoLedger) throws {
-        narrator.result("confirmed   \(narrator.strong("\(books.confirmed)")) messages")
-        narrator.result(
-            "delivered   \(narrator.strong("\(books.received)")) messages in \(books.deliveries) deliveries"
-        )
+        narrator.result("confirmed   \(narrator.strong(books.confirmed)) messages")
+        narrator.result("delivered   \(narrator.strong(books.received)) messages in \(books.deliveries) deliveries")
         let causes = books.causes.isEmpty ? "" : " (why: \(books.causeText))"
-        narrator.result("duplicates  \(narrator.strong("\(books.duplicates)"))\(causes)")
-        narrator.result("lost        \(narrator.strong("\(books.lost)"))")
+        narrator.result("duplicates  \(narrator.strong(books.duplicates))\(causes)")
+        narrator.result("lost        \(narrator.strong(books.lost))")
         if books.uncertain > 0 {
             narrator.say("\(books.uncertain) publishes ended with an unknown outcome, and are counted apart.")
         }
@@ -138,10 +127,6 @@ struct DemoQueueChapter {
         guard books.unexplained == 0 else {
             throw DemoFailure("\(books.unexplained) deliveries came again without a reason")
         }
-    }
-
-    private func close(_ clients: [SynclineClient]) {
-        Task { for client in clients { await client.close() } }
     }
 }
 

@@ -2,12 +2,6 @@
 import FoundationEssentials
 import SynclineClient
 
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
-
 /// The cache over a Redis: three more nodes, written back to a real `redis-server` that is killed, comes back empty and
 /// is given everything again.
 struct DemoRedisChapter {
@@ -35,33 +29,14 @@ struct DemoRedisChapter {
             return narrator.say("Left out: there is no redis-server on this machine.")
         }
         var redis = try startRedis()
-        do {
-            try await show(&redis)
-        } catch {
-            await stop(redis)
-            throw error
+        try await ensuring {
+            try await cluster.start(cluster.nodes)
+            narrator.say("Three more nodes run with --memory redis --redis-url redis://127.0.0.1:\(redisPort)")
+            try await cluster.withCaches { try await tell($0, &redis) }
+        } cleanUp: {
+            await redis.killAndWait()
+            await cluster.stop()
         }
-        await stop(redis)
-    }
-
-    private func stop(_ redis: ChildProcess) async {
-        redis.signalGroup(SIGKILL)
-        for await _ in redis.events {}
-        await cluster.stop()
-    }
-
-    private func show(_ redis: inout ChildProcess) async throws {
-        for node in cluster.nodes { try cluster.start(node) }
-        for node in cluster.nodes { try await cluster.waitUntilReady(node) }
-        narrator.say("Three more nodes, started with --memory redis --redis-url redis://127.0.0.1:\(redisPort)")
-        let clients = cluster.nodes.map { SynclineClient(endpoints: [$0.client]) }
-        do {
-            try await tell(clients.map(\.cache), &redis)
-        } catch {
-            for client in clients { await client.close() }
-            throw error
-        }
-        for client in clients { await client.close() }
     }
 
     private func tell(_ caches: [Cache], _ redis: inout ChildProcess) async throws {
@@ -69,35 +44,27 @@ struct DemoRedisChapter {
         try await wait(for: "Redis is written back to") { try await sum("memory_writes_total", caches) > 0 }
         narrator.result("confirmed by a majority, and a moment later written back to Redis")
         narrator.command("kill -9 \(redis.pid)        # redis-server, which keeps nothing on disk here")
-        redis.signalGroup(SIGKILL)
-        for await _ in redis.events {}
+        await redis.killAndWait()
         try await set(caches, 1, "99")
         try await read(caches, "99")
-        narrator.result("Redis is gone: writes are confirmed all the same, and all three nodes read \(strong("99"))")
-        guard let refusal = await refusal(of: "demo/never-seen", at: caches[2]) else {
-            throw DemoFailure("a key that only Redis could know was said to be absent")
+        narrator.result(
+            "Redis is gone: writes are confirmed all the same, and all three nodes read \(narrator.strong("99"))"
+        )
+        do {
+            _ = try await caches[2].get("demo/never-seen")
+            throw DemoFailure("a key that only Redis could know was reported as absent")
+        } catch let refusal as SynclineError {
+            narrator.result("reading a key that only Redis could know gives an error, never “absent”:")
+            narrator.say("  \(refusal)")
         }
-        narrator.result("a key that only Redis could know is an error, never “absent”:")
-        narrator.say("  \(refusal)")
         try await wait(for: "the nodes know what Redis lacks") { try await sum("memory_dirty_keys", caches) > 0 }
         redis = try startRedis()
         narrator.command("redis-server --port \(redisPort)        # empty")
         let began = ContinuousClock.now
         try await wait(for: "Redis has everything again") { try await sum("memory_dirty_keys", caches) == 0 }
-        let seconds = began.secondsAgo
+        let time = narrator.time(since: began)
         try await read(caches, "99")
-        narrator.result("\(strong("\(Int(seconds * 1_000)) ms")) after its start Redis has everything again")
-    }
-
-    private func strong(_ text: String) -> String { narrator.strong(text) }
-
-    private func refusal(of key: String, at cache: Cache) async -> SynclineError? {
-        do throws(SynclineError) {
-            _ = try await cache.get(key)
-            return nil
-        } catch {
-            return error
-        }
+        narrator.result("Redis has all the data again \(time) after its start")
     }
 
     private func set(_ caches: [Cache], _ node: Int, _ value: String) async throws {
@@ -121,29 +88,16 @@ struct DemoRedisChapter {
     }
 
     private func wait(for words: String, _ condition: () async throws -> Bool) async throws {
-        let deadline = ContinuousClock.now + .seconds(30)
-        while ContinuousClock.now < deadline {
-            if try await condition() { return }
-            try await Task.sleep(for: .milliseconds(10))
-        }
-        throw DemoFailure("\(words): not within 30 seconds; see \(logPath)")
+        if try await waitUntil(within: .seconds(30), condition) { return }
+        throw DemoFailure("the demo timed out after 30 seconds of waiting until \(words); see \(logPath)")
     }
 
     private func startRedis() throws -> ChildProcess {
         let arguments = [
             "redis-server", "--port", "\(redisPort)", "--bind", "127.0.0.1", "--save", "", "--appendonly", "no",
         ]
-        do {
-            return try ChildProcess(
-                ChildProcess.Launch(
-                    arguments: arguments,
-                    environment: ProcessInfo.processInfo.environment,
-                    logPath: logPath
-                )
-            )
-        } catch {
-            throw DemoFailure(error.message)
-        }
+        let environment = ProcessInfo.processInfo.environment
+        return try ChildProcess(.init(arguments: arguments, environment: environment, logPath: logPath))
     }
 
     private static var isInstalled: Bool {

@@ -3,12 +3,6 @@ import ArgumentParser
 import FoundationEssentials
 import SynclineClient
 
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
-
 struct LockCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lock",
@@ -35,10 +29,10 @@ struct LockCommand: AsyncParsableCommand {
     @Option(help: "shared, update or exclusive.")
     var mode: LockMode = .exclusive
 
-    @Option(help: ArgumentHelp("How long to wait for it: 0s, 500ms, 30s, 5m, forever.", valueName: "time"))
+    @Option(help: .time("How long to wait for it: 0s, 500ms, 30s, 5m, forever."))
     var wait = TimeSpan(.seconds(30))
 
-    @Option(help: ArgumentHelp("The session's time to live, 1s to 1h.", valueName: "time"))
+    @Option(help: .time("The session's time to live, 1s to 1h."))
     var ttl = TimeSpan(.seconds(10))
 
     @Option(help: "The lock's namespace.")
@@ -47,7 +41,7 @@ struct LockCommand: AsyncParsableCommand {
     @Option(help: "Shown to others as the holder; by default the command, host and process id.")
     var label: String?
 
-    @Option(help: ArgumentHelp("Deadlock victims are chosen by lowest priority first.", valueName: "n"))
+    @Option(help: .number("Deadlock victims are chosen by lowest priority first."))
     var priority: Int64 = 0
 
     @OptionGroup var connection: ConnectionOptions
@@ -65,7 +59,7 @@ struct LockCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let signals = Signals.stream([SIGINT, SIGTERM, SIGHUP])
+        let signals = Signals.terminations()
         let client = try connection.client(requestTimeout: ttl.duration ?? .seconds(10))
         try await Failure.reporting {
             // A signal that comes before the command runs ends the wait; afterwards all are the command's.
@@ -76,93 +70,57 @@ struct LockCommand: AsyncParsableCommand {
                 for await number in signals { (isRunning.isSet ? lateSink : earlySink).yield(number) }
             }
             defer { router.cancel() }
-            switch await acquire(client, until: early) {
-            case .signalled(let number): throw ExitCode(128 + number)
-            case .failed(let error): throw error
-            case .granted(let session, let grant):
-                isRunning.set()
-                let status: Int32
-                do {
-                    status = try await LockRunner(
-                        session: session,
-                        grant: grant,
-                        command: command,
-                        environment: ProcessInfo.processInfo.environment,
-                        signals: late
-                    ).run()
-                } catch {
-                    _ = try? await session.close()
-                    throw error
-                }
-                try await finish(session, status)
-            }
+            let (session, grant) = try await acquire(client, until: early)
+            isRunning.set()
+            let runner = LockRunner(
+                session: session,
+                grant: grant,
+                command: command,
+                environment: ProcessInfo.processInfo.environment,
+                signals: late
+            )
+            try await finish(session, closingOnError(session, runner.run))
         }
     }
 
-    private enum Acquisition: Sendable {
-        case granted(Session, LockGrant)
-        case failed(SynclineError)
-        case signalled(Int32)
+    private func acquire(_ client: SynclineClient, until signals: AsyncStream<Int32>) async throws -> (
+        Session, LockGrant
+    ) {
+        let request = Task {
+            let (ttl, label) = (try ttl.finite("--ttl"), Self.label(label, running: command[0]))
+            let session = try await client.openSession(ttl: ttl, label: label, namespace: namespace)
+            return try await closingOnError(session) {
+                (session, try await session.lock(name, mode: mode, wait: wait.wait, priority: priority))
+            }
+        }
+        guard let number = await Signals.cancel(request, on: signals) else { return try await request.value }
+        // The grant may have come at the same time as the signal.
+        _ = try? await request.value.0.close()
+        throw ExitCode(128 + number)
     }
 
-    private func acquire(_ client: SynclineClient, until signals: AsyncStream<Int32>) async -> Acquisition {
-        let label = label ?? "\(command[0]) (\(ProcessInfo.processInfo.hostName), pid \(getpid()))"
-        let (name, mode, wait, ttl) = (name, mode, wait.wait, ttl.duration ?? .seconds(10))
-        let (namespace, priority) = (namespace, priority)
-        return await withTaskGroup(of: Acquisition?.self) { group in
-            group.addTask {
-                do throws(SynclineError) {
-                    let session = try await client.openSession(
-                        ttl: ttl,
-                        label: Self.cut(label),
-                        namespace: namespace
-                    )
-                    do throws(SynclineError) {
-                        return .granted(
-                            session,
-                            try await session.lock(name, mode: mode, wait: wait, priority: priority)
-                        )
-                    } catch {
-                        _ = try? await session.close()
-                        throw error
-                    }
-                } catch {
-                    return .failed(error)
-                }
-            }
-            group.addTask {
-                for await number in signals { return .signalled(number) }
-                return nil
-            }
-            var outcome = Acquisition.failed(SynclineError(code: .cancelled, message: "interrupted"))
-            var isDecided = false
-            while let finished = await group.next() {
-                group.cancelAll()
-                guard let finished else { continue }
-                if case .granted(let session, _) = finished, isDecided { _ = try? await session.close() }
-                if !isDecided { outcome = finished }
-                isDecided = true
-            }
-            return outcome
+    private func closingOnError<Value>(_ session: Session, _ body: () async throws -> Value) async throws -> Value {
+        do {
+            return try await body()
+        } catch {
+            _ = try? await session.close()
+            throw error
         }
     }
 
-    /// At most 256 bytes, the limit of a label.
-    static func cut(_ label: String) -> String {
-        var label = Substring(label)
-        while label.utf8.count > 256 { label = label.dropLast() }
-        return String(label)
+    /// Returns the given label or a description of this process, cut to the 256 bytes that a label may have.
+    static func label(_ given: String? = nil, running program: String) -> String {
+        let process = ProcessInfo.processInfo
+        var label = given ?? "\(program) (\(process.hostName), pid \(process.processIdentifier))"
+        while label.utf8.count > 256 { label.removeLast() }
+        return label
     }
 
     private func finish(_ session: Session, _ status: Int32) async throws {
-        if !session.state.isLost {
-            do throws(SynclineError) {
-                try await session.close()
-            } catch {
-                Console.error(
-                    "the lock could not be given back and goes free when the session expires: \(error.message)"
-                )
-            }
+        do throws(SynclineError) {
+            if !session.state.isLost { try await session.close() }
+        } catch {
+            Console.error("the lock could not be released and becomes free when the session expires: \(error.message)")
         }
         if status != 0 { throw ExitCode(status) }
     }

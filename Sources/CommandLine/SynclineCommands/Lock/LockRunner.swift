@@ -25,8 +25,7 @@ struct LockRunner {
         do {
             child = try ChildProcess(ChildProcess.Launch(arguments: command, environment: environment, logPath: nil))
         } catch {
-            Console.error(error.message)
-            throw error.status
+            throw error.status.reporting(error.description)
         }
         let terminal = Terminal(child: child)
         terminal.handOver()

@@ -60,15 +60,9 @@ struct LockSupervision {
         case .inJeopardy(let remaining):
             guard !wasTold else { return [] }
             wasTold = true
-            let seconds = Double(remaining.components.seconds) + Double(remaining.components.attoseconds) / 1e18
-            let tenths = Int(seconds * 10)
-            return [
-                .say(
-                    "the cluster does not answer, and the lock is lost in \(tenths / 10).\(tenths % 10) s: "
-                        + "SIGTERM to the command"
-                ),
-                .signalGroup(SIGTERM),
-            ]
+            let seconds = (remaining / .milliseconds(100)).rounded(.down) / 10
+            let reason = "the cluster does not answer, and the lock will be lost in \(seconds) s"
+            return [.say("\(reason); sending SIGTERM to the command"), .signalGroup(SIGTERM)]
         case .lost(.closed): return []
         case .lost(.expired): return kill("the session is lost: no renewal was answered in time")
         case .lost(.ended(let reason)): return kill("the session is lost: \(reason)")

@@ -76,18 +76,11 @@ struct ConsumeRunner: Sendable {
     private func handle(_ message: QueueMessage, _ control: ConsumeControl) async {
         let child: ChildProcess
         do {
-            child = try ChildProcess(
-                ChildProcess.Launch(
-                    arguments: command,
-                    environment: ConsumePolicy.environment(environment, message),
-                    logPath: nil,
-                    input: message.body
-                )
-            )
+            let environment = ConsumePolicy.environment(environment, message)
+            child = try ChildProcess(.init(arguments: command, environment: environment, input: message.body))
         } catch {
             // No other message would fare better.
-            Console.error(error.message)
-            control.fail(error.status)
+            control.fail(error.status.reporting(error.description))
             messages.stop()
             await settle(message, .giveBack, control)
             return

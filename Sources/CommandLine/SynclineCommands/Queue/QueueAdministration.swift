@@ -2,59 +2,37 @@
 import ArgumentParser
 import SynclineClient
 
-struct QueueStatistics: AsyncParsableCommand {
+struct QueueStatistics: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "stats",
         abstract: "Show a queue's depth, totals, dwell times and settings."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
+    @OptionGroup var target: QueueArguments
 
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        try await connection.withQueue(name) { queue in
-            guard let stats = try await queue.stats() else {
-                throw SynclineError(code: .noQueue, message: "queue '\(name)' does not exist")
-            }
-            connection.report(connection.output == .table ? QueueTable.show(stats) : "", stats)
+    func run(queue: Queue) async throws {
+        guard let stats = try await queue.stats() else {
+            throw SynclineError(code: .noQueue, message: "queue '\(name)' does not exist")
         }
+        connection.report(QueueTable.show(stats), stats)
     }
 }
 
-struct QueueList: AsyncParsableCommand {
+struct QueueList: ClientSubcommand {
     static let configuration = CommandConfiguration(commandName: "list", abstract: "List queues with their depths.")
 
     @Option(help: "Only names that begin with it.")
     var prefix = ""
 
-    @Option(help: "At most so many.")
-    var limit = 1000
-
+    @OptionGroup var paging: Paging
     @OptionGroup var connection: ConnectionOptions
 
-    func validate() throws {
-        guard limit > 0 else { throw ValidationError("--limit must be at least 1") }
-    }
-
-    func run() async throws {
-        try await connection.withClient { client in
-            var found: [QueueStats] = []
-            var next = ""
-            repeat {
-                let (page, after) = try await client.listQueues(
-                    prefix: prefix,
-                    after: next,
-                    limit: min(limit - found.count, 1000)
-                )
-                found += page
-                next = after
-            } while !next.isEmpty && found.count < limit
-            guard connection.output == .table else { return Console.out(JSONText.encode(found)) }
-            Console.out(QueueTable.list(found))
-            if !next.isEmpty { Console.note("there are more: raise --limit or narrow with --prefix") }
+    func run(client: SynclineClient) async throws {
+        let (found, hasMore) = try await paging.collect(from: "") { after, count in
+            try await client.listQueues(prefix: prefix, after: after, limit: count)
         }
+        connection.report(QueueTable.list(found), found)
+        if hasMore, connection.output == .table { Paging.noteMore(filter: "--prefix") }
     }
 }
 
@@ -102,88 +80,68 @@ struct QueueSettingArguments: ParsableArguments {
     }
 }
 
-struct QueueDeclare: AsyncParsableCommand {
+struct QueueDeclare: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "declare",
         abstract: "Make a queue, or find that it is there as asked."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
-
     @OptionGroup var settings: QueueSettingArguments
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var target: QueueArguments
 
-    func run() async throws {
+    func run(queue: Queue) async throws {
         let options = try settings.options()
-        try await connection.withQueue(name) { queue in
-            try await queue.declare(options)
-            connection.report("\(name) is there", ["queue": name])
-        }
+        try await queue.declare(options)
+        connection.report("\(name) is there", ["queue": name])
     }
 }
 
-struct QueueUpdate: AsyncParsableCommand {
+struct QueueUpdate: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "update",
         abstract: "Change settings of a queue; those not named stay as they are."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
-
     @OptionGroup var settings: QueueSettingArguments
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var target: QueueArguments
 
-    func run() async throws {
+    func run(queue: Queue) async throws {
         let options = try settings.options()
         guard options != QueueOptions() else { throw ValidationError("name at least one setting to change") }
-        try await connection.withQueue(name) { queue in
-            try await queue.update(options)
-            connection.report("\(name) is changed", ["queue": name])
-        }
+        try await queue.update(options)
+        connection.report("\(name) is changed", ["queue": name])
     }
 }
 
-struct QueuePurge: AsyncParsableCommand {
+struct QueuePurge: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "purge",
         abstract: "Remove every message of a queue, whatever its state."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
+    @OptionGroup var target: QueueArguments
 
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        try await connection.withQueue(name) { queue in
-            let count = try await queue.purge()
-            connection.report("\(count) messages removed", ["messages": count])
-        }
+    func run(queue: Queue) async throws {
+        let count = try await queue.purge()
+        connection.report("\(count) messages removed", ["messages": count])
     }
 }
 
-struct QueueDelete: AsyncParsableCommand {
+struct QueueDelete: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "delete",
         abstract: "Remove a queue with all its messages."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
+    @OptionGroup var target: QueueArguments
 
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        try await connection.withQueue(name) { queue in
-            let count = try await queue.delete()
-            connection.report("\(name) is removed, with \(count) messages", ["messages": count])
-        }
+    func run(queue: Queue) async throws {
+        let count = try await queue.delete()
+        connection.report("\(name) is removed, with \(count) messages", ["messages": count])
     }
 }
 
-struct QueueRedrive: AsyncParsableCommand {
+struct QueueRedrive: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "redrive",
         abstract: "Put dead letters back to work, each into the queue it came from."
@@ -194,13 +152,10 @@ struct QueueRedrive: AsyncParsableCommand {
         case rejected
     }
 
-    @Argument(help: "The queue that has the dead letters.")
-    var name: String
-
-    @Option(help: ArgumentHelp("At most so many.", valueName: "n"))
+    @Option(help: .number("At most so many."))
     var count: Int?
 
-    @Option(help: ArgumentHelp("Messages a second.", valueName: "n"))
+    @Option(help: .number("Messages a second."))
     var rate: Int?
 
     @Option(help: ArgumentHelp("Into this queue instead.", valueName: "queue"))
@@ -212,62 +167,44 @@ struct QueueRedrive: AsyncParsableCommand {
     @Flag(help: "End the redrive under way.")
     var stop = false
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var target: QueueArguments
 
-    func run() async throws {
-        try await connection.withQueue(name) { queue in
-            let progress =
-                stop
-                ? try await queue.cancelRedrive()
-                : try await queue.redrive(
-                    count: count,
-                    rate: rate,
-                    to: to,
-                    cause: cause.map { DeadLetterCause(rawValue: $0.rawValue) }
-                )
-            let rest = progress.left > 0 ? ", \(progress.left) \(stop ? "left where they are" : "still to come")" : ""
-            connection.report("\(progress.moved) moved\(rest)", progress)
-        }
+    func run(queue: Queue) async throws {
+        let cause = cause.map { DeadLetterCause(rawValue: $0.rawValue) }
+        let progress =
+            try await stop ? queue.cancelRedrive() : queue.redrive(count: count, rate: rate, to: to, cause: cause)
+        let rest = progress.left > 0 ? ", \(progress.left) \(stop ? "left where they are" : "still to come")" : ""
+        connection.report("\(progress.moved) moved\(rest)", progress)
     }
 }
 
-struct QueuePause: AsyncParsableCommand {
+struct QueuePause: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "pause",
         abstract: "Refuse publishes to a queue, or deliver nothing from it."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
+    @OptionGroup var target: QueueArguments
 
     @Argument(help: "publish or consume.")
     var side: QueueSide
 
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        try await connection.withQueue(name) { queue in
-            try await queue.pause(side)
-            connection.report("\(side.rawValue) is paused", ["paused": side])
-        }
+    func run(queue: Queue) async throws {
+        try await queue.pause(side)
+        connection.report("\(side.rawValue) is paused", ["paused": side])
     }
 }
 
-struct QueueResume: AsyncParsableCommand {
+struct QueueResume: QueueSubcommand {
     static let configuration = CommandConfiguration(commandName: "resume", abstract: "End a pause.")
 
-    @Argument(help: "The queue's name.")
-    var name: String
+    @OptionGroup var target: QueueArguments
 
     @Argument(help: "publish or consume.")
     var side: QueueSide
 
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        try await connection.withQueue(name) { queue in
-            try await queue.resume(side)
-            connection.report("\(side.rawValue) goes on", ["resumed": side])
-        }
+    func run(queue: Queue) async throws {
+        try await queue.resume(side)
+        connection.report("\(side.rawValue) goes on", ["resumed": side])
     }
 }

@@ -3,13 +3,7 @@ import ArgumentParser
 import FoundationEssentials
 import SynclineClient
 
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
-
-struct QueueConsume: AsyncParsableCommand {
+struct QueueConsume: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "consume",
         abstract: "Run a command for each message, and settle the message by how the command ends.",
@@ -35,31 +29,28 @@ struct QueueConsume: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
-
-    @Option(help: ArgumentHelp("Commands that run at the same time.", valueName: "n"))
+    @Option(help: .number("Commands that run at the same time."))
     var parallel = 1
 
-    @Option(help: ArgumentHelp("End when no message has come for so long; by default never.", valueName: "time"))
+    @Option(help: .time("End when no message has come for so long; by default never."))
     var wait = TimeSpan(nil)
 
-    @Option(help: ArgumentHelp("End after so many messages.", valueName: "n"))
+    @Option(help: .number("End after so many messages."))
     var max: Int?
 
-    @Option(help: ArgumentHelp("How long each message is leased; by default as the queue is set.", valueName: "time"))
+    @Option(help: .time("How long each message is leased; by default as the queue is set."))
     var lease: TimeSpan?
 
-    @Option(help: ArgumentHelp("A failed message comes again after this, doubled each time.", valueName: "time"))
+    @Option(help: .time("A failed message comes again after this, doubled each time."))
     var retryDelay = TimeSpan(.seconds(1))
 
-    @Option(help: ArgumentHelp("The longest such delay.", valueName: "time"))
+    @Option(help: .time("The longest such delay."))
     var maxRetryDelay = TimeSpan(.seconds(300))
 
-    @Option(help: ArgumentHelp("Messages taken ahead; by default as many as --parallel.", valueName: "n"))
+    @Option(help: .number("Messages taken ahead; by default as many as --parallel."))
     var prefetch: Int?
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var target: QueueArguments
 
     @Argument(parsing: .postTerminator, help: "The command and its arguments, after --.")
     var command: [String] = []
@@ -70,28 +61,25 @@ struct QueueConsume: AsyncParsableCommand {
                 "no command to run; write it after --, as in: syncline queue consume \(name) -- ./handle"
             )
         }
-        guard (1...1000).contains(parallel) else { throw ValidationError("--parallel must be between 1 and 1000") }
-        guard max.map({ $0 > 0 }) ?? true else { throw ValidationError("--max must be at least 1") }
-        guard prefetch.map({ (1...1000).contains($0) }) ?? true else {
-            throw ValidationError("--prefetch must be between 1 and 1000")
-        }
+        try check("--parallel", parallel, in: 1...1000)
+        try check("--max", max, in: 1...Int.max)
+        try check("--prefetch", prefetch, in: 1...1000)
         _ = try (lease?.finite("--lease"), retryDelay.finite("--retry-delay"))
         _ = try maxRetryDelay.finite("--max-retry-delay")
     }
 
-    func run() async throws {
-        let signals = Signals.stream([SIGINT, SIGTERM, SIGHUP])
+    func run(queue: Queue) async throws {
+        let signals = Signals.terminations()
         var options = ConsumeOptions()
         options.prefetch = min(Swift.max(prefetch ?? parallel, parallel), max ?? 1000)
         options.lease = try lease?.finite("--lease")
-        options.label = LockCommand.cut("\(command[0]) (\(ProcessInfo.processInfo.hostName), pid \(getpid()))")
+        options.label = LockCommand.label(running: command[0])
         let policy = ConsumePolicy(
             retryDelay: try retryDelay.finite("--retry-delay"),
             maxRetryDelay: try maxRetryDelay.finite("--max-retry-delay")
         )
-        let client = try connection.client()
         let runner = ConsumeRunner(
-            messages: client.queue(name).messages(options),
+            messages: queue.messages(options),
             command: command,
             environment: ProcessInfo.processInfo.environment,
             policy: policy,
@@ -99,15 +87,9 @@ struct QueueConsume: AsyncParsableCommand {
             limit: max,
             idle: wait.duration
         )
-        do {
-            let outcome = try await runner.run(signals: signals)
-            Console.note(outcome.summary)
-            await client.close()
-            if outcome.status != 0 { throw ExitCode(outcome.status) }
-        } catch {
-            await client.close()
-            try await Failure.reporting { throw error }
-        }
+        let outcome = try await runner.run(signals: signals)
+        Console.note(outcome.summary)
+        if outcome.status != 0 { throw ExitCode(outcome.status) }
     }
 }
 

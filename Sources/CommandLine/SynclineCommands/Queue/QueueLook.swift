@@ -3,109 +3,89 @@ import ArgumentParser
 import FoundationEssentials
 import SynclineClient
 
-struct QueuePeek: AsyncParsableCommand {
+struct QueuePeek: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "peek",
         abstract: "Look at messages without taking them."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
-
     @Option(help: "ready, in-flight, delayed or dead.")
     var state: MessageState = .ready
 
-    @Option(help: ArgumentHelp("At most so many, 1–100.", valueName: "n"))
+    @Option(help: .number("At most so many, 1–100."))
     var count = 10
 
     @Option(help: ArgumentHelp("The last message of the page before: go on behind it.", valueName: "id"))
     var after: String?
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var target: QueueArguments
 
     func validate() throws {
-        guard (1...100).contains(count) else { throw ValidationError("--count must be between 1 and 100") }
+        try check("--count", count, in: 1...100)
     }
 
-    func run() async throws {
-        try await connection.withQueue(name) { queue in
-            let messages = try await queue.peek(state, count: count, after: after)
-            guard connection.output == .table else {
-                return Console.out(JSONText.encode(messages.map { MessageReport($0) }))
-            }
-            let rows = messages.map { message in
-                [
-                    message.id, message.state.rawValue, "\(message.failures)", message.key ?? "-", "\(message.bytes)",
-                    message.deadLetter.map { QueueTable.why($0) } ?? message.consumer ?? "-",
-                    message.body.map { QueueTable.body($0) } ?? "(gone)",
-                    QueueTable.age(message.ageMilliseconds.map { Int($0) }),
-                ]
-            }
-            Console.out(TextTable.render(["ID", "STATE", "FAILED", "KEY", "BYTES", "WHO OR WHY", "BODY", "AGE"], rows))
+    func run(queue: Queue) async throws {
+        let messages = try await queue.peek(state, count: count, after: after)
+        let rows = messages.map { message in
+            [
+                message.id, message.state.rawValue, "\(message.failures)", message.key ?? "-", "\(message.bytes)",
+                message.deadLetter.map { QueueTable.why($0) } ?? message.consumer ?? "-",
+                message.body.map { QueueTable.body($0) } ?? "(gone)",
+                QueueTable.age(message.ageMilliseconds.map { Int($0) }),
+            ]
         }
+        let headers = ["ID", "STATE", "FAILED", "KEY", "BYTES", "WHO OR WHY", "BODY", "AGE"]
+        connection.report(TextTable.render(headers, rows), messages.map { MessageReport($0) })
     }
 }
 
-struct QueueGet: AsyncParsableCommand {
+struct QueueGet: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "get",
         abstract: "Look at one message by its id, in any state."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
+    @Flag(help: "Print the body alone, as it is.")
+    var body = false
+
+    @OptionGroup var target: QueueArguments
 
     @Argument(help: "The message's id.")
     var id: String
 
-    @Flag(help: "Print the body alone, as it is.")
-    var body = false
-
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        try await connection.withQueue(name) { queue in
-            guard let message = try await queue.message(id) else {
-                Console.error("queue '\(name)' has no message \(id): it was settled, expired or removed")
-                throw ExitStatus.failure
-            }
-            if body {
-                Console.raw(message.body ?? [])
-            } else {
-                connection.report(QueueTable.show(message), MessageReport(message))
-            }
+    func run(queue: Queue) async throws {
+        guard let message = try await queue.message(id) else {
+            throw ExitStatus.failure.reporting(
+                "queue '\(name)' has no message \(id): it was settled, expired or removed"
+            )
+        }
+        if body {
+            Console.raw(message.body ?? [])
+        } else {
+            connection.report(QueueTable.show(message), MessageReport(message))
         }
     }
 }
 
-struct QueueCancel: AsyncParsableCommand {
+struct QueueCancel: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "cancel",
         abstract: "Remove one message that no consumer has, such as one that is scheduled."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
+    @OptionGroup var target: QueueArguments
 
     @Argument(help: "The message's id.")
     var id: String
 
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        try await connection.withQueue(name) { queue in
-            let outcome = try await queue.cancel(id)
-            if connection.output == .json { Console.out(JSONText.encode(["outcome": outcome])) }
-            switch outcome {
-            case .cancelled:
-                if connection.output == .table { Console.out("cancelled") }
-            case .notFound:
-                Console.error("queue '\(name)' has no message \(id)")
-                throw ExitStatus.failure
-            case .inFlight:
-                Console.error("a consumer has message \(id), so it was left alone")
-                throw ExitStatus.failure
-            }
+    func run(queue: Queue) async throws {
+        let outcome = try await queue.cancel(id)
+        if connection.output == .json { Console.out(JSONText.encode(["outcome": outcome])) }
+        switch outcome {
+        case .cancelled:
+            if connection.output == .table { Console.out("cancelled") }
+        case .notFound: throw ExitStatus.failure.reporting("queue '\(name)' has no message \(id)")
+        case .inFlight: throw ExitStatus.failure.reporting("a consumer has message \(id), so it was left alone")
         }
     }
 }
@@ -191,11 +171,7 @@ enum QueueTable {
     }
 
     private static func paused(_ queue: QueueStats) -> String {
-        switch (queue.isPublishPaused, queue.isConsumePaused) {
-        case (true, true): "publish, consume"
-        case (true, false): "publish"
-        case (false, true): "consume"
-        case (false, false): "-"
-        }
+        let sides = (queue.isPublishPaused ? ["publish"] : []) + (queue.isConsumePaused ? ["consume"] : [])
+        return sides.isEmpty ? "-" : sides.joined(separator: ", ")
     }
 }

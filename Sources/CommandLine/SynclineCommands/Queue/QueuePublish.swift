@@ -2,7 +2,7 @@
 import ArgumentParser
 import SynclineClient
 
-struct QueuePublish: AsyncParsableCommand {
+struct QueuePublish: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "publish",
         abstract: "Store messages in a queue; they are on disk at a majority of its nodes when this returns.",
@@ -21,28 +21,22 @@ struct QueuePublish: AsyncParsableCommand {
     /// Messages published together.
     static let batch = 256
 
-    @Argument(help: "The queue's name; it is made with defaults if there is none.")
-    var name: String
-
-    @Argument(help: "One message each, or - for standard input.")
-    var bodies: [String] = []
-
     @Flag(help: "Standard input holds one message per line.")
     var lines = false
 
     @Option(help: "Messages of one key are delivered in order, one at a time.")
     var key: String?
 
-    @Option(help: ArgumentHelp("Not to be delivered before: 500ms, 30s, 5m, 2h.", valueName: "time"))
+    @Option(help: .time("Not to be delivered before: 500ms, 30s, 5m, 2h."))
     var delay: TimeSpan?
 
     @Option(help: ArgumentHelp("Not to be delivered before this time, in milliseconds since 1970.", valueName: "ms"))
     var at: Int64?
 
-    @Option(help: ArgumentHelp("0–9; higher goes first.", valueName: "n"))
+    @Option(help: .number("0–9; higher goes first."))
     var priority = 0
 
-    @Option(help: ArgumentHelp("Dropped when nobody has taken it for so long.", valueName: "time"))
+    @Option(help: .time("Dropped when nobody has taken it for so long."))
     var ttl: TimeSpan?
 
     @Option(help: "Your own id: a second message with it is not stored within the queue's window.")
@@ -57,10 +51,13 @@ struct QueuePublish: AsyncParsableCommand {
     @Option(help: "Publish only while the token of this lock is its latest.")
     var lock: String?
 
-    @Option(help: ArgumentHelp("The lock's fencing token.", valueName: "n"))
+    @Option(help: .number("The lock's fencing token."))
     var token: UInt64?
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var target: QueueArguments
+
+    @Argument(help: "One message each, or - for standard input.")
+    var bodies: [String] = []
 
     func validate() throws {
         if lines, !bodies.isEmpty { throw ValidationError("give message bodies or --lines, not both") }
@@ -71,32 +68,30 @@ struct QueuePublish: AsyncParsableCommand {
         if id != nil, lines || bodies.count > 1 { throw ValidationError("--id is for a single message") }
         if delay != nil, at != nil { throw ValidationError("give --delay or --at, not both") }
         if (lock == nil) != (token == nil) { throw ValidationError("--lock and --token belong together") }
-        guard (0...9).contains(priority) else { throw ValidationError("--priority must be between 0 and 9") }
+        try check("--priority", priority, in: 0...9)
         _ = try (delay?.finite("--delay"), ttl?.finite("--ttl"))
     }
 
-    func run() async throws {
+    func run(queue: Queue) async throws {
         let pattern = try pattern()
-        try await connection.withQueue(name) { queue in
-            var report = PublishReport(unit: lines ? "line" : "message", keepsIDs: connection.output == .json)
-            do {
-                if lines {
-                    var input = InputLines()
-                    while case let batch = try input.next(upTo: Self.batch), !batch.isEmpty {
-                        try await publish(batch.map { ($0.number, $0.bytes) }, like: pattern, to: queue, &report)
-                    }
-                } else {
-                    let bodies = bodies == ["-"] ? [try StandardInput().all()] : bodies.map { Array($0.utf8) }
-                    let numbered = bodies.enumerated().map { ($0 + 1, $1) }
-                    try await publish(numbered, like: pattern, to: queue, &report)
+        var report = PublishReport(unit: lines ? "line" : "message", keepsIDs: connection.output == .json)
+        do {
+            if lines {
+                var input = InputLines()
+                while case let batch = try input.next(upTo: Self.batch), !batch.isEmpty {
+                    try await publish(batch.map { ($0.number, $0.bytes) }, like: pattern, to: queue, &report)
                 }
-            } catch {
-                if connection.output == .json, report.stored > 0 { Console.out(JSONText.encode(["ids": report.ids])) }
-                if let text = report.text { Console.error(text) }
-                throw error
+            } else {
+                let bodies = bodies == ["-"] ? [try StandardInput().all()] : bodies.map { Array($0.utf8) }
+                let numbered = bodies.enumerated().map { ($0 + 1, $1) }
+                try await publish(numbered, like: pattern, to: queue, &report)
             }
-            if connection.output == .json { Console.out(JSONText.encode(["ids": report.ids])) }
+        } catch {
+            if connection.output == .json, report.stored > 0 { Console.out(JSONText.encode(["ids": report.ids])) }
+            if let text = report.text { Console.error(text) }
+            throw error
         }
+        if connection.output == .json { Console.out(JSONText.encode(["ids": report.ids])) }
     }
 
     private func pattern() throws -> OutgoingMessage {

@@ -3,7 +3,7 @@ import ArgumentParser
 import FoundationEssentials
 import SynclineClient
 
-struct QueueReceive: AsyncParsableCommand {
+struct QueueReceive: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "receive",
         abstract: "Take messages on a lease and print them with their receipts.",
@@ -13,16 +13,13 @@ struct QueueReceive: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
-
-    @Option(help: ArgumentHelp("At most so many, 1–1024.", valueName: "n"))
+    @Option(help: .number("At most so many, 1–1024."))
     var count = 1
 
-    @Option(help: ArgumentHelp("How long to wait for the first: 0s, 30s, 5m, forever.", valueName: "time"))
+    @Option(help: .time("How long to wait for the first: 0s, 30s, 5m, forever."))
     var wait = TimeSpan(.zero)
 
-    @Option(help: ArgumentHelp("How long they are yours; by default as the queue is set.", valueName: "time"))
+    @Option(help: .time("How long they are yours; by default as the queue is set."))
     var lease: TimeSpan?
 
     @Flag(help: "Acknowledge what was printed: it is no more.")
@@ -31,27 +28,25 @@ struct QueueReceive: AsyncParsableCommand {
     @Flag(help: "Print the bodies alone, as they are, each followed by a line end.")
     var bodies = false
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var target: QueueArguments
 
     func validate() throws {
-        guard (1...1024).contains(count) else { throw ValidationError("--count must be between 1 and 1024") }
+        try check("--count", count, in: 1...1024)
         _ = try lease?.finite("--lease")
     }
 
-    func run() async throws {
+    func run(queue: Queue) async throws {
         let lease = try lease?.finite("--lease")
-        try await connection.withQueue(name) { queue in
-            let deadline = wait.duration.map { ContinuousClock.now + $0 }
-            var messages: [QueueMessage] = []
-            repeat {
-                // A wait without end is one of many, since a node waits for at most an hour.
-                let left = deadline.map { max(.zero, ContinuousClock.now.duration(to: $0)) } ?? .seconds(60)
-                messages = try await queue.receive(count: count, wait: min(left, .seconds(60)), lease: lease)
-            } while messages.isEmpty && deadline.map { ContinuousClock.now < $0 } ?? true
-            show(messages)
-            guard !messages.isEmpty else { throw ExitStatus.noMessage }
-            if ack { try await queue.ack(messages.map(\.receipt)) }
-        }
+        let deadline = wait.duration.map { ContinuousClock.now + $0 }
+        var messages: [QueueMessage] = []
+        repeat {
+            // A wait without end is one of many, since a node waits for at most an hour.
+            let left = deadline.map { max(.zero, ContinuousClock.now.duration(to: $0)) } ?? .seconds(60)
+            messages = try await queue.receive(count: count, wait: min(left, .seconds(60)), lease: lease)
+        } while messages.isEmpty && deadline.map { ContinuousClock.now < $0 } ?? true
+        show(messages)
+        guard !messages.isEmpty else { throw ExitStatus.noMessage }
+        if ack { try await queue.ack(messages.map(\.receipt)) }
     }
 
     private func show(_ messages: [QueueMessage]) {
@@ -62,19 +57,14 @@ struct QueueReceive: AsyncParsableCommand {
         } else if messages.isEmpty {
             Console.note("no message")
         } else {
-            let rows = messages.map { message in
-                [
-                    message.id, message.receipt, "\(message.attempt)", message.key ?? "-",
-                    QueueTable.body(message.body),
-                ]
-            }
+            let rows = messages.map { [$0.id, $0.receipt, "\($0.attempt)", $0.key ?? "-", QueueTable.body($0.body)] }
             Console.out(TextTable.render(["ID", "RECEIPT", "ATTEMPT", "KEY", "BODY"], rows))
         }
     }
 }
 
 /// A message for `--output json`, in the words of the HTTP API.
-struct MessageReport: Encodable {
+struct MessageReport: SnakeCaseReport {
     var id: String
     var receipt: String?
     var state: String?
@@ -89,10 +79,10 @@ struct MessageReport: Encodable {
     var publishedAt: Int64?
     var dueAt: Int64?
     var expiresAt: Int64?
-    var ageMilliseconds: Int64?
+    var ageMs: Int64?
     var headers: [String: String]
     var priority: Int
-    var leaseMilliseconds: Int64?
+    var leaseMs: Int64?
     var cause: String?
     var failures: Int?
     var returns: Int?
@@ -102,18 +92,6 @@ struct MessageReport: Encodable {
     var consumer: String?
     var deadLetter: DeadLetter?
 
-    enum CodingKeys: String, CodingKey {
-        case id, receipt, state, body, attempts, key, tenant, published, headers, priority, cause, failures, returns
-        case deliveries, due, expires, consumer
-        case bodyBase64 = "body_base64"
-        case publishedAt = "published_at"
-        case dueAt = "due_at"
-        case expiresAt = "expires_at"
-        case ageMilliseconds = "age_ms"
-        case leaseMilliseconds = "lease_ms"
-        case deadLetter = "dead_letter"
-    }
-
     init(_ message: QueueMessage) {
         id = message.id
         receipt = message.receipt
@@ -121,15 +99,13 @@ struct MessageReport: Encodable {
         key = message.key
         published = message.publishedMilliseconds
         publishedAt = message.publishedAt
-        ageMilliseconds = message.ageMilliseconds
+        ageMs = message.ageMilliseconds
         headers = Self.headers(message.headers)
         priority = message.priority
-        leaseMilliseconds =
-            message.lease.components.seconds * 1000
-            + message.lease.components.attoseconds / 1_000_000_000_000_000
+        leaseMs = message.lease.wholeMilliseconds
         cause = message.redeliveryCause?.rawValue
         deadLetter = message.deadLetter
-        (body, bodyBase64) = Self.body(message.body)
+        (body, bodyBase64) = JSONText.shown(message.body)
     }
 
     init(_ message: PeekedMessage) {
@@ -139,7 +115,7 @@ struct MessageReport: Encodable {
         tenant = message.tenant
         published = message.publishedMilliseconds
         publishedAt = message.publishedAt
-        ageMilliseconds = message.ageMilliseconds
+        ageMs = message.ageMilliseconds
         headers = Self.headers(message.headers)
         priority = message.priority
         failures = message.failures
@@ -151,12 +127,7 @@ struct MessageReport: Encodable {
         expiresAt = message.expiresAt
         consumer = message.consumer
         deadLetter = message.deadLetter
-        if let bytes = message.body { (body, bodyBase64) = Self.body(bytes) }
-    }
-
-    private static func body(_ bytes: [UInt8]) -> (String?, String?) {
-        if let text = String(validating: bytes, as: UTF8.self) { return (text, nil) }
-        return (nil, Data(bytes).base64EncodedString())
+        if let bytes = message.body { (body, bodyBase64) = JSONText.shown(bytes) }
     }
 
     private static func headers(_ headers: [QueueHeader]) -> [String: String] {

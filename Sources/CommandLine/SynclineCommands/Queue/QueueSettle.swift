@@ -2,24 +2,19 @@
 import ArgumentParser
 import SynclineClient
 
-/// What the commands take that settle deliveries.
+/// What the commands that settle deliveries take.
 struct ReceiptArguments: ParsableArguments {
-    @Argument(help: "The queue's name.")
-    var name: String
+    @OptionGroup var queue: QueueArguments
 
-    @Argument(help: "Receipts, as printed by receive.")
+    @Argument(help: "The receipts that receive printed.")
     var receipts: [String]
 
-    @OptionGroup var connection: ConnectionOptions
-
     func settle(_ done: String, _ body: (Queue) async throws -> Int) async throws {
-        try await connection.withQueue(name) { queue in
-            let count = try await body(queue)
+        try await Failure.reporting {
+            let count = try await queue.connection.client().closing { try await body($0.queue(queue.name)) }
             let gone = receipts.count - count
-            connection.report(
-                "\(count) \(done)" + (gone > 0 ? ", \(gone) no more there" : ""),
-                ["settled": count, "gone": gone]
-            )
+            let text = "\(done) \(counted(count, "message"))" + (gone > 0 ? "; \(gone) no longer existed" : "")
+            queue.connection.report(text, ["settled": count, "gone": gone])
         }
     }
 }
@@ -41,7 +36,7 @@ struct QueueNack: AsyncParsableCommand {
         abstract: "Report messages as failed: that counts as an attempt, and they come again or become dead letters."
     )
 
-    @Option(help: ArgumentHelp("They come again after: 500ms, 30s, 5m.", valueName: "time"))
+    @Option(help: .time("They come again after: 500ms, 30s, 5m."))
     var delay = TimeSpan(.zero)
 
     @Option(help: "Kept with a dead letter.")
@@ -61,7 +56,7 @@ struct QueueReturn: AsyncParsableCommand {
         abstract: "Give messages back unread, which does not count as an attempt."
     )
 
-    @Option(help: ArgumentHelp("They come again after: 500ms, 30s, 5m.", valueName: "time"))
+    @Option(help: .time("They come again after: 500ms, 30s, 5m."))
     var delay = TimeSpan(.zero)
 
     @OptionGroup var target: ReceiptArguments
@@ -88,28 +83,23 @@ struct QueueReject: AsyncParsableCommand {
     }
 }
 
-struct QueueExtend: AsyncParsableCommand {
+struct QueueExtend: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "extend",
         abstract: "Let the lease of a delivery run anew from now."
     )
 
-    @Argument(help: "The queue's name.")
-    var name: String
+    @Option(help: .time("1ms to 12h."))
+    var lease: TimeSpan
+
+    @OptionGroup var target: QueueArguments
 
     @Argument(help: "The receipt.")
     var receipt: String
 
-    @Option(help: ArgumentHelp("1ms to 12h.", valueName: "time"))
-    var lease: TimeSpan
-
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
+    func run(queue: Queue) async throws {
         let lease = try lease.finite("--lease")
-        try await connection.withQueue(name) { queue in
-            let isThere = try await queue.extend(receipt, lease: lease)
-            connection.report(isThere ? "extended" : "the message is no more there", ["extended": isThere])
-        }
+        let isThere = try await queue.extend(receipt, lease: lease)
+        connection.report(isThere ? "extended" : "the message is no more there", ["extended": isThere])
     }
 }

@@ -15,27 +15,27 @@ struct QueueTool: AsyncParsableCommand {
     )
 }
 
-extension ConnectionOptions {
-    /// Runs `body` with a queue for one command, and turns its failures into a message and a status.
-    func withQueue(_ name: String, _ body: (Queue) async throws -> Void) async throws {
-        try await withClient { try await body($0.queue(name)) }
-    }
+/// What every command for one queue takes.
+struct QueueArguments: ParsableArguments {
+    @Argument(help: "The name of the queue.")
+    var name: String
 
-    func withClient(_ body: (SynclineClient) async throws -> Void) async throws {
-        let client = try client()
-        do {
-            try await Failure.reporting { try await body(client) }
-        } catch {
-            await client.close()
-            throw error
-        }
-        await client.close()
-    }
+    @OptionGroup var connection: ConnectionOptions
+}
 
-    /// One line for people, or an object.
-    func report(_ text: String, _ object: some Encodable) {
-        Console.out(output == .json ? JSONText.encode(object) : text)
-    }
+/// A command for one queue.
+protocol QueueSubcommand: ClientSubcommand {
+    var target: QueueArguments { get }
+
+    func run(queue: Queue) async throws
+}
+
+extension QueueSubcommand {
+    var name: String { target.name }
+
+    var connection: ConnectionOptions { target.connection }
+
+    func run(client: SynclineClient) async throws { try await run(queue: client.queue(name)) }
 }
 
 extension TimeSpan {
@@ -47,11 +47,7 @@ extension TimeSpan {
 }
 
 extension MessageState: ExpressibleByArgument {
-    public init?(argument: String) {
-        let plain = argument.lowercased().filter { $0 != "-" && $0 != "_" }
-        guard let state = Self.allCases.first(where: { $0.rawValue.filter { $0 != "_" } == plain }) else { return nil }
-        self = state
-    }
+    public init?(argument: String) { self.init(word: argument) }
 }
 
 extension QueueSide: ExpressibleByArgument {}

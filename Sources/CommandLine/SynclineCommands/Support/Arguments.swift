@@ -29,7 +29,7 @@ struct TimeSpan: ExpressibleByArgument, Equatable, Sendable {
 
     var text: String {
         guard let duration else { return "forever" }
-        let milliseconds = duration.components.seconds * 1000 + duration.components.attoseconds / 1_000_000_000_000_000
+        let milliseconds = duration.wholeMilliseconds
         return milliseconds % 1000 == 0 ? "\(milliseconds / 1000)s" : "\(milliseconds)ms"
     }
 
@@ -40,6 +40,12 @@ struct TimeSpan: ExpressibleByArgument, Equatable, Sendable {
         case .some(let duration): .upTo(duration)
         }
     }
+}
+
+extension ArgumentHelp {
+    static func time(_ text: String) -> ArgumentHelp { ArgumentHelp(text, valueName: "time") }
+
+    static func number(_ text: String) -> ArgumentHelp { ArgumentHelp(text, valueName: "n") }
 }
 
 extension ParsableArguments {

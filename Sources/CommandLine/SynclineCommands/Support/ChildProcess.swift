@@ -15,11 +15,11 @@ enum ChildEvent: Sendable, Equatable {
     case stopped
 }
 
-struct SpawnError: Error {
+struct SpawnError: Error, CustomStringConvertible {
     let command: String
     let code: Int32
 
-    var message: String { "cannot run \(command): \(String(cString: strerror(code)))" }
+    var description: String { "cannot run \(command): \(String(cString: strerror(code)))" }
 
     /// As shells have it.
     var status: ExitStatus { code == ENOENT ? .commandNotFound : .cannotExecute }
@@ -57,6 +57,12 @@ final class ChildProcess: Sendable {
         hasExited.withLock { exited in
             if !exited { kill(-pid, number) }
         }
+    }
+
+    /// Sends SIGKILL and waits until the child is gone.
+    func killAndWait() async {
+        signalGroup(SIGKILL)
+        for await _ in events {}
     }
 
     private func watch(_ continuation: AsyncStream<ChildEvent>.Continuation) {
@@ -135,16 +141,9 @@ final class ChildProcess: Sendable {
         guard descriptor >= 0 else { throw SpawnError(command: command, code: errno) }
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         unlink(template)
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else {
-                let code = errno
-                close(descriptor)
-                throw SpawnError(command: command, code: code)
-            }
-            rest = rest.dropFirst(count)
+        guard Console.writeAll(bytes, to: descriptor) else {
+            defer { close(descriptor) }
+            throw SpawnError(command: command, code: errno)
         }
         lseek(descriptor, 0, SEEK_SET)
         return descriptor

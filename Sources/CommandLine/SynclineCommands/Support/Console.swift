@@ -9,13 +9,13 @@ import FoundationEssentials
 
 /// Standard output and error, and what they can show.
 enum Console {
-    static func out(_ text: String) { write(text + "\n", to: STDOUT_FILENO) }
+    static func out(_ text: String) { raw(text + "\n", to: STDOUT_FILENO) }
 
-    static func error(_ text: String) { write("syncline: \(text)\n", to: STDERR_FILENO) }
+    static func error(_ text: String) { raw("syncline: \(text)\n", to: STDERR_FILENO) }
 
-    static func note(_ text: String) { write(text + "\n", to: STDERR_FILENO) }
+    static func note(_ text: String) { raw(text + "\n", to: STDERR_FILENO) }
 
-    static func raw(_ text: String, to descriptor: Int32 = STDOUT_FILENO) { write(text, to: descriptor) }
+    static func raw(_ text: String, to descriptor: Int32 = STDOUT_FILENO) { writeAll(text.utf8, to: descriptor) }
 
     static var outIsTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
 
@@ -35,25 +35,19 @@ enum Console {
     }
 
     /// Bytes that need not be text.
-    static func raw(_ bytes: [UInt8]) { bytes.withUnsafeBytes { write($0, to: STDOUT_FILENO) } }
+    static func raw(_ bytes: [UInt8]) { writeAll(bytes, to: STDOUT_FILENO) }
 
-    private static func write(_ text: String, to descriptor: Int32) {
-        var text = text
-        text.withUTF8 { write(UnsafeRawBufferPointer($0), to: descriptor) }
-    }
-
-    private static func write(_ bytes: UnsafeRawBufferPointer, to descriptor: Int32) {
-        var rest = bytes
+    /// Returns false, with `errno` set, if not all bytes could be written.
+    @discardableResult
+    static func writeAll(_ bytes: some Sequence<UInt8>, to descriptor: Int32) -> Bool {
+        var rest = Array(bytes)[...]
         while !rest.isEmpty {
-            #if canImport(Glibc)
-                let count = Glibc.write(descriptor, rest.baseAddress, rest.count)
-            #else
-                let count = Musl.write(descriptor, rest.baseAddress, rest.count)
-            #endif
+            let count = rest.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
             if count < 0, errno == EINTR || errno == EAGAIN { continue }
-            guard count > 0 else { return }
-            rest = UnsafeRawBufferPointer(rebasing: rest[count...])
+            guard count > 0 else { return false }
+            rest = rest.dropFirst(count)
         }
+        return true
     }
 }
 
@@ -102,6 +96,12 @@ protocol SnakeCaseReport: Encodable, Sendable {}
 extension Array: SnakeCaseReport where Element: SnakeCaseReport {}
 
 enum JSONText {
+    /// Returns the bytes as text if they are UTF-8, and otherwise in base 64.
+    static func shown(_ bytes: [UInt8]) -> (text: String?, base64: String?) {
+        if let text = String(validating: bytes, as: UTF8.self) { return (text, nil) }
+        return (nil, Data(bytes).base64EncodedString())
+    }
+
     static func encode(_ value: some Encodable) -> String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]

@@ -7,21 +7,15 @@ import SynclineClient
 enum ExitStatus: Int32, Error, CaseIterable {
     case success = 0
     case failure = 1
-    /// The command line is wrong (EX_USAGE of sysexits.h).
+    /// This is EX_USAGE of sysexits.h.
     case usage = 64
-    /// The lock was not to be had in time, or its request was a deadlock's victim.
     case notAcquired = 121
-    /// The session was lost, and with it the lock.
     case lost = 122
-    /// No node could be reached, or no leader with a quorum.
     case unreachable = 123
-    /// `syncline queue receive` found no message in time.
     case noMessage = 124
-    /// `syncline cache` found no such key, or not what its condition wants.
     case noKey = 125
-    /// `syncline lock` or `queue consume` found the command but could not run it, as shells say it.
+    /// Shells use these two in the same way.
     case cannotExecute = 126
-    /// `syncline lock` or `queue consume` did not find the command, as shells say it.
     case commandNotFound = 127
 
     var meaning: String {
@@ -37,6 +31,12 @@ enum ExitStatus: Int32, Error, CaseIterable {
         case .cannotExecute: "lock, queue consume: the command cannot be executed"
         case .commandNotFound: "lock, queue consume: the command was not found"
         }
+    }
+
+    /// Prints an error message and returns this status for the caller to throw.
+    func reporting(_ message: String) -> ExitStatus {
+        Console.error(message)
+        return self
     }
 
     /// For `syncline --help`.
@@ -55,14 +55,12 @@ enum Failure {
         do {
             try await body()
         } catch let error as SynclineError {
-            Console.error(text(error))
-            throw status(error)
+            throw status(error).reporting(text(error))
         } catch let error as HTTPError {
             Console.error("\(error.message)\n  → \(error.remedy)")
             throw error.isUnreachable ? ExitStatus.unreachable : .failure
         } catch let error as InputError {
-            Console.error("\(error)")
-            throw ExitStatus.failure
+            throw ExitStatus.failure.reporting("\(error)")
         }
     }
 

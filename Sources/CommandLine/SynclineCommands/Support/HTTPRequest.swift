@@ -6,7 +6,7 @@ import SynclineClient
 
 struct HTTPError: Error, Equatable {
     var message: String
-    var remedy: String
+    var remedy = ""
     var isUnreachable = false
 }
 
@@ -34,15 +34,18 @@ enum HTTPRequest {
     /// Asks each address in turn until one answers.
     static func send(
         _ path: String,
-        method: String = "GET",
         body: String? = nil,
         to addresses: [Endpoint],
         timeout: Duration = .seconds(5)
     ) async throws(HTTPError) -> HTTPResponse {
         var failures: [String] = []
         for address in addresses {
+            var head = ["\(body == nil ? "GET" : "POST") \(path) HTTP/1.1", "Host: \(address)"]
+            head += ["Connection: close", "Accept: application/json"]
+            if let body { head += ["Content-Type: application/json", "Content-Length: \(body.utf8.count)"] }
+            let request = (head + ["", body ?? ""]).joined(separator: "\r\n")
             do {
-                return try await exchange(method, path, body, with: address, timeout: timeout)
+                return try await exchange(request, with: address, timeout: timeout)
             } catch {
                 failures.append("\(address): \((error as? HTTPError)?.message ?? ConnectionCause.text(error))")
             }
@@ -54,38 +57,24 @@ enum HTTPRequest {
         )
     }
 
-    private static func exchange(
-        _ method: String,
-        _ path: String,
-        _ body: String?,
-        with address: Endpoint,
-        timeout: Duration
-    ) async throws -> HTTPResponse {
-        let group = MultiThreadedEventLoopGroup.singleton
-        let loop = group.next()
+    private static func exchange(_ request: String, with address: Endpoint, timeout: Duration) async throws
+        -> HTTPResponse
+    {
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
         let answer = loop.makePromise(of: HTTPResponse.self)
         let channel: any Channel
         do {
-            channel = try await ClientBootstrap(group: loop)
-                .connectTimeout(TimeAmount(timeout))
-                .channelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        try channel.pipeline.syncOperations.addHandler(HTTPAnswerHandler(answer))
-                    }
-                }
-                .connect(host: address.host, port: address.port).get()
+            channel = try await address.connect(on: loop, timeout: timeout) { _ in HTTPAnswerHandler(answer) }
         } catch {
             answer.fail(error)
             throw error
         }
         let timer = loop.scheduleTask(in: TimeAmount(timeout)) {
-            answer.fail(HTTPError(message: "no answer in time", remedy: ""))
+            answer.fail(HTTPError(message: "no answer in time"))
             channel.close(promise: nil)
         }
         defer { timer.cancel() }
-        var head = "\(method) \(path) HTTP/1.1\r\nHost: \(address)\r\nConnection: close\r\nAccept: application/json\r\n"
-        if let body { head += "Content-Type: application/json\r\nContent-Length: \(body.utf8.count)\r\n" }
-        try await channel.writeAndFlush(ByteBuffer(string: head + "\r\n" + (body ?? "")))
+        try await channel.writeAndFlush(ByteBuffer(string: request))
         return try await answer.futureResult.get()
     }
 }
@@ -102,7 +91,7 @@ private final class HTTPAnswerHandler: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         collected.writeImmutableBuffer(unwrapInboundIn(data))
         if collected.readableBytes > HTTPRequest.maximumBytes {
-            answer.fail(HTTPError(message: "the answer is too large", remedy: ""))
+            answer.fail(HTTPError(message: "the answer is too large"))
             context.close(promise: nil)
         } else if let response = HTTPAnswer.parse(collected, isComplete: false) {
             answer.succeed(response)
@@ -114,7 +103,7 @@ private final class HTTPAnswerHandler: ChannelInboundHandler {
         if let response = HTTPAnswer.parse(collected, isComplete: true) {
             answer.succeed(response)
         } else {
-            answer.fail(HTTPError(message: "this is not an HTTP port, or it closed the connection", remedy: ""))
+            answer.fail(HTTPError(message: "this is not an HTTP port, or it closed the connection"))
         }
         context.fireChannelInactive()
     }

@@ -1,22 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
+import ArgumentParser
 
-/// Lists that nodes give out page by page.
-enum Paging {
-    /// Asks for pages until there is no more, or `limit` entries are there.
+/// The limit of a list that nodes return page by page.
+struct Paging: ParsableArguments {
+    @Option(help: .number("List at most this many entries."))
+    var limit = 1000
+
+    func validate() throws { try check("--limit", limit, in: 1...Int.max) }
+
+    /// Asks for pages until the list ends or the limit is reached.
     ///
-    /// - Parameter page: is given the cursor and how many entries are wanted at most, and returns them with the cursor
-    ///   of the next one; 0 is the first page's, and comes with the last.
-    static func collect<Entry, Failure: Error>(
-        limit: Int,
-        _ page: (_ cursor: UInt64, _ count: Int) async throws(Failure) -> ([Entry], UInt64)
-    ) async throws(Failure) -> (entries: [Entry], hasMore: Bool) {
+    /// - Parameters:
+    ///   - first: the cursor of the first page, which also comes back with the last one.
+    ///   - page: takes a cursor and the number of entries wanted, and returns entries and the next cursor.
+    func collect<Entry, Cursor: Equatable>(
+        from first: Cursor,
+        _ page: (Cursor, Int) async throws -> ([Entry], Cursor)
+    ) async rethrows -> (entries: [Entry], hasMore: Bool) {
         var found: [Entry] = []
-        var cursor: UInt64 = 0
+        var cursor = first
         repeat {
             let (entries, next) = try await page(cursor, min(limit - found.count, 1000))
             found += entries
             cursor = next
-        } while cursor != 0 && found.count < limit
-        return (found, cursor != 0)
+        } while cursor != first && found.count < limit
+        return (Array(found.prefix(limit)), cursor != first || found.count > limit)
+    }
+
+    static func noteMore(filter: String? = nil) {
+        Console.note("there are more entries; raise --limit" + (filter.map { " or narrow the list with \($0)" } ?? ""))
     }
 }

@@ -9,6 +9,9 @@ import Dispatch
 
 /// Signals as values, instead of handlers that may hardly do anything.
 enum Signals {
+    /// Reports the signals that ask a program to end.
+    static func terminations() -> AsyncStream<Int32> { stream([SIGINT, SIGTERM, SIGHUP]) }
+
     static func ignoreBrokenPipes() { ignore(SIGPIPE) }
 
     static func ignore(_ number: Int32) { signal(number, SIG_IGN) }
@@ -34,6 +37,17 @@ enum Signals {
             for source in sources { source.source.cancel() }
         }
         return stream
+    }
+
+    /// Waits for `task` to end. If a signal comes first, this cancels the task and returns the signal's number.
+    static func cancel<Value>(_ task: Task<Value, any Error>, on signals: AsyncStream<Int32>) async -> Int32? {
+        let listener = Task {
+            defer { task.cancel() }
+            return await signals.first { _ in true }
+        }
+        _ = await task.result
+        listener.cancel()
+        return await listener.value
     }
 
     /// Dispatch sources are safe to cancel from any thread; their type does not say so on every platform.

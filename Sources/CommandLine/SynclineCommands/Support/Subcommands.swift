@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+import ArgumentParser
+import SynclineClient
+
+/// A command that works through a client. Its failures become a message and an exit status.
+protocol ClientSubcommand: AsyncParsableCommand {
+    var connection: ConnectionOptions { get }
+
+    func run(client: SynclineClient) async throws
+}
+
+extension ClientSubcommand {
+    func run() async throws {
+        try await Failure.reporting { try await connection.client().closing(after: run(client:)) }
+    }
+}
+
+extension ConnectionOptions {
+    /// Prints the text or, with `--output json`, the object.
+    func report(_ text: @autoclosure () -> String, _ object: some Encodable) {
+        Console.out(output == .json ? JSONText.encode(object) : text())
+    }
+
+    /// Prints a table with a row for each entry or, with `--output json`, the entries themselves.
+    func report<Entry: Encodable>(_ entries: [Entry], headers: [String], row: (Entry) -> [String]) {
+        report(TextTable.render(headers, entries.map(row)), entries)
+    }
+}
