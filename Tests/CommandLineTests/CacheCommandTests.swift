@@ -130,7 +130,7 @@ struct CacheCommandTests {
         }
         #expect(sent == ["DEL a", "DEL b", "DEL c", "DEL d"] && error as? Status == .failure)
         let report = CacheRemovalReport(removed: 2, unknown: ["b"], notDone: ["c"])
-        #expect(report.text(of: 4) == "removed 2 of 4\nperhaps removed: b\nnot done: c")
+        #expect(report.text(of: 4) == "removed 2 of 4\npossibly removed: b\nnot done: c")
         let (flushed, failure) = try await run(["flush", "--all"]) { _ in .error("PARTLYDONE no answer from n2") }
         #expect(flushed == ["CACHE.FLUSH ALL"] && failure as? Status == .failure)
     }

@@ -89,7 +89,7 @@ struct InputTests {
         #expect(report.ids == ["7-1", "7-2", "7-3", "7-6", "7-8"])
         #expect(
             report.text
-                == "messages stored: 5; not stored: lines 4–5, 7; perhaps stored: line 9; nothing was tried after "
+                == "messages stored: 5; not stored: lines 4–5, 7; possibly stored: line 9; nothing was tried after "
                 + "line 9"
         )
     }

@@ -4,7 +4,7 @@ import RESP
 
 /// Whether a command may be sent again when it is not known if the first sending was carried out.
 enum Repeatable: Sendable {
-    /// A read, or a change that carries an identity which makes a second sending harmless.
+    /// The command is a read, or a change whose identity makes a second attempt harmless.
     case yes
     case no
 }
@@ -12,15 +12,15 @@ enum Repeatable: Sendable {
 /// An answer with the moments that leases are counted from.
 struct TimedReply: Sendable {
     let value: RESPValue
-    /// Before the first sending of the command.
+    /// The moment before the command was first sent.
     let firstSent: ContinuousClock.Instant
-    /// Before the sending that was answered.
+    /// The moment before the attempt that was answered.
     let lastSent: ContinuousClock.Instant
 }
 
 /// One pipelined connection for commands that are answered at once, moved to another node when it breaks.
 ///
-/// Not for commands that wait: answers come in order, and one wait would hold up everything behind it.
+/// Commands that wait must not use it: answers come in order, so one wait would hold up everything behind it.
 actor CommandChannel {
     private let selector: EndpointSelector
     private let configuration: SynclineClient.Configuration
@@ -120,7 +120,7 @@ actor CommandChannel {
         connection = nil
     }
 
-    /// A connection for the next attempt, after a pause when one has failed before.
+    /// Returns a connection for the next attempt, after a pause if an earlier one failed.
     private func readyConnection(
         round: Int,
         deadline: ContinuousClock.Instant,
@@ -133,7 +133,7 @@ actor CommandChannel {
         return try await connect(deadline: deadline)
     }
 
-    /// The connection in use; callers that find none share one attempt to make one.
+    /// Returns the current connection. Callers that find none share one attempt to make one.
     private func connect(deadline: ContinuousClock.Instant) async throws(SynclineError) -> Connection {
         while true {
             guard !isClosed else { throw .clientClosed }
@@ -163,7 +163,7 @@ actor CommandChannel {
 }
 
 extension SynclineError {
-    /// A node's error line: its first word is the code.
+    /// Parses a node's error line, whose first word is the code.
     init(serverText: String) {
         let parts = serverText.split(separator: " ", maxSplits: 1)
         let code = Code(rawValue: parts.first.map(String.init) ?? "ERR")
@@ -176,18 +176,18 @@ extension SynclineError {
         )
     }
 
-    /// Worth another try, perhaps at another node.
+    /// Whether the request is worth another try, perhaps at another node.
     var isTransient: Bool { [.unavailable, .unknownOutcome, .busy].contains(code) }
 
-    /// Says what became of a request that has failed like this, when an earlier sending of it may have been carried
-    /// out: that is unknown, unless this is an answer to the request itself. That its number is forgotten is none, nor
-    /// is what the sending before may have brought about itself.
+    /// Makes the outcome unknown if an earlier attempt may have been carried out, unless this error is a verdict on
+    /// the request. A forgotten sequence number is no verdict, nor is a refusal that the earlier attempt may have
+    /// caused.
     func after(unknownSending isUnknown: Bool, doubtful: Code? = nil) -> SynclineError {
         guard isUnknown, outcome == .notDone, !isVerdict || code == doubtful else { return self }
         return SynclineError(code: code, message: message, outcome: .unknown, cycle: cycle)
     }
 
-    /// A node has decided on the request.
+    /// Whether a node has decided on the request.
     private var isVerdict: Bool {
         !isTransient && ![.timeout, .unreachable, .cancelled, .closed, .staleSequence].contains(code)
     }

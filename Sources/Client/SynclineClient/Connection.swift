@@ -116,7 +116,7 @@ final class ReplyHandler: ChannelDuplexHandler {
             let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
             return context.eventLoop.scheduleTask(in: timeout) {
                 let (handler, context) = bound.value
-                handler.fail("no answer in time", context: context)
+                handler.fail("the node did not answer in time", context: context)
             }
         }
         pending.append((exchange.promise, timer))
@@ -132,7 +132,7 @@ final class ReplyHandler: ChannelDuplexHandler {
                     continue
                 }
                 guard let (promise, timer) = pending.popFirst() else {
-                    return fail("an answer came that nobody had asked for", context: context)
+                    return fail("the node sent an answer without a request", context: context)
                 }
                 timer?.cancel()
                 promise.succeed(value)
@@ -180,8 +180,8 @@ package enum ConnectionCause {
         case let error as IOError: return String(cString: strerror(error.errnoCode))
         case let error as NIOConnectionError:
             if let dns = error.dnsAError ?? error.dnsAAAAError, error.connectionErrors.isEmpty { return "\(dns)" }
-            return error.connectionErrors.first.map { text($0.error) } ?? "no address found"
-        case ChannelError.connectTimeout: return "no answer in time"
+            return error.connectionErrors.first.map { text($0.error) } ?? "no address was found"
+        case ChannelError.connectTimeout: return "the node did not answer in time"
         case ChannelError.ioOnClosedChannel, ChannelError.alreadyClosed: return "it was closed"
         case let error as ConnectionFailure: return error.message
         default: return "\(error)"

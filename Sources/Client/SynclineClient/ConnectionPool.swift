@@ -24,7 +24,7 @@ final class ConnectionPool: Sendable {
         let idle = try state.withLock { state throws(SynclineError) -> Connection? in
             guard !state.isClosed else { throw .clientClosed }
             guard state.inUse < limit else {
-                throw SynclineError(code: .busy, message: "\(limit) requests of this client wait already")
+                throw SynclineError(code: .busy, message: "\(limit) requests of this client are already waiting")
             }
             state.inUse += 1
             while let connection = state.idle.popLast() {

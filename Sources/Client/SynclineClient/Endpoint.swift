@@ -4,7 +4,7 @@
 public struct Endpoint: Sendable, Hashable, CustomStringConvertible {
     /// A name or a numeric address.
     public let host: String
-    /// 1–65535.
+    /// The port, from 1 to 65535.
     public let port: Int
 
     public init(host: String, port: Int) {
@@ -15,7 +15,7 @@ public struct Endpoint: Sendable, Hashable, CustomStringConvertible {
     /// The port nodes listen on for clients unless they are told otherwise.
     public static let defaultPort = 7700
 
-    /// Reads `host:port`, `[ipv6]:port`, or a host alone, which means port 7700. Nil for anything else.
+    /// Parses `host:port`, `[ipv6]:port`, or a host alone, which means port 7700. Returns nil for anything else.
     public init?(_ text: String) {
         var host = Substring(text)
         var port = Self.defaultPort

@@ -43,7 +43,7 @@ final class EndpointSelector: Sendable {
             let isHopeless = isRefused && configuration.refusalTimeout.map { began.duration(to: .now) >= $0 } ?? false
             guard remaining > .zero, !isHopeless else {
                 let names = endpoints.map(\.description).joined(separator: ", ")
-                throw SynclineError(code: .unreachable, message: "no node answers at \(names); last: \(lastMessage)")
+                throw SynclineError(code: .unreachable, message: "no node answers at \(names) (\(lastMessage))")
             }
             let endpoint = current.withLock { endpoints[$0] }
             do throws(ConnectionFailure) {

@@ -2,35 +2,35 @@
 
 /// How a lock is held.
 ///
-/// Shared goes with shared and update; update goes with shared only; exclusive goes with nothing.
+/// Shared is compatible with shared and update, update only with shared, and exclusive with nothing.
 public enum LockMode: String, Sendable, Hashable, Codable, CaseIterable {
-    /// For readers.
+    /// Readers use this mode.
     case shared
-    /// For a reader who may want to write: it converts to exclusive without the deadlock of two upgrading readers.
+    /// A reader that may want to write uses this mode. It converts to exclusive without an upgrade deadlock.
     case update
-    /// For a writer.
+    /// A writer uses this mode.
     case exclusive
 }
 
 /// How long to wait for something that others hold.
 public enum LockWait: Sendable, Hashable {
-    /// Not at all: have it now or not.
+    /// The request does not wait.
     case none
-    /// At most so long. Counted in whole milliseconds.
+    /// The request waits at most this long, counted in whole milliseconds.
     case upTo(Duration)
-    /// As long as the session lives.
+    /// The request waits as long as the session lives.
     case forever
 }
 
 /// A lock that was granted.
 public struct LockGrant: Sendable, Hashable {
     public let name: String
-    /// The mode asked for. A session that acquires again what it holds in a stronger mode keeps that one;
-    /// ``SynclineClient/lockInfo(_:namespace:)`` tells it.
+    /// The requested mode. A session that already holds the lock in a stronger mode keeps that mode, which
+    /// ``SynclineClient/lockInfo(_:namespace:)`` reports.
     public let mode: LockMode
-    /// The fencing token: it rises with every grant of this lock and is never used twice. Hand it on with every write
-    /// to what the lock protects, and let that refuse a token lower than the highest it has seen: a paused process
-    /// cannot know that it has lost its lock.
+    /// The fencing token, which rises with every grant of this lock and is never reused. Send it with every write to
+    /// the protected resource, and have the resource refuse a token lower than the highest it has seen. A paused
+    /// process cannot know that it has lost its lock.
     public let token: UInt64
     /// The id of the session that holds it.
     public let session: String
@@ -47,7 +47,7 @@ public struct LockGrant: Sendable, Hashable {
 public struct SemaphoreGrant: Sendable, Hashable {
     public let name: String
     public let permits: Int
-    /// As ``LockGrant/token``.
+    /// The fencing token; see ``LockGrant/token``.
     public let token: UInt64
     public let session: String
 
@@ -59,13 +59,13 @@ public struct SemaphoreGrant: Sendable, Hashable {
     }
 }
 
-/// Who leads an election.
+/// The leader of an election.
 public struct ElectionLeader: Sendable, Hashable {
     public let name: String
     public let session: String
     /// What the leader announced when it campaigned.
     public let value: [UInt8]
-    /// As ``LockGrant/token``.
+    /// The fencing token; see ``LockGrant/token``.
     public let token: UInt64
 
     public init(name: String, session: String, value: [UInt8], token: UInt64) {
@@ -84,22 +84,22 @@ public struct LockHolder: Sendable, Hashable, Codable {
     public let token: UInt64
     /// How often it was acquired (locks), or how many permits are held (semaphores).
     public let count: UInt64
-    /// Since the grant, in milliseconds of cluster time.
+    /// The time since the grant, in milliseconds of cluster time.
     public let ageMilliseconds: UInt64
 }
 
-/// A request in a waiting line.
+/// A request in a wait queue.
 public struct LockWaiter: Sendable, Hashable, Codable {
     public let session: String
     public let label: String
     public let mode: LockMode
-    /// It holds the lock already and waits for another mode; such requests go first.
+    /// Whether the session already holds the lock and waits for another mode. Such requests are served first.
     public let isConversion: Bool
-    /// Since it began to wait, in milliseconds of cluster time.
+    /// How long the request has waited, in milliseconds of cluster time.
     public let ageMilliseconds: UInt64
 }
 
-/// A lock, semaphore or election, with who holds it and who waits, in the order they will be served.
+/// A lock, semaphore or election with its holders, and with its waiters in the order in which they will be served.
 public struct LockInfo: Sendable, Hashable, Codable {
     public enum Kind: String, Sendable, Hashable, Codable {
         case lock
@@ -110,19 +110,19 @@ public struct LockInfo: Sendable, Hashable, Codable {
     public let name: String
     public let namespace: String
     public let kind: Kind
-    /// A semaphore's size; 1 otherwise.
+    /// The size of a semaphore, or 1 for a lock or election.
     public let limit: UInt64
-    /// The first of them: at most 16 in a list, more when one lock is asked for.
+    /// The first holders. A list includes at most 16, and a query for one lock includes more.
     public let holders: [LockHolder]
-    /// All of them, listed or not.
+    /// The total number, including those that are not listed.
     public let holderCount: UInt64
-    /// The next in line: at most 16 in a list, more when one lock is asked for.
+    /// The first waiters. A list includes at most 16, and a query for one lock includes more.
     public let waiters: [LockWaiter]
-    /// All of them, listed or not.
+    /// The total number, including those that are not listed.
     public let waiterCount: UInt64
-    /// True while a lock-delay keeps it from being granted after its holder's session expired.
+    /// Whether a lock-delay prevents grants because the holder's session expired.
     public let isDelayed: Bool
-    /// What an election's leader announced when it campaigned; nil for locks and semaphores.
+    /// What an election's leader announced when it campaigned, or nil for locks and semaphores.
     public let value: [UInt8]?
 }
 
@@ -132,13 +132,13 @@ public struct SessionInfo: Sendable, Hashable, Codable {
     public let label: String
     public let owner: String
     public let ttlMilliseconds: UInt64
-    /// Until it expires unless it is renewed; nil when the cluster did not tell.
+    /// The time until the session expires unless it is renewed, or nil if the cluster did not report it.
     public let remainingMilliseconds: UInt64?
     public let ageMilliseconds: UInt64
-    /// Names it holds, the first of them.
+    /// The first of the names that the session holds.
     public let held: [String]
-    /// How many it holds, listed or not.
+    /// The number of names that the session holds, including those that are not listed.
     public let heldCount: UInt64
-    /// Names it waits for.
+    /// The names that the session waits for.
     public let waiting: [String]
 }

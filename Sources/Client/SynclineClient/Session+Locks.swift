@@ -2,18 +2,18 @@
 import RESP
 
 extension Session {
-    /// Acquires a lock, waiting in line for it if others hold it.
+    /// Acquires a lock, and joins its wait queue if others hold it.
     ///
-    /// A session that holds the lock in this mode already gets it again at once; it must then release it as often.
-    /// Cancelling the task that waits takes it out of the line, and nothing is held afterwards.
+    /// A session that already holds the lock in this mode gets it again immediately, and must release it once for each
+    /// grant. Cancelling the waiting task removes the request from the wait queue, and nothing is held afterwards.
     ///
     /// - Parameters:
     ///   - name: at most 512 bytes of UTF-8.
-    ///   - mode: ``LockMode/exclusive`` unless said otherwise.
-    ///   - wait: 30 seconds unless said otherwise.
-    ///   - priority: when requests block each other in a circle, the lowest priority is the victim, then the youngest.
-    /// - Throws: ``SynclineError`` with ``SynclineError/Code/notAcquired`` when it was not to be had in time,
-    ///   ``SynclineError/Code/deadlock`` for the victim of a deadlock, and others.
+    ///   - mode: the mode in which to hold the lock.
+    ///   - wait: how long to wait for the lock.
+    ///   - priority: in a deadlock, the victim is the youngest of the requests with the lowest priority.
+    /// - Throws: ``SynclineError``, with ``SynclineError/Code/notAcquired`` if the lock was not granted in time and
+    ///   with ``SynclineError/Code/deadlock`` if the request was the victim of a deadlock.
     public func lock(
         _ name: String,
         mode: LockMode = .exclusive,
@@ -61,11 +61,11 @@ extension Session {
         }
     }
 
-    /// Changes the mode of a lock that this session holds, without letting it go in between.
+    /// Changes the mode of a lock that this session holds, without releasing it in between.
     ///
-    /// A weaker mode is had at once. A stronger one waits for the other holders; of two shared holders that both want
-    /// to become exclusive the second is refused as a deadlock (use ``LockMode/update`` to avoid that).
-    /// A cancelled conversion that was granted all the same is reported with the outcome `done`.
+    /// A weaker mode is granted immediately, and a stronger one waits for the other holders. If two shared holders both
+    /// ask for exclusive, the second is refused as a deadlock, which ``LockMode/update`` avoids. If a cancelled
+    /// conversion was granted anyway, the error has the outcome `done`.
     public func convert(
         _ name: String,
         to mode: LockMode,
@@ -77,7 +77,7 @@ extension Session {
         return LockGrant(name: name, mode: mode, token: token, session: id)
     }
 
-    /// Gives a lock back.
+    /// Releases a lock.
     ///
     /// - Returns: how often this session still holds it; at 0 it is free for others.
     @discardableResult
@@ -87,9 +87,9 @@ extension Session {
 
     /// Runs `body` while holding a lock, and releases it afterwards however `body` ends.
     ///
-    /// If the session is lost meanwhile, the task of `body` is cancelled and, once `body` has returned, an error with
-    /// the code ``SynclineError/Code/sessionLost`` is thrown. Cancellation only asks: let what the lock protects check
-    /// the fencing token.
+    /// If the session is lost meanwhile, the task of `body` is cancelled, and ``SynclineError/Code/sessionLost`` is
+    /// thrown once `body` has returned. Cancellation is cooperative, so the protected resource should also check the
+    /// fencing token.
     ///
     /// - Throws: ``SynclineError``, or what `body` throws.
     public func withLock<Value: Sendable>(

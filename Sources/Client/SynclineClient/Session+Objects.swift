@@ -4,12 +4,12 @@ import RESP
 extension Session {
     // MARK: Semaphores
 
-    /// Takes permits of a semaphore, waiting in line for them if there are too few.
+    /// Acquires permits of a semaphore, and joins its wait queue if too few are free.
     ///
     /// - Parameters:
-    ///   - limit: the semaphore's size, the same from everyone who uses it while it is in use.
+    ///   - limit: the semaphore's size. All clients must give the same size while the semaphore is in use.
     ///   - permits: how many to take, 1 to `limit`.
-    /// - Throws: ``SynclineError`` with ``SynclineError/Code/notAcquired`` when they were not to be had in time.
+    /// - Throws: ``SynclineError`` with ``SynclineError/Code/notAcquired`` if they were not granted in time.
     public func acquirePermits(
         _ name: String,
         limit: Int,
@@ -24,7 +24,7 @@ extension Session {
         return SemaphoreGrant(name: name, permits: permits, token: token, session: id)
     }
 
-    /// Gives permits back.
+    /// Releases permits.
     ///
     /// - Returns: how many this session still holds.
     @discardableResult
@@ -56,7 +56,7 @@ extension Session {
         return ElectionLeader(name: name, session: id, value: value, token: token)
     }
 
-    /// Gives the leadership up; the next candidate wins.
+    /// Gives up the leadership, so that the next candidate wins.
     public func resign(_ name: String) async throws(SynclineError) {
         _ = try await change(command("ELECTION.RESIGN", name))
     }

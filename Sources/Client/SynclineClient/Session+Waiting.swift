@@ -21,8 +21,8 @@ struct WaitingRequest: Sendable {
 extension Session {
     /// Sends a request that may wait, on a connection of its own, and waits for the answer.
     ///
-    /// When the connection breaks it is sent again elsewhere under the same number, which keeps its place in the line.
-    /// Cancelling the task, or losing the session, closes the connection, which takes the request out of the line.
+    /// When the connection breaks it is sent again elsewhere under the same number, which keeps its place in the queue.
+    /// Cancelling the task, or losing the session, closes the connection, which takes the request out of the queue.
     ///
     /// - Parameter denial: the message to throw if the request is not granted in time.
     func acquire(_ request: WaitingRequest, _ wait: LockWait, denial: String) async throws(SynclineError) -> RESPValue {
@@ -67,12 +67,12 @@ extension Session {
         }
     }
 
-    /// What to report for a wait that was ended from outside, after making sure that nothing was granted behind it.
-    /// - Parameter sequence: of a sending that may have been carried out, if there is one.
+    /// Returns the error for a wait that was ended from outside, after making sure that no grant remains.
+    /// - Parameter sequence: the number of an attempt that may have been carried out, if there is one.
     private func ended(_ end: WaitHandle.End, _ request: WaitingRequest, _ sequence: UInt64?) async -> SynclineError {
         guard end == .cancelled else { return lostError().after(unknownSending: sequence != nil) }
         guard let sequence else { return .taskCancelled }
-        // A task of its own, because this one is cancelled.
+        // This needs a separate task, because this one is cancelled.
         let outcome = await Task { await settle(request, sequence) }.value
         return SynclineError(code: .cancelled, message: "the task was cancelled while it waited", outcome: outcome)
     }
@@ -99,8 +99,8 @@ extension Session {
         return .notDone
     }
 
-    /// Sends a request once more with next to no patience: it takes the place of the one still in line, if there is
-    /// one, and so ends it. Nil when no node would tell.
+    /// Sends a request once more with a minimal wait, which replaces and so ends the one in the wait queue.
+    /// Returns nil if no node answers.
     private func question(
         _ request: WaitingRequest,
         _ sequence: UInt64,

@@ -3,13 +3,13 @@ import RESP
 
 /// A lease in a lock namespace that owns locks, permits and elections, kept alive in the background.
 ///
-/// It lives until ``close()``, until this object is let go, or until the cluster has not heard from it for its time to
-/// live; what it held is then free for others. Follow ``states``, or let ``withLock(_:mode:wait:priority:_:)`` do it.
+/// It lives until you call ``close()`` or discard this object, or until the cluster has not heard from it for its time
+/// to live. Its locks are then free for others. Observe ``states``, or use ``withLock(_:mode:wait:priority:_:)``.
 ///
 /// A session is safe to use from many tasks. Locks belong to the session and not to a task: two tasks that acquire the
 /// same lock through one session both have it.
 public final class Session: Sendable {
-    /// The id, its namespace included.
+    /// The id, including its namespace.
     public let id: String
     /// What every request of this session names.
     let keeper: SessionKeeper
@@ -26,17 +26,17 @@ public final class Session: Sendable {
 
     deinit { task.cancel() }
 
-    /// Time to live that the cluster grants with each renewal.
+    /// The time to live that the cluster grants with each renewal.
     public var ttl: Duration { keeper.lease.ttl }
 
-    /// What is known now.
+    /// The current state, as far as the client knows.
     public var state: SessionState { keeper.lease.state }
 
-    /// When the session must be taken for lost unless a renewal is answered before: nine tenths of the time to live
-    /// after the sending of the last renewal that was answered.
+    /// The moment at which the session counts as lost unless a renewal is answered first. It lies nine tenths of the
+    /// time to live after the last answered renewal was sent.
     public var deadline: ContinuousClock.Instant { keeper.lease.deadline }
 
-    /// The state now, then each change of it; ends after ``SessionState/lost(_:)``.
+    /// A stream of the current state and each later change. It ends after ``SessionState/lost(_:)``.
     public var states: AsyncStream<SessionState> { keeper.states() }
 
     /// Ends the session and releases everything it holds.

@@ -77,18 +77,18 @@ struct SessionLease: Sendable, Equatable {
 
 /// What a session's client knows about it.
 public enum SessionState: Sendable, Hashable {
-    /// Renewed in good time.
+    /// The session was renewed in time.
     case live
-    /// The cluster has not answered a renewal for half the time to live. Unless it does within `remaining`, the session
-    /// is lost: finish or stop what its locks protect. Followed by ``live`` or ``lost(_:)``.
+    /// The cluster has not answered a renewal for half the time to live. Unless it answers within `remaining`, the
+    /// session is lost, so finish or stop the work that its locks protect. The next state is ``live`` or ``lost(_:)``.
     case inJeopardy(remaining: Duration)
-    /// Its locks may belong to others. The last state.
+    /// The session's locks may belong to others. This state is final.
     case lost(Cause)
 
     public enum Cause: Sendable, Hashable {
         /// No renewal was answered in time.
         case expired
-        /// The cluster says that the session does not exist (any more): it expired there, or somebody closed it.
+        /// The cluster reports that the session no longer exists, because it expired there or somebody closed it.
         case ended(String)
         /// This program closed it.
         case closed

@@ -2,18 +2,18 @@
 import RESP
 
 extension SynclineClient {
-    /// Who holds a lock, semaphore or election and who waits for it; nil when nobody does either.
+    /// Returns who holds a lock, semaphore or election and who waits for it, or nil if nobody does either.
     public func lockInfo(_ name: String, namespace: String = "default") async throws(SynclineError) -> LockInfo? {
         try await commands.find(Command("LOCK.INFO", name).inNamespace(namespace)).map(Reply.lockInfo)
     }
 
-    /// Everything that is held or waited for, by name, one page at a time.
+    /// Returns a page of the locks, semaphores and elections that have holders or waiters, ordered by name.
     ///
     /// - Parameters:
-    ///   - prefix: only names that begin with it.
-    ///   - cursor: 0 for the first page, then what the page before returned.
-    ///   - limit: at most so many, 1–1000.
-    /// - Returns: a page, and the cursor of the next one; 0 after the last.
+    ///   - prefix: the text with which the listed names begin.
+    ///   - cursor: 0 for the first page, and then the cursor that the previous page returned.
+    ///   - limit: the maximum size of the page, from 1 to 1000.
+    /// - Returns: a page and the cursor of the next one, which is 0 after the last page.
     public func listLocks(
         prefix: String = "",
         namespace: String = "default",
@@ -26,8 +26,8 @@ extension SynclineClient {
         return (try items.map(Reply.lockInfo), next)
     }
 
-    /// True when `token` belongs to a current holder: for services that guard something with a lock and cannot remember
-    /// the highest token themselves.
+    /// Returns whether `token` belongs to a current holder. This is for services that guard a resource with a lock and
+    /// cannot remember the highest token themselves.
     public func checkToken(
         _ token: UInt64,
         of name: String,
@@ -36,11 +36,11 @@ extension SynclineClient {
         try await commands.count(Command("LOCK.CHECK", name, "TOKEN", "\(token)").inNamespace(namespace)) == 1
     }
 
-    /// Takes a lock away from all who hold it. Their sessions live on; the next grant has a higher token.
+    /// Takes a lock from all of its holders. Their sessions stay open, and the next grant has a higher token.
     ///
-    /// Not sent again when its answer is lost, as a second one could hit the next holder.
+    /// The request is not resent if its answer is lost, because a second one could hit the next holder.
     ///
-    /// - Parameter reason: for the events and logs.
+    /// - Parameter reason: the text that appears in events and logs.
     /// - Returns: how many holders there were.
     @discardableResult
     public func breakLock(
@@ -51,7 +51,7 @@ extension SynclineClient {
         try await commands.count(Command("LOCK.BREAK", name, "REASON", reason).inNamespace(namespace), repeatable: .no)
     }
 
-    /// Who leads an election; nil when nobody does.
+    /// Returns who leads an election, or nil if nobody does.
     public func leader(of name: String, namespace: String = "default") async throws(SynclineError) -> ElectionLeader? {
         let command = Command("ELECTION.LEADER", name).inNamespace(namespace)
         guard let value = try await commands.find(command) else { return nil }
@@ -60,7 +60,7 @@ extension SynclineClient {
         return ElectionLeader(name: name, session: session, value: Reply.bytes(value["value"]) ?? [], token: token)
     }
 
-    /// The open sessions of a namespace, one page at a time; see ``listLocks(prefix:namespace:cursor:limit:)``.
+    /// Returns a page of the open sessions of a namespace; see ``listLocks(prefix:namespace:cursor:limit:)``.
     public func listSessions(
         namespace: String = "default",
         cursor: UInt64 = 0,

@@ -15,8 +15,8 @@ extension SynclineClient {
     /// Sends a command until a node answers it, with what is left of the wait each time. Refusals are thrown, transient
     /// ones when no node does better in time.
     ///
-    /// For commands that can be sent again without harm: a receive that got lost gives its messages back, or their
-    /// leases run out. Stopping `handle` closes the connection, which takes the command out of the line.
+    /// The command must be safe to send again: a receive that got lost gives its messages back, or their
+    /// leases run out. Stopping `handle` closes the connection, which takes the command out of the wait queue.
     ///
     /// - Parameter recover: called before a command is sent again that may have been carried out.
     func wait(
@@ -67,8 +67,8 @@ extension SynclineClient {
         }
     }
 
-    /// A connection to wait on, after a pause if this is not the first attempt. Nil as soon as the wait is ended: what
-    /// comes of the connecting is kept for others.
+    /// Returns a connection to wait on, after a pause if this is not the first attempt. Returns nil as soon as the
+    /// wait is ended, and a connection that opens later goes to the pool.
     private func checkOut(
         round: Int,
         deadline: ContinuousClock.Instant,

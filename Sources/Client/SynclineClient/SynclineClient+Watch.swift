@@ -5,17 +5,16 @@ import Synchronization
 /// Something that happened to a watched lock.
 public struct LockEvent: Sendable, Hashable {
     public enum Kind: Sendable, Hashable {
-        /// ``LockEvent/session`` has it now, under ``LockEvent/token``.
+        /// ``LockEvent/session`` acquired the lock with ``LockEvent/token``.
         case granted
         case released
-        /// ``LockEvent/session`` joined the waiting line.
+        /// ``LockEvent/session`` joined the wait queue.
         case queued
-        /// It was taken from its holders by force; ``LockEvent/reason`` says why.
+        /// The lock was taken from its holders by force, and ``LockEvent/reason`` says why.
         case broken
-        /// A request for it was given up as a deadlock's victim; ``LockEvent/reason`` tells the cycle.
+        /// A request was chosen as a deadlock's victim, and ``LockEvent/reason`` describes the cycle.
         case deadlock
-        /// The connection broke, or its node no longer answered, and watching goes on at another node: events may be
-        /// missing before this one.
+        /// The watch moved to another node after its connection or node failed. Earlier events may be missing.
         case resumed
         /// A kind that this version of the library does not know.
         case other(String)
@@ -41,7 +40,7 @@ extension SynclineClient {
         watch(names, namespace: namespace)
     }
 
-    /// As ``watch(_:namespace:)-swift.method``, with the names in an array.
+    /// Watches an array of names; see ``watch(_:namespace:)-swift.method``.
     public func watch(_ names: [String], namespace: String = "default") -> AsyncThrowingStream<LockEvent, any Error> {
         let (stream, continuation) = AsyncThrowingStream.makeStream(
             of: LockEvent.self,

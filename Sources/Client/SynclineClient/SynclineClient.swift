@@ -3,8 +3,8 @@ import RESP
 
 /// A client of a Syncline cluster.
 ///
-/// It needs the addresses of some of the nodes, not of all: any node serves any request. It connects when it is first
-/// used, moves to another node when one fails, and sends again what can be sent again without a second effect.
+/// It needs the addresses of only some of the nodes, because any node serves any request. It connects on first use,
+/// moves to another node when one fails, and resends requests that cannot take effect twice.
 ///
 /// ```swift
 /// let client = SynclineClient(endpoints: [Endpoint(host: "127.0.0.1", port: 7700)])
@@ -16,18 +16,18 @@ import RESP
 /// await client.close()
 /// ```
 public final class SynclineClient: Sendable {
-    /// Deadlines and limits, all finite.
+    /// The client's deadlines and limits, all of which are finite.
     public struct Configuration: Sendable, Hashable {
-        /// For one attempt to connect to one node.
+        /// How long one attempt to connect to a node may take.
         public var connectTimeout: Duration = .seconds(2)
-        /// For one answer of one node, after which another is tried.
+        /// How long the client waits for a node's answer before it tries another node.
         public var attemptTimeout: Duration = .seconds(3)
-        /// For a request with all its attempts. What waits for a lock has its wait on top of it.
+        /// How long a request may take with all its attempts. The wait for a lock is added to this.
         public var requestTimeout: Duration = .seconds(10)
         /// How many requests may wait for locks or messages at the same time; each needs a connection.
         public var waitingLimit = 256
-        /// How long to go on when nobody listens at any endpoint and none of them has ever answered this client, which
-        /// more often means a wrong address than a cluster about to start. nil: as long as the request may take.
+        /// How long to keep trying if every endpoint refuses connections and none has ever answered, which usually
+        /// means a wrong address. With nil, the client tries for as long as the request may take.
         public var refusalTimeout: Duration?
         /// How often a node that a wait or a watch is with is asked whether it still lives.
         var probeInterval: Duration = .seconds(5)
@@ -40,20 +40,20 @@ public final class SynclineClient: Sendable {
     /// Where the client looks for nodes.
     public let endpoints: [Endpoint]
     public let configuration: Configuration
-    /// For what is answered at once.
+    /// This channel carries the commands that are answered immediately.
     let commands: CommandChannel
-    /// Apart from the rest, so that nothing large or slow comes between a session and its renewal.
+    /// Renewals are separate, so that nothing large or slow comes between a session and its renewal.
     let renewals: CommandChannel
-    /// Apart from locks, since a node keeps the order of a connection's requests of one kind only.
+    /// Queues are separate from locks, since a node keeps the order of a connection's requests of one kind only.
     let queues: CommandChannel
-    /// For the cache: apart from the rest, since its values may be large.
+    /// The cache is separate, since its values may be large.
     let values: CommandChannel
-    /// For what waits at the server.
+    /// These connections carry the commands that wait at the server.
     let waiting: ConnectionPool
     let identity = PublishIdentity()
     let selector: EndpointSelector
 
-    /// - Parameter endpoints: some of the cluster's nodes; tried in turn, beginning anywhere.
+    /// - Parameter endpoints: some of the cluster's nodes. The client tries them in turn, starting at a random one.
     public init(endpoints: [Endpoint], configuration: Configuration = Configuration()) {
         self.endpoints = endpoints
         self.configuration = configuration
@@ -68,7 +68,7 @@ public final class SynclineClient: Sendable {
 
     var requestDeadline: ContinuousClock.Instant { .now + configuration.requestTimeout }
 
-    /// Closes the connections. Sessions and sequences of messages still open are not closed by it: they expire.
+    /// Closes the connections. Open sessions and message sequences are not closed, but expire.
     public func close() async {
         await commands.close()
         await renewals.close()
@@ -77,13 +77,13 @@ public final class SynclineClient: Sendable {
         waiting.close()
     }
 
-    /// Opens a session, which is renewed in the background until it is closed or let go.
+    /// Opens a session, which is renewed in the background until it is closed or discarded.
     ///
     /// - Parameters:
     ///   - ttl: how long the cluster keeps the session without hearing from it; 1 second to 1 hour.
-    ///   - label: for people who look at holders and waiters.
+    ///   - label: a name that is shown to people who inspect holders and waiters.
     ///   - owner: sessions of several namespaces that name the same owner are one party in deadlock detection.
-    ///   - namespace: locks of different namespaces have nothing to do with each other.
+    ///   - namespace: the session's namespace. Locks in different namespaces are independent.
     ///   - lockDelay: how long its locks stay unavailable if it expires instead of being closed; 0 to 1 minute.
     public func openSession(
         ttl: Duration = .seconds(10),
@@ -92,7 +92,7 @@ public final class SynclineClient: Sendable {
         namespace: String = "default",
         lockDelay: Duration = .zero
     ) async throws(SynclineError) -> Session {
-        // Chosen here, so that sending it again opens no second session.
+        // The client chooses the id, so that sending it again opens no second session.
         let suffix = randomName() + randomName()
         let chosen = namespace == "default" ? suffix : "\(namespace)/\(suffix)"
         var command = Command("SESSION.OPEN", "ID", chosen, "TTL", "\(ttl.wholeMilliseconds)")
@@ -102,11 +102,11 @@ public final class SynclineClient: Sendable {
         if lockDelay > .zero { command.append("LOCKDELAY", "\(lockDelay.wholeMilliseconds)") }
         let reply = try await commands.call([command])[0].get()
         let id = try Reply.text(reply.value, "SESSION.OPEN")
-        // Counted from the first sending: that may be the one that opened it.
+        // The lease counts from the first attempt, which may be the one that opened it.
         return Session(id: id, client: self, lease: SessionLease(ttl: ttl, sent: reply.firstSent), renewals: renewals)
     }
 
-    /// What the cluster knows of a session; nil when it does not know it.
+    /// Returns what the cluster knows of a session, or nil if it does not know it.
     public func sessionInfo(_ id: String) async throws(SynclineError) -> SessionInfo? {
         try await commands.find(Command("SESSION.INFO", id), absent: .noSession).map(Reply.sessionInfo)
     }

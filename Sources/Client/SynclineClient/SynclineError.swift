@@ -10,9 +10,9 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
 
         public var description: String { rawValue }
 
-        /// The lock, permits or leadership could not be had in the time given.
+        /// The lock, permits or leadership were not granted in time.
         public static let notAcquired = Code(rawValue: "NOTACQUIRED")
-        /// The request was chosen as the victim of a deadlock; ``SynclineError/cycle`` tells the whole of it.
+        /// The request was chosen as the victim of a deadlock, which ``SynclineError/cycle`` describes.
         public static let deadlock = Code(rawValue: "DEADLOCK")
         /// The cluster does not know this session: it was closed or has expired.
         public static let noSession = Code(rawValue: "NOSESSION")
@@ -20,7 +20,7 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let sessionLost = Code(rawValue: "SESSIONLOST")
         /// The session was closed or expired while its request waited.
         public static let sessionEnded = Code(rawValue: "SESSIONENDED")
-        /// A session of this id is open already, with other settings.
+        /// A session with this id is already open with other settings.
         public static let sessionExists = Code(rawValue: "SESSIONEXISTS")
         /// The request's number is so old that its result is no longer remembered.
         public static let staleSequence = Code(rawValue: "STALESEQ")
@@ -32,8 +32,8 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let limit = Code(rawValue: "LIMIT")
         /// The name is in use for another kind of object: a lock, a semaphore or an election.
         public static let wrongKind = Code(rawValue: "WRONGKIND")
-        /// The delivery that a receipt stands for has ended: its lease ran out, its consumer ended, or it was settled
-        /// before. The message may be with another consumer by now. Or the receipt is of another queue.
+        /// The receipt belongs to another queue, or its delivery has ended because the lease expired, the consumer
+        /// ended or the message was already settled. Another consumer may have the message by now.
         public static let stale = Code(rawValue: "STALE")
         /// The queue is full, so nothing of the publish was stored.
         public static let full = Code(rawValue: "FULL")
@@ -43,7 +43,7 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let paused = Code(rawValue: "PAUSED")
         /// The lock's token is out of date.
         public static let fenced = Code(rawValue: "FENCED")
-        /// The memory below the cache cannot be reached.
+        /// The cache's backing store cannot be reached.
         public static let memoryDown = Code(rawValue: "BACKENDDOWN")
         /// The cache's memory is full.
         public static let outOfMemory = Code(rawValue: "OOM")
@@ -57,7 +57,7 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let noCredit = Code(rawValue: "NOCREDIT")
         /// The queue was deleted, or its consumer ended, while a receive waited.
         public static let ended = Code(rawValue: "ENDED")
-        /// Of several keys or nodes some were dealt with, and not all; the message names the others.
+        /// The request succeeded for only some of its keys or nodes, and the message names the others.
         public static let partlyDone = Code(rawValue: "PARTLYDONE")
         /// The node has too much to do; the client has already waited and tried again.
         public static let busy = Code(rawValue: "BUSY")
@@ -65,33 +65,33 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let unavailable = Code(rawValue: "UNAVAILABLE")
         /// No endpoint could be reached.
         public static let unreachable = Code(rawValue: "UNREACHABLE")
-        /// No answer within the deadline.
+        /// No node answered within the deadline.
         public static let timeout = Code(rawValue: "TIMEOUT")
         /// The Swift task that waited was cancelled, or the wait was ended at the server.
         public static let cancelled = Code(rawValue: "CANCELLED")
         /// An argument is outside what the cluster accepts.
         public static let invalid = Code(rawValue: "ERR")
-        /// The other side does not speak the protocol as it should.
+        /// The other side violated the protocol.
         public static let protocolViolation = Code(rawValue: "PROTOCOL")
         /// The client or session has been closed by the program.
         public static let closed = Code(rawValue: "CLOSED")
     }
 
-    /// What became of a request that failed. The third is never reported as either of the others.
+    /// What became of a request that failed. An unknown outcome is never reported as one of the others.
     public enum Outcome: String, Sendable {
-        /// It took effect; what followed failed.
+        /// The request took effect, and a later step failed.
         case done
-        /// Certainly nothing changed.
+        /// The request certainly changed nothing.
         case notDone
-        /// It may or may not have been carried out.
+        /// The request may or may not have been carried out.
         case unknown
     }
 
     public let code: Code
-    /// For people: the cause, in a sentence.
+    /// A sentence that explains the cause to people.
     public let message: String
     public let outcome: Outcome
-    /// Of a deadlock: each session's request waits for the next one's session, the last for the first. Otherwise empty.
+    /// In a deadlock, each session here waits for the next, and the last for the first. Otherwise this is empty.
     public let cycle: [DeadlockEdge]
 
     public init(code: Code, message: String, outcome: Outcome = .notDone, cycle: [DeadlockEdge] = []) {
@@ -104,9 +104,9 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
     public var description: String {
         let fate =
             switch outcome {
-            case .done: "it was done"
+            case .done: "the request was carried out"
             case .notDone: "nothing was changed"
-            case .unknown: "whether it was done is unknown"
+            case .unknown: "the outcome is unknown"
             }
         return "\(code): \(message) (\(fate))"
     }
@@ -128,7 +128,7 @@ public struct DeadlockEdge: Sendable, Hashable, Codable {
     public let session: String
     public let label: String
     public let lock: String
-    /// The mode asked for.
+    /// The requested mode.
     public let mode: LockMode
 
     public init(session: String, label: String, lock: String, mode: LockMode) {

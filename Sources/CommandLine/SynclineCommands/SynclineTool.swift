@@ -6,7 +6,7 @@ import Telemetry
 package struct SynclineTool: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "syncline",
-        abstract: "Locks, work queues and a coherent cache from a replicated cluster.",
+        abstract: "Syncline serves locks, work queues and a coherent cache from a replicated cluster.",
         discussion: ExitStatus.discussion,
         version: SynclineVersion.text,
         subcommands: [

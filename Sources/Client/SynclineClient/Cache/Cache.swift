@@ -6,7 +6,7 @@ extension SynclineClient {
     public var cache: Cache { Cache(client: self) }
 }
 
-/// Text or bytes: what keys and values of the cache may be given as.
+/// Text or bytes that can be a key or value of the cache.
 public protocol CacheBytes: Sendable {
     var cacheBytes: [UInt8] { get }
 }
@@ -22,8 +22,8 @@ extension [UInt8]: CacheBytes {
 /// The cluster's coherent cache: every node answers reads from its own memory, and no client anywhere reads a value
 /// older than the last one written.
 ///
-/// Keys have at most 4,096 bytes, values at most 8 MiB. What changes a key is not sent again when its answer is lost,
-/// since another client's change may lie between two sendings: it fails, and its outcome is
+/// A key has at most 4,096 bytes and a value at most 8 MiB. The client does not resend a change whose answer is lost,
+/// because another client's change could come between the two attempts. The call fails with the outcome
 /// ``SynclineError/Outcome/unknown``.
 ///
 /// ```swift
@@ -35,19 +35,19 @@ public struct Cache: Sendable {
 
     // MARK: Reading
 
-    /// The latest value; nil when there is no such key.
+    /// Returns the latest value, or nil if there is no such key.
     public func get(_ key: some CacheBytes) async throws(SynclineError) -> [UInt8]? {
         guard let value = try await client.values.find(Command("GET", key)) else { return nil }
         guard let bytes = Reply.bytes(value) else { throw Reply.unexpected("GET") }
         return bytes
     }
 
-    /// The latest value as text, with a replacement character for what is none; nil when there is no such key.
+    /// Returns the latest value as text, or nil if the key does not exist. Invalid UTF-8 becomes U+FFFD.
     public func text(_ key: some CacheBytes) async throws(SynclineError) -> String? {
         try await get(key).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// The latest values of several keys, each read on its own: no picture of all at one moment.
+    /// Returns the latest values of several keys. Each is read separately, so they are not a snapshot.
     public func get(_ keys: [some CacheBytes]) async throws(SynclineError) -> [[UInt8]?] {
         if keys.isEmpty { return [] }
         var command = Command("MGET")
@@ -62,7 +62,7 @@ public struct Cache: Sendable {
         try await client.values.count(Command("EXISTS", key)) == 1
     }
 
-    /// How long a key has left.
+    /// Returns how long a key has left.
     public func timeToLive(_ key: some CacheBytes) async throws(SynclineError) -> TimeToLive {
         switch try await client.values.call(Command("PTTL", key)).int {
         case .some(-2): return .absent
@@ -74,7 +74,7 @@ public struct Cache: Sendable {
 
     // MARK: Writing
 
-    /// Sets a value that lives so long; for ever when not given.
+    /// Sets a value that expires after `ttl`, or never if that is nil.
     public func set(
         _ key: some CacheBytes,
         _ value: some CacheBytes,
@@ -115,7 +115,7 @@ public struct Cache: Sendable {
         return try await !client.values.call(command, repeatable: .no).isNull
     }
 
-    /// Sets a value only while another stands there; with nil, only where there is none.
+    /// Sets a value only if the key has the value `old` or, if `old` is nil, does not exist.
     ///
     /// - Returns: whether it was set.
     public func compareAndSet(
@@ -148,7 +148,7 @@ public struct Cache: Sendable {
         return number
     }
 
-    /// Lets a key expire.
+    /// Sets the time after which a key expires.
     ///
     /// - Returns: false when there is no such key.
     @discardableResult
@@ -157,7 +157,7 @@ public struct Cache: Sendable {
         return try await client.values.count(command, repeatable: .no) == 1
     }
 
-    /// Takes a key's expiry away.
+    /// Removes a key's expiry.
     ///
     /// - Returns: whether it had one.
     @discardableResult
@@ -167,13 +167,13 @@ public struct Cache: Sendable {
 
     // MARK: Many keys
 
-    /// The keys, page by page in no order: a walk to its end names every key that was there throughout, perhaps twice.
+    /// Returns a page of keys in no order. A full scan lists every key that existed throughout, possibly twice.
     ///
     /// - Parameters:
-    ///   - pattern: with `*`, `?` and `[a-z]`; pages may then be empty before the last.
-    ///   - cursor: 0 for the first page, then what the page before returned.
-    ///   - limit: about so many.
-    /// - Returns: a page, and the cursor of the next one; 0 after the last.
+    ///   - pattern: a filter with the wildcards `*`, `?` and `[a-z]`. With a filter, any page may be empty.
+    ///   - cursor: 0 for the first page, and then the cursor that the previous page returned.
+    ///   - limit: the approximate number of keys in a page.
+    /// - Returns: a page and the cursor of the next one, which is 0 after the last page.
     public func keys(
         matching pattern: String? = nil,
         cursor: UInt64 = 0,
@@ -188,7 +188,7 @@ public struct Cache: Sendable {
         return (items.compactMap { Reply.bytes($0) }, next)
     }
 
-    /// How many keys the cluster has.
+    /// Returns how many keys the cluster has.
     public func count() async throws(SynclineError) -> Int {
         try await client.values.count(Command("DBSIZE"))
     }
@@ -200,21 +200,21 @@ public struct Cache: Sendable {
 
     // MARK: The node
 
-    /// What every node holds of a key.
+    /// Returns the state of a key at every node.
     public func line(_ key: some CacheBytes) async throws(SynclineError) -> CacheLine {
         try await Reply.cacheLine(client.values.call(Command("LINE", key)))
     }
 
-    /// Figures of the node that answers: the first endpoint as a rule.
+    /// Returns the statistics of the node that this client is connected to.
     public func stats() async throws(SynclineError) -> CacheStats {
         try await Reply.cacheStats(client.values.call(Command("CACHE.STATS")))
     }
 
-    /// Writes back what only the memory of the node that answers, or `everywhere` of every node, has until now.
+    /// Writes back the values that only the connected node has. With `everywhere`, every node does so.
     ///
-    /// - Returns: how many lines.
-    /// - Throws: ``SynclineError`` with ``SynclineError/Code/partlyDone`` when time did not suffice, or when some nodes
-    ///   did not answer; the message names them.
+    /// - Returns: the number of lines that were written back.
+    /// - Throws: ``SynclineError`` with ``SynclineError/Code/partlyDone`` if time ran out or some nodes did not answer.
+    ///   The message names those nodes.
     @discardableResult
     public func flush(everywhere: Bool = false) async throws(SynclineError) -> Int {
         // What was written back is not written again, so a second sending is harmless.
@@ -222,7 +222,7 @@ public struct Cache: Sendable {
         return try await slowCount(command)
     }
 
-    /// Drops the copy of a key of the node that answers, written back if need be. The key stays.
+    /// Drops the connected node's copy of a key, after writing it back if necessary. The key itself remains.
     ///
     /// - Returns: whether it had one.
     @discardableResult
@@ -230,7 +230,7 @@ public struct Cache: Sendable {
         try await slowCount(Command("CACHE.EVICT", key)) == 1
     }
 
-    // MARK: Help
+    // MARK: Helpers
 
     /// Sends a command that may take a node a long time. The node itself reports when the time was not enough.
     private func slowCount(_ command: Command) async throws(SynclineError) -> Int {

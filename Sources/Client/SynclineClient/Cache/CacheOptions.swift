@@ -1,41 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Cache {
-    /// When a write is acknowledged.
+    /// The point at which a write is acknowledged.
     public enum Durability: String, Sendable, Hashable, Codable, CaseIterable {
-        /// It is on the disks of a majority of the shard's replicas.
+        /// The write is on the disks of a majority of the shard's replicas.
         case replicated
-        /// That, and the memory below the cache has it.
+        /// The write is replicated, and the backing store has it too.
         case through
-        /// On the disk of the node that owns the line.
+        /// The write is on the disk of the node that owns the line.
         case local
-        /// In the memory of the node that owns the line; written back a moment later.
+        /// The write is in the memory of the node that owns the line, which writes it back a moment later.
         case volatile
     }
 
-    /// What must hold of a key for a value to be set.
+    /// The condition under which a value is set.
     public enum Condition: Sendable, Hashable {
         case always
-        /// There is none.
+        /// The key does not exist.
         case absent
-        /// There is any.
+        /// The key exists.
         case present
-        /// There is this value.
+        /// The key has this value.
         case equals([UInt8])
-        /// There is a value, and it is of this version, as ``CacheLine`` tells it. Never creates a key.
+        /// The key exists and has this version, as ``CacheLine`` reports it. This condition never creates a key.
         case version(String)
     }
 
     /// How a value is set.
     public struct SetOptions: Sendable, Hashable {
-        /// How long it lives; nil: for ever, or as ``keepsTTL`` says. Counted in whole milliseconds.
+        /// The lifetime, in whole milliseconds. With nil, the value does not expire unless ``keepsTTL`` is set.
         public var ttl: Duration?
-        /// It expires when the value before would have.
+        /// Whether the value keeps the expiry time of the previous one.
         public var keepsTTL = false
         public var condition = Condition.always
-        /// nil: as the cluster's settings say.
+        /// With nil, the cluster's setting applies.
         public var durability: Durability?
-        /// Done only while this is the lock's latest token.
+        /// The value is set only if this grant has the lock's latest token.
         public var lock: LockGrant?
 
         public init() {}
@@ -50,28 +50,28 @@ extension Cache {
     }
 }
 
-/// What every node holds of one key.
+/// The state of one key at every node.
 public struct CacheLine: Sendable, Hashable, Codable {
     /// The state of a line at one node, by the MESI protocol.
     public enum State: String, Sendable, Hashable, Codable, CaseIterable {
-        /// The only copy, newer than the memory.
+        /// The node has the only copy, which is newer than the backing store's value.
         case modified = "M"
-        /// The only copy, as the memory has it.
+        /// The node has the only copy, which equals the backing store's value.
         case exclusive = "E"
-        /// One of several copies that are all the same.
+        /// The node has one of several identical copies.
         case shared = "S"
-        /// None.
+        /// The node has no copy.
         case invalid = "I"
     }
 
     public struct Node: Sendable, Hashable, Codable {
         public let node: String
         public let state: State
-        /// nil when it holds none.
+        /// The version of the node's copy, or nil if it has none.
         public let version: String?
-        /// How long it may still answer from its lines; nil when it may not.
+        /// How long the node may still answer from its lines, or nil if it may not.
         public let leaseMilliseconds: Int?
-        /// False: it did not answer, so its state is not known.
+        /// Whether the node answered. If it did not, its state is unknown.
         public let isReachable: Bool
 
         enum CodingKeys: String, CodingKey {
@@ -82,25 +82,25 @@ public struct CacheLine: Sendable, Hashable, Codable {
     }
 
     public let shard: Int
-    /// The node that keeps the directory of the key; nil when none is known.
+    /// The node that keeps the directory of the key, or nil if none is known.
     public let home: String?
-    /// Raft term of the home.
+    /// The Raft term of the home.
     public let epoch: Int
     public let nodes: [Node]
 }
 
-/// Figures of one node's cache.
+/// The statistics of one node's cache.
 public struct CacheStats: Sendable, Hashable, Encodable {
-    /// By the names that nodes give them, such as `hits_total` and `bytes`.
+    /// The figures under the names that nodes give them, such as `hits_total` and `bytes`.
     public let figures: [String: Int]
-    /// Lines held, by state.
+    /// The number of lines in each state.
     public let lines: [String: Int]
-    /// Changes of state, such as `IS`.
+    /// The number of each change of state, such as `IS` for invalid to shared.
     public let transitions: [String: Int]
 
     public var hits: Int { figures["hits_total"] ?? 0 }
     public var misses: Int { figures["misses_total"] ?? 0 }
-    /// Hits in all reads; nil before the first.
+    /// The share of reads that were hits, or nil before the first read.
     public var hitRatio: Double? { hits + misses == 0 ? nil : Double(hits) / Double(hits + misses) }
 
     public func encode(to encoder: any Encoder) throws {

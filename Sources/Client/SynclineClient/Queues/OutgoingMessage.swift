@@ -3,18 +3,18 @@
 /// When a message may first be delivered.
 public enum MessageSchedule: Sendable, Hashable {
     case immediately
-    /// This long after it was published; at most 366 days, counted in whole milliseconds.
+    /// The message is due this long after its publish: at most 366 days, counted in whole milliseconds.
     case after(Duration)
-    /// At this time of day, in milliseconds since 1970; at once when that has passed. It is compared with the clock of
-    /// the node that takes the message.
+    /// The message is due at this time, in milliseconds since 1970, or immediately if the time has passed. The clock of
+    /// the node that accepts the message decides.
     case at(unixMilliseconds: Int64)
 }
 
-/// A name with a value that travels with a message, apart from its body.
+/// A name and a value that travel with a message, separately from its body.
 public struct QueueHeader: Sendable, Hashable {
-    /// At least one byte of UTF-8. All headers of a message have at most 64 KiB.
+    /// The name has at least one byte of UTF-8. All headers of a message together have at most 64 KiB.
     public var name: String
-    /// Any bytes, passed on unchanged.
+    /// The value may be any bytes and is delivered unchanged.
     public var value: [UInt8]
 
     public init(name: String, value: [UInt8]) {
@@ -24,29 +24,29 @@ public struct QueueHeader: Sendable, Hashable {
 
     public init(name: String, value: String) { self.init(name: name, value: Array(value.utf8)) }
 
-    /// The value, when it is UTF-8.
+    /// The value as text, or nil if it is not UTF-8.
     public var text: String? { String(validating: value, as: UTF8.self) }
 }
 
 /// A message to be published.
 public struct OutgoingMessage: Sendable, Hashable {
-    /// Any bytes or none, passed on unchanged; at most 1 MiB unless the cluster is set otherwise.
+    /// The body may be any bytes, or none, and is delivered unchanged. The cluster's default limit is 1 MiB.
     public var body: [UInt8]
-    /// Messages of one key are delivered one at a time and in the order they were published. nil: no order.
+    /// Messages with the same key are delivered one at a time, in publishing order. Without a key there is no order.
     public var key: String?
     public var schedule = MessageSchedule.immediately
-    /// 0–9; among messages that are ready, higher goes first.
+    /// The priority, from 0 to 9. Among ready messages, higher priorities are delivered first.
     public var priority = 0
-    /// The message is dropped when nobody has taken it for this long; at most 366 days. nil: the queue's setting.
+    /// The message is dropped if nobody receives it within this time (at most 366 days). Nil uses the queue's setting.
     public var ttl: Duration?
-    /// An id of your own: a second message with it, within the queue's window, is not stored, and the id of the first
-    /// is answered. At most 512 bytes.
+    /// Your own id, of at most 512 bytes. A second message with the same id within the queue's dedup window is not
+    /// stored, and its publish returns the id of the first.
     public var id: String?
     public var headers: [QueueHeader] = []
-    /// Tenants share a queue fairly, however much each publishes. At most 128 bytes.
+    /// The tenant's name, of at most 128 bytes. Tenants share a queue fairly, however much each publishes.
     public var tenant: String?
-    /// Publish only if this grant's token is the lock's latest, which is checked just before the message is stored;
-    /// else fail with ``SynclineError/Code/fenced``.
+    /// The publish fails with ``SynclineError/Code/fenced`` unless this grant has the lock's latest token. The token is
+    /// checked just before the message is stored.
     public var lock: LockGrant?
 
     public init(
@@ -71,6 +71,6 @@ public struct OutgoingMessage: Sendable, Hashable {
         self.lock = lock
     }
 
-    /// A message whose body is text.
+    /// Creates a message whose body is text.
     public init(_ text: String, key: String? = nil) { self.init(body: Array(text.utf8), key: key) }
 }

@@ -5,7 +5,7 @@ import NIOCore
 struct PrefetchWindow: Sendable {
     private enum Place {
         case unread
-        /// With the program.
+        /// The program has the message.
         case handedOut
     }
 

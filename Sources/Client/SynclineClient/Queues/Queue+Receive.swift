@@ -2,18 +2,17 @@
 import RESP
 
 extension Queue {
-    /// Takes messages, each on a lease: until it is settled, or the lease has run out, nobody else gets it.
+    /// Leases messages. Nobody else gets a message until it is settled or its lease expires.
     ///
-    /// For a steady stream use ``messages(_:)``, which keeps leases alive. A receive whose answer is lost is sent
-    /// again; what the lost answer had come with is delivered again when its lease has run out.
+    /// For a steady stream, use ``messages(_:)``, which keeps leases alive. A receive whose answer is lost is sent
+    /// again, and the messages of the lost answer are redelivered when their leases expire.
     ///
     /// - Parameters:
-    ///   - count: at most so many, 1–1024.
-    ///   - wait: for the first of them, at most one hour; zero answers at once. Cancelling the task ends the wait.
-    ///   - lease: 1 ms to 12 hours; nil takes the queue's.
-    ///   - maxBytes: at most 8 MiB (nil: 1 MiB); stops before the message that would exceed it, but delivers at least
-    ///     one.
-    /// - Returns: empty when there was none in time.
+    ///   - count: the maximum number of messages, from 1 to 1024.
+    ///   - wait: how long to wait for the first message, from zero to one hour. Cancelling the task ends the wait.
+    ///   - lease: the length of the lease, from 1 ms to 12 hours. With nil, the queue's setting applies.
+    ///   - maxBytes: the limit on the total size, at most 8 MiB (nil means 1 MiB). The first message may exceed it.
+    /// - Returns: the messages, or an empty array if none arrived in time.
     public func receive(
         count: Int = 1,
         wait: Duration = .zero,
@@ -40,26 +39,26 @@ extension Queue {
 
     // MARK: Settling by receipt
 
-    /// The message is done with, and no more once this returns.
+    /// Acknowledges messages, which removes them from the queue.
     ///
-    /// - Returns: how many of these messages were still there; acknowledging twice is no error.
-    /// - Throws: ``SynclineError`` with ``SynclineError/Code/stale`` when a delivery has ended otherwise: its message
-    ///   comes, or has come, again. The others of the receipts are acknowledged all the same.
+    /// - Returns: how many of these messages still existed. Acknowledging twice is not an error.
+    /// - Throws: ``SynclineError`` with ``SynclineError/Code/stale`` if a delivery has already ended in another way, so
+    ///   that its message is redelivered. The other receipts are still acknowledged.
     @discardableResult
     public func ack(_ receipts: String...) async throws(SynclineError) -> Int { try await ack(receipts) }
 
-    /// As ``ack(_:)-(String...)``, with the receipts in an array: 1 to 4096.
+    /// Acknowledges an array of 1 to 4096 receipts; see ``ack(_:)-(String...)``.
     @discardableResult
     public func ack(_ receipts: [String]) async throws(SynclineError) -> Int {
         try await settle("QUEUE.ACK", receipts)
     }
 
-    /// The message could not be dealt with: that counts as an attempt. It comes again after the delay, or becomes a
-    /// dead letter when its attempts are used up. Other messages of its key wait for it.
+    /// Reports a failed attempt. Each message is redelivered after the delay, or becomes a dead letter if its attempts
+    /// are used up. Other messages with the same key wait for it.
     ///
     /// - Parameters:
-    ///   - delay: at most 366 days.
-    ///   - reason: at most 1024 bytes; kept with a dead letter.
+    ///   - delay: the time until the redelivery, at most 366 days.
+    ///   - reason: a text of at most 1024 bytes, which is kept with a dead letter.
     @discardableResult
     public func nack(
         _ receipts: [String],
@@ -72,23 +71,23 @@ extension Queue {
         return try await settle("QUEUE.NACK", receipts, options, doubtful: .stale)
     }
 
-    /// Gives messages back unread: that does not count as an attempt.
+    /// Returns messages unread, which does not count as an attempt.
     @discardableResult
     public func giveBack(_ receipts: [String], delay: Duration = .zero) async throws(SynclineError) -> Int {
         let options = delay > .zero ? ["DELAY", "\(delay.wholeMilliseconds)"] : []
         return try await settle("QUEUE.RETURN", receipts, options, doubtful: .stale)
     }
 
-    /// Makes dead letters of messages at once: nobody could deal with them.
+    /// Turns messages that nobody can process into dead letters immediately.
     @discardableResult
     public func reject(_ receipts: [String], reason: String = "") async throws(SynclineError) -> Int {
         try await settle("QUEUE.REJECT", receipts, reason.isEmpty ? [] : ["REASON", reason], doubtful: .stale)
     }
 
-    /// Lets a lease run anew from now.
+    /// Restarts a lease from now.
     ///
-    /// - Parameter lease: 1 ms to 12 hours.
-    /// - Returns: false when the message is there no more.
+    /// - Parameter lease: the new length of the lease, from 1 ms to 12 hours.
+    /// - Returns: false if the message no longer exists.
     @discardableResult
     public func extend(_ receipt: String, lease: Duration) async throws(SynclineError) -> Bool {
         try await settle("QUEUE.EXTEND", [receipt], ["LEASE", "\(lease.wholeMilliseconds)"]) > 0

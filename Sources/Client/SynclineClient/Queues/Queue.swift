@@ -2,19 +2,19 @@
 import RESP
 
 extension SynclineClient {
-    /// A queue by its name. Nothing is sent: the first publish declares it, with defaults, if ``Queue/declare(_:)`` has
-    /// not.
+    /// Returns the queue with this name, without contacting the cluster. Unless ``Queue/declare(_:)`` has created the
+    /// queue, the first publish creates it with default settings.
     ///
     /// - Parameter name: 1 to 512 bytes of UTF-8.
     public func queue(_ name: String) -> Queue { Queue(name: name, client: self) }
 
-    /// Queues in the order of their names, all lanes added up; one page at a time.
+    /// Returns a page of queues in the order of their names. Each queue's figures are summed over its lanes.
     ///
     /// - Parameters:
-    ///   - prefix: only names that begin with it.
-    ///   - after: empty for the first page, then what the page before returned.
-    ///   - limit: at most so many, 1–1000.
-    /// - Returns: a page, and what to ask on with; empty after the last.
+    ///   - prefix: the text with which the listed names begin.
+    ///   - after: empty for the first page, and then the `next` value that the previous page returned.
+    ///   - limit: the maximum size of the page, from 1 to 1000.
+    /// - Returns: a page and the `after` value for the next one, which is empty after the last page.
     public func listQueues(
         prefix: String = "",
         after: String = "",
@@ -30,9 +30,9 @@ extension SynclineClient {
 
 /// A work queue: a message published to it is delivered to one consumer at a time until one has acknowledged it.
 ///
-/// Delivery is *at least once*: a confirmed publish survives the loss of any minority of nodes, and a message comes
-/// again when its consumer fails, dies or is too slow. Publishing is exact: a publish that is sent again, because its
-/// first answer was lost, is stored once.
+/// Delivery is *at least once*: a confirmed publish survives the loss of any minority of nodes, and a message is
+/// redelivered when its consumer fails, dies or is too slow. Publishing is exact: a publish that is sent again, because
+/// its first answer was lost, is stored once.
 ///
 /// ```swift
 /// let orders = client.queue("orders")
@@ -59,7 +59,7 @@ public struct Queue: Sendable {
     /// When an answer is lost, the publish is sent again under the same number, which has no second effect. At most 32
     /// publishes of a client to one queue are unanswered at a time; others wait for their turn.
     ///
-    /// - Returns: the message's id; that of the first when its own ``OutgoingMessage/id`` is a repeated one.
+    /// - Returns: the message's id or, if its ``OutgoingMessage/id`` is a duplicate, the id of the first message.
     /// - Throws: ``SynclineError`` with ``SynclineError/Code/full``, ``SynclineError/Code/tooLarge``,
     ///   ``SynclineError/Code/paused``, ``SynclineError/Code/fenced`` and others. When its outcome is `unknown`, the
     ///   message may or may not be in the queue.
@@ -77,8 +77,8 @@ public struct Queue: Sendable {
 
     /// Publishes many messages over one connection without waiting for each, in the order given.
     ///
-    /// Each is stored by itself, so some may be stored and others not. A node that refuses one for a moment, and takes
-    /// the next, brings them out of order; where that matters, publish one after the other.
+    /// Each message is stored separately, so some may be stored and others not. If a node briefly refuses one and
+    /// accepts the next, their order changes. Where order matters, publish one after another.
     ///
     /// - Returns: for each message its id, or why it failed.
     public func publish(contentsOf messages: [OutgoingMessage]) async -> [Result<String, SynclineError>] {
@@ -124,9 +124,9 @@ public struct Queue: Sendable {
 
     // MARK: Settings
 
-    /// Creates the queue, or finds that it is there as asked. With a dead-letter queue, that one too.
+    /// Creates the queue and its dead-letter queue, if it has one, or checks that it exists with these settings.
     ///
-    /// - Throws: ``SynclineError`` with ``SynclineError/Code/exists`` when it is there with other settings.
+    /// - Throws: ``SynclineError`` with ``SynclineError/Code/exists`` if the queue exists with other settings.
     public func declare(_ options: QueueOptions = QueueOptions()) async throws(SynclineError) {
         _ = try await call(Command("QUEUE.DECLARE", name).with(options))
     }
@@ -136,7 +136,7 @@ public struct Queue: Sendable {
         _ = try await call(Command("QUEUE.UPDATE", name).with(options))
     }
 
-    /// Depths, totals and settings; nil when there is no such queue.
+    /// Returns the depths, totals and settings, or nil if the queue does not exist.
     public func stats() async throws(SynclineError) -> QueueStats? {
         try await client.queues.find(Command("QUEUE.STATS", name), absent: .noQueue).map(Reply.queueStats)
     }
@@ -150,7 +150,7 @@ public struct Queue: Sendable {
         _ = try await call(Command("QUEUE.RESUME", name, side.rawValue.uppercased()))
     }
 
-    /// Removes every message in every state. Not sent again when its answer is lost.
+    /// Removes every message in every state. The request is not resent if its answer is lost.
     ///
     /// - Returns: how many there were.
     @discardableResult
@@ -158,7 +158,7 @@ public struct Queue: Sendable {
         try await client.queues.count(Command("QUEUE.PURGE", name), repeatable: .no)
     }
 
-    /// Removes the queue with its messages. Not sent again when its answer is lost.
+    /// Removes the queue with its messages. The request is not resent if its answer is lost.
     ///
     /// - Returns: how many messages there were.
     @discardableResult
@@ -168,19 +168,19 @@ public struct Queue: Sendable {
 
     // MARK: Single messages
 
-    /// The first messages in a state, without touching them: ready ones by id, those in flight by the end of their
-    /// leases, delayed ones by the time they are due, dead ones by age of death.
+    /// Returns the first messages in a state without changing them. Ready messages are ordered by id, those in flight
+    /// by the end of their leases, delayed ones by their due time, and dead letters by the time they died.
     ///
-    /// - Parameter count: at most so many, 1–100.
+    /// - Parameter count: the maximum number of messages, from 1 to 100.
     public func peek(_ state: MessageState = .ready, count: Int = 10) async throws(SynclineError) -> [PeekedMessage] {
         try await peek(state, count: count, after: nil)
     }
 
-    /// The next page of messages in a state.
+    /// Returns the next page of messages in a state.
     ///
     /// - Parameters:
-    ///   - count: at most so many, 1–100.
-    ///   - after: the id of the last message of the page before; nil for the first page.
+    ///   - count: the maximum number of messages, from 1 to 100.
+    ///   - after: the id of the last message of the previous page, or nil for the first page.
     public func peek(
         _ state: MessageState = .ready,
         count: Int = 10,
@@ -192,12 +192,12 @@ public struct Queue: Sendable {
         return try await Reply.list(call(command), command.verb).map(Reply.peekedMessage)
     }
 
-    /// One message in any state; nil when it is not there (any more).
+    /// Returns one message in any state, or nil if it does not exist.
     public func message(_ id: String) async throws(SynclineError) -> PeekedMessage? {
         try await client.queues.find(Command("QUEUE.GET", name, id)).map(Reply.peekedMessage)
     }
 
-    /// Removes a message that no consumer has. Not sent again when its answer is lost.
+    /// Removes a message that no consumer has. The request is not resent if its answer is lost.
     public func cancel(_ id: String) async throws(SynclineError) -> CancelOutcome {
         do throws(SynclineError) {
             return try await client.queues.count(Command("QUEUE.CANCEL", name, id), repeatable: .no) == 0
@@ -208,14 +208,14 @@ public struct Queue: Sendable {
         }
     }
 
-    /// Puts dead letters back to work: into the queue each came from, or another. Not sent again when its answer is
-    /// lost. It goes on after the answer; ``QueueStats/redriveLeft`` tells what it has still to do.
+    /// Moves dead letters back to the queues they came from, or to another. The request is not resent if its answer is
+    /// lost. The redrive continues after the answer, and ``QueueStats/redriveLeft`` reports what remains.
     ///
     /// - Parameters:
-    ///   - count: how many at most; nil for all that are there now.
-    ///   - rate: messages a second; nil for as fast as the cluster can.
+    ///   - count: the maximum number of messages, or nil for all current dead letters.
+    ///   - rate: the number of messages per second, or nil for no limit.
     ///   - target: another queue, which must share the part in braces of this one's name.
-    ///   - cause: only dead letters of this cause.
+    ///   - cause: the cause to which the redrive is restricted.
     @discardableResult
     public func redrive(
         count: Int? = nil,
@@ -231,13 +231,13 @@ public struct Queue: Sendable {
         return try await progress(of: command)
     }
 
-    /// Ends a redrive under way; what it has moved stays where it is.
+    /// Stops the redrive that is in progress. Messages that it has already moved are not moved back.
     @discardableResult
     public func cancelRedrive() async throws(SynclineError) -> RedriveProgress {
         try await progress(of: Command("QUEUE.REDRIVECANCEL", name))
     }
 
-    // MARK: Help
+    // MARK: Helpers
 
     func call(_ command: Command) async throws(SynclineError) -> RESPValue { try await client.queues.call(command) }
 

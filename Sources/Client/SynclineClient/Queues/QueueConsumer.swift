@@ -43,7 +43,7 @@ final class QueueConsumer: Sendable {
 
     // MARK: For the sequence
 
-    /// Nil when the sequence has ended; cancelling the task ends it.
+    /// Returns nil when the sequence has ended; cancelling the task ends it.
     func next() async throws(SynclineError) -> QueueMessage? {
         start()
         let result = await withTaskCancellationHandler {
@@ -182,7 +182,7 @@ final class QueueConsumer: Sendable {
         giveBack(late)
     }
 
-    /// What need not end the sequence. Of a cluster that has never answered, nothing is expected any more once a
+    /// Tells whether the sequence survives this error. It gives up on a cluster that has never answered once a
     /// request has failed with all its attempts.
     private func isToBeTriedAgain(_ error: SynclineError) -> Bool {
         switch error.code {
@@ -210,7 +210,7 @@ final class QueueConsumer: Sendable {
         await extend(state.withLock { $0.window.held })
     }
 
-    /// After a receive whose answer got lost: what it had come with returns at once, except what is here.
+    /// Returns the messages of a lost answer to the queue, by naming those that did arrive.
     private func resume() async throws(SynclineError) {
         var command = command("RESUME")
         for receipt in state.withLock({ $0.window.held }) { command.append(receipt) }

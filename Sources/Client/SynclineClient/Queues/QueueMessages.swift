@@ -2,29 +2,29 @@
 
 /// How a sequence of messages is received.
 public struct ConsumeOptions: Sendable, Hashable {
-    /// Messages that may be here unsettled, read or not: 1–1000. More is faster, fewer is fairer to other consumers.
+    /// How many unsettled messages the sequence may hold, from 1 to 1000. More is faster; fewer is fairer to others.
     public var prefetch = 32
-    /// How long each delivery is leased; 1 ms to 12 hours. nil takes the queue's.
+    /// How long each delivery is leased, from 1 ms to 12 hours. With nil, the queue's setting applies.
     public var lease: Duration?
-    /// Extends the leases of messages that are being worked on, and not only of those that wait here to be read.
-    /// Without it a message comes again when work on it takes longer than its lease.
+    /// Whether leases are also extended for messages that are being processed, and not only for unread ones. Without
+    /// this, a message is redelivered if processing it takes longer than its lease.
     public var extendsLeases = true
     /// How long the cluster keeps the consumer without hearing from it, and so how soon its messages go to others when
     /// this process dies; 1 second to 1 hour.
     public var ttl = Duration.seconds(10)
-    /// For people who look at the queue; at most 256 bytes.
+    /// A name of at most 256 bytes that is shown to people who inspect the queue.
     public var label = ""
 
     public init() {}
 }
 
 extension Queue {
-    /// The messages of the queue as they come, each on a lease and to be settled by whoever gets it.
+    /// Returns the messages of the queue as they arrive. Each is leased, and whoever gets it must settle it.
     ///
-    /// The sequence is a consumer of its own: its deliveries return at once when it ends or its process dies. It goes
-    /// on when a node fails, keeping what it holds; after the first contact it waits for the cluster as long as need
-    /// be. It throws ``SynclineError`` when the queue is deleted, does not exist, or no node can be reached at the
-    /// start.
+    /// The sequence is a separate consumer, whose deliveries return to the queue when it ends or its process dies. It
+    /// keeps its messages and continues when a node fails, and after the first contact it waits for the cluster
+    /// indefinitely. It throws ``SynclineError`` if the queue is deleted or does not exist, or if no node can be
+    /// reached at the start.
     ///
     /// It ends when its task is cancelled, when the loop is left, or with ``QueueMessages/stop()``. Messages that have
     /// not been read are given back then; those being worked on can still be settled. Several tasks may iterate over
@@ -33,7 +33,7 @@ extension Queue {
         QueueMessages(QueueConsumer(queue: self, options: options))
     }
 
-    /// As ``messages(_:)``, with the most used options.
+    /// Calls ``messages(_:)`` with the most common options.
     public func messages(prefetch: Int, lease: Duration? = nil, extendsLeases: Bool = true) -> QueueMessages {
         var options = ConsumeOptions()
         options.prefetch = prefetch
@@ -59,7 +59,7 @@ public struct QueueMessages: AsyncSequence, Sendable {
     public struct AsyncIterator: AsyncIteratorProtocol {
         let lifetime: Lifetime
 
-        /// The next message; nil when the sequence has ended.
+        /// Returns the next message, or nil if the sequence has ended.
         public mutating func next() async throws -> QueueMessage? { try await lifetime.consumer.next() }
     }
 
@@ -75,7 +75,7 @@ public struct QueueMessages: AsyncSequence, Sendable {
     /// Ends the sequence: no more messages are read, and those not yet read are given back. Iterators return nil.
     public func stop() { lifetime.consumer.stop() }
 
-    /// As ``stop()``, and returns when every message is settled or let go and the consumer is closed.
+    /// Calls ``stop()`` and waits until every message is settled or discarded and the consumer is closed.
     public func close() async {
         lifetime.consumer.stop()
         await lifetime.consumer.ended()

@@ -34,15 +34,15 @@ public struct QueueOptions: Sendable, Hashable {
     public init() {}
 }
 
-/// One side of a queue, for pausing.
+/// A side of a queue that can be paused.
 public enum QueueSide: String, Sendable, Hashable, Codable, CaseIterable {
     case publish
     case consume
 }
 
-/// Where a message is in its life.
+/// The state of a message.
 public enum MessageState: String, Sendable, Hashable, Codable, CaseIterable {
-    /// To be delivered, or behind another message of its key.
+    /// The message waits for a consumer, or for an earlier message with the same key.
     case ready
     case inFlight = "in_flight"
     case delayed
@@ -55,22 +55,22 @@ public struct DeadLetterCause: RawRepresentable, Sendable, Hashable, Codable {
 
     public init(rawValue: String) { self.rawValue = rawValue }
 
-    /// Too many failed attempts.
+    /// The message failed too many attempts.
     public static let attempts = DeadLetterCause(rawValue: "attempts")
     /// A consumer rejected it.
     public static let rejected = DeadLetterCause(rawValue: "rejected")
 }
 
-/// What stays known about a dead letter.
+/// The record of how a message became a dead letter.
 public struct DeadLetter: Sendable, Hashable, Codable {
     public let cause: DeadLetterCause
-    /// Given with the last nack or reject.
+    /// The reason that was given with the last nack or reject.
     public let reason: String
-    /// The queue it died in.
+    /// The queue in which the message became a dead letter.
     public let origin: String
-    /// Failed attempts when it died.
+    /// The number of attempts that had failed by then.
     public let attempts: Int
-    /// Milliseconds since 1970; nil when the cluster does not tell.
+    /// The time in milliseconds since 1970, or nil if the cluster does not report it.
     public let diedAt: Int64?
 
     enum CodingKeys: String, CodingKey {
@@ -82,16 +82,16 @@ public struct DeadLetter: Sendable, Hashable, Codable {
 /// What became of a message that was to be cancelled.
 public enum CancelOutcome: String, Sendable, Hashable, Codable {
     case cancelled
-    /// There is no such message (any more).
+    /// The message does not exist.
     case notFound = "not_found"
-    /// A consumer has it, so it was left alone.
+    /// A consumer has the message, so it was not cancelled.
     case inFlight = "in_flight"
 }
 
 /// How far a redrive has come.
 public struct RedriveProgress: Sendable, Hashable, Codable {
-    /// Messages moved by the time of the answer.
+    /// The number of messages that were moved before the answer.
     public let moved: Int
-    /// Messages that it has still to move; ``Queue/stats()`` follows them.
+    /// The number of messages still to be moved, which ``Queue/stats()`` continues to report.
     public let left: Int
 }

@@ -1,52 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A queue's depth, its totals since it was declared, and its settings; all lanes added up.
+/// A queue's depth, its totals since it was declared, and its settings. The figures are summed over its lanes.
 public struct QueueStats: Sendable, Hashable, Codable {
     public var name: String
-    /// Messages that wait for a consumer.
+    /// The number of messages that wait for a consumer.
     public var ready = 0
-    /// Messages that consumers have.
+    /// The number of messages that consumers have.
     public var inFlight = 0
     public var delayed = 0
-    /// Dead letters that are kept in this queue.
+    /// The number of dead letters that are kept in this queue.
     public var dead = 0
-    /// Of messages ready, in flight and delayed: bodies, headers and keys.
+    /// The size of the bodies, headers and keys of all messages that are ready, in flight or delayed.
     public var bytes = 0
-    /// Since the publish of the oldest ready message; nil when none is ready.
+    /// The time since the oldest ready message was published, or nil if none is ready.
     public var oldestReadyMilliseconds: Int?
-    /// Since the delivery of the message that has been in flight for longest.
+    /// The time since the delivery of the message that has been in flight the longest.
     public var oldestInFlightMilliseconds: Int?
     public var publishedTotal = 0
     public var ackedTotal = 0
     public var deliveredTotal = 0
     public var expiredTotal = 0
     public var purgedTotal = 0
-    /// To make room for newer ones.
+    /// The number of messages that were dropped to make room for newer ones.
     public var droppedTotal = 0
     public var deadLetteredTotal = 0
     public var redrivenTotal = 0
-    /// From, and to, a dead-letter queue or by redrive.
+    /// These two count the messages that dead-lettering or a redrive moved between queues.
     public var movedInTotal = 0
     public var movedOutTotal = 0
-    /// Publishes of messages that had been stored before.
+    /// The number of publishes of messages that had been stored before.
     public var duplicatesTotal = 0
-    /// Messages refused because the queue was full. One that was refused together with other publishers' messages, and
-    /// then by itself or not at all, counts once more.
+    /// The number of messages that were refused because the queue was full. A refusal in a batch with other publishers'
+    /// messages counts in addition to the outcome of the message's own retry.
     public var rejectedTotal = 0
     public var nackedTotal = 0
     public var returnedTotal = 0
     public var leasesExpiredTotal = 0
-    /// Receives that wait now.
+    /// The number of receives that wait now.
     public var waiters = 0
-    /// Tenants that have messages in it.
+    /// The number of tenants that have messages in it.
     public var tenants = 0
     public var isPublishPaused = false
     public var isConsumePaused = false
-    /// What a redrive under way has still to move.
+    /// The number of messages that the current redrive still has to move.
     public var redriveLeft = 0
-    /// From publish to ack, of the messages acked: half of them took at most this long. nil when none has been acked.
+    /// The median time from publish to acknowledgement, or nil if no message has been acknowledged.
     public var dwellP50Milliseconds: Double?
-    /// As ``dwellP50Milliseconds``, for 99 of 100.
+    /// The 99th percentile of the time from publish to acknowledgement.
     public var dwellP99Milliseconds: Double?
     public var lanes = 1
     public var leaseMilliseconds: Int?
@@ -95,41 +95,41 @@ public struct QueueStats: Sendable, Hashable, Codable {
     }
 }
 
-/// A message that was only looked at: nothing about it has changed.
+/// A message that was inspected without being changed.
 public struct PeekedMessage: Sendable, Hashable {
     public let id: String
     public let state: MessageState
-    /// nil when the message went while it was looked up.
+    /// The body, or nil if the message was removed during the lookup.
     public let body: [UInt8]?
     public let headers: [QueueHeader]
     public let key: String?
     public let tenant: String?
     public let priority: Int
-    /// Body, headers and key.
+    /// The size of the body, headers and key.
     public let bytes: Int
-    /// Cluster time of the publish in milliseconds: a clock of the queue's own, not the time of day.
+    /// The cluster time of the publish in milliseconds. This is the queue's own clock, not the time of day.
     public let publishedMilliseconds: Int64
-    /// Milliseconds since 1970; nil when the cluster does not tell.
+    /// The time of the publish in milliseconds since 1970, or nil if the cluster does not report it.
     public let publishedAt: Int64?
-    /// Since the publish.
+    /// The time since the publish.
     public let ageMilliseconds: Int64?
-    /// Failed attempts so far.
+    /// The number of failed attempts so far.
     public let failures: Int
-    /// Times it came back without that counting as an attempt.
+    /// How often the message returned to the queue without counting as an attempt.
     public let returns: Int
     public let deliveries: Int
-    /// Cluster time in milliseconds: when a delayed message becomes ready, or a lease runs out.
+    /// The cluster time, in milliseconds, at which a delayed message becomes ready or a lease expires.
     public let dueMilliseconds: Int64?
-    /// The same in milliseconds since 1970.
+    /// The same moment in milliseconds since 1970.
     public let dueAt: Int64?
-    /// Cluster time in milliseconds at which it expires.
+    /// The cluster time, in milliseconds, at which the message expires.
     public let expiresMilliseconds: Int64?
-    /// The same in milliseconds since 1970.
+    /// The same moment in milliseconds since 1970.
     public let expiresAt: Int64?
     /// The consumer that has it in flight.
     public let consumer: String?
     public let deadLetter: DeadLetter?
 
-    /// The body, when it is UTF-8.
+    /// The body as text, or nil if it is not UTF-8.
     public var text: String? { body.flatMap { String(validating: $0, as: UTF8.self) } }
 }

@@ -5,11 +5,11 @@ import SynclineClient
 struct CacheScan: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "scan",
-        abstract: "List keys, in no order.",
-        discussion: "A key that was there throughout is listed; one that comes or goes meanwhile, perhaps."
+        abstract: "List keys in no particular order.",
+        discussion: "Every key that exists throughout the scan is listed. Other keys may or may not be."
     )
 
-    @Option(help: ArgumentHelp("Only keys like this: *, ? and [a-z] stand for others.", valueName: "pattern"))
+    @Option(help: ArgumentHelp("List only keys that match; *, ? and [a-z] are wildcards.", valueName: "pattern"))
     var match: String?
 
     @OptionGroup var paging: Paging
@@ -32,10 +32,10 @@ struct CacheScan: ClientSubcommand {
 struct CacheLineCommand: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "line",
-        abstract: "Show what every node holds of a key.",
+        abstract: "Show the state of a key at every node.",
         discussion: """
-            States: M modified (the only copy, newer than the memory), E exclusive (the only copy), S shared (one of \
-            several), I invalid (none).
+            A node in state M (modified) has the only copy, which is newer than the backing store. In E (exclusive) it \
+            has the only copy, in S (shared) one of several, and in I (invalid) none.
             """
     )
 
@@ -53,7 +53,7 @@ struct CacheLineCommand: ClientSubcommand {
 struct CacheStatistics: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stats",
-        abstract: "Show the figures of the nodes' caches: one column for each --endpoint."
+        abstract: "Show the statistics of the nodes' caches, with one column for each --endpoint."
     )
 
     @OptionGroup var connection: ConnectionOptions
@@ -98,17 +98,17 @@ struct CacheStatsReport: Encodable {
 struct CacheFlush: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "flush",
-        abstract: "Write back what only a node's own memory has (modes local and volatile)."
+        abstract: "Write back the values that only one node has (durabilities local and volatile)."
     )
 
-    @Flag(help: "Of every node. Fails, and names them, when some do not answer in time.")
+    @Flag(help: "Flush every node. If some do not answer in time, the command fails and names them.")
     var all = false
 
     @OptionGroup var connection: ConnectionOptions
 
     func run(client: SynclineClient) async throws {
         let lines = try await client.cache.flush(everywhere: all)
-        connection.report("\(lines) lines written back", ["lines": lines])
+        connection.report("wrote back \(counted(lines, "line"))", ["lines": lines])
     }
 }
 

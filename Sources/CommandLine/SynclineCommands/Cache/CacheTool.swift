@@ -5,7 +5,7 @@ public import SynclineClient
 struct CacheTool: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cache",
-        abstract: "Read and write keys of the coherent cache; see where their copies are.",
+        abstract: "Read and write keys of the coherent cache, and see where their copies are.",
         subcommands: [
             CacheGet.self, CacheSet.self, CacheDelete.self, CacheIncrement.self, CacheScan.self, CacheLineCommand.self,
             CacheStatistics.self, CacheFlush.self,
@@ -17,7 +17,7 @@ extension Cache.Durability: ExpressibleByArgument {}
 
 /// The lock that guards a write.
 struct FenceOptions: ParsableArguments {
-    @Option(help: "Write only while the token of this lock is its latest.")
+    @Option(help: "Write only if --token is the latest token of this lock.")
     var lock: String?
 
     @Option(help: .number("The lock's fencing token."))
@@ -27,8 +27,8 @@ struct FenceOptions: ParsableArguments {
     var namespace: String?
 
     func validate() throws {
-        if (lock == nil) != (token == nil) { throw ValidationError("--lock and --token belong together") }
-        if lock == nil, namespace != nil { throw ValidationError("--namespace is that of --lock") }
+        if (lock == nil) != (token == nil) { throw ValidationError("--lock and --token must be given together") }
+        if lock == nil, namespace != nil { throw ValidationError("--namespace needs --lock") }
     }
 
     var grant: LockGrant? {

@@ -5,8 +5,8 @@ import SynclineClient
 struct CacheGet: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "get",
-        abstract: "Print a key's value as it is.",
-        discussion: "Ends with status 125 when there is no such key."
+        abstract: "Print a key's value unchanged.",
+        discussion: "The exit status is 125 if the key does not exist."
     )
 
     @Argument(help: "The key.")
@@ -36,8 +36,8 @@ struct CacheSet: ClientSubcommand {
             syncline cache set <key> - [options]
             """,
         discussion: """
-            `-` reads the value from standard input as it is, whatever bytes it has. Ends with status 125, and sets \
-            nothing, when a condition (--if-…) does not hold.
+            With `-`, the value is read unchanged from standard input and may contain any bytes. If a condition \
+            (--if-…) does not hold, nothing is set and the exit status is 125.
             """
     )
 
@@ -47,27 +47,27 @@ struct CacheSet: ClientSubcommand {
     @Argument(help: "The value, or - for standard input.")
     var value: String
 
-    @Option(help: .time("How long it lives: 500ms, 30s, 5m, 2h; for ever when not given."))
+    @Option(help: .time("Expire the key after this time, such as 500ms, 30s, 5m or 2h. By default it never expires."))
     var ttl: TimeSpan?
 
-    @Flag(help: "It expires when the value before would have.")
+    @Flag(help: "Keep the expiry time of the previous value.")
     var keepTtl = false
 
-    @Flag(help: "Only where there is no value.")
+    @Flag(help: "Set the key only if it does not exist.")
     var ifAbsent = false
 
-    @Flag(help: "Only where there is a value.")
+    @Flag(help: "Set the key only if it exists.")
     var ifPresent = false
 
-    @Option(help: ArgumentHelp("Only while this value stands there.", valueName: "value"))
+    @Option(help: ArgumentHelp("Set the key only if it has this value.", valueName: "value"))
     var ifEquals: String?
 
     @Option(
-        help: ArgumentHelp("Only while a value of this version stands there, as `cache line` shows it.", valueName: "v")
+        help: ArgumentHelp("Set the key only if it has this version (see `cache line`).", valueName: "v")
     )
     var ifVersion: String?
 
-    @Option(help: "replicated, through, local or volatile; as the cluster's settings say when not given.")
+    @Option(help: "Write with this durability. By default the cluster's setting applies.")
     var durability: Cache.Durability?
 
     @OptionGroup var fence: FenceOptions
@@ -76,7 +76,7 @@ struct CacheSet: ClientSubcommand {
 
     func validate() throws {
         let conditions = [ifAbsent, ifPresent, ifEquals != nil, ifVersion != nil].count { $0 }
-        if conditions > 1 { throw ValidationError("give one of --if-absent, --if-present, --if-equals, --if-version") }
+        if conditions > 1 { throw ValidationError("give only one of the --if-… conditions") }
         if keepTtl, ttl != nil { throw ValidationError("give --ttl or --keep-ttl, not both") }
         if try ttl?.finite("--ttl") == .zero { throw ValidationError("--ttl must be at least 1ms") }
     }
@@ -108,8 +108,8 @@ struct CacheSet: ClientSubcommand {
 struct CacheDelete: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "del",
-        abstract: "Remove keys, one after the other.",
-        discussion: "When some cannot be removed, the others are, and those are named.",
+        abstract: "Remove keys, one after another.",
+        discussion: "If some keys cannot be removed, the command names them and still removes the others.",
         aliases: ["delete"]
     )
 
@@ -150,7 +150,7 @@ struct CacheRemovalReport: SnakeCaseReport {
 
     func text(of count: Int) -> String {
         var lines = ["removed \(removed) of \(count)"]
-        if !unknown.isEmpty { lines.append("perhaps removed: \(unknown.joined(separator: ", "))") }
+        if !unknown.isEmpty { lines.append("possibly removed: \(unknown.joined(separator: ", "))") }
         if !notDone.isEmpty { lines.append("not done: \(notDone.joined(separator: ", "))") }
         return lines.joined(separator: "\n")
     }
@@ -159,13 +159,13 @@ struct CacheRemovalReport: SnakeCaseReport {
 struct CacheIncrement: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "incr",
-        abstract: "Add to a number and print the new one; an absent key counts as 0."
+        abstract: "Add to a number and print the result. A missing key counts as 0."
     )
 
     @Argument(help: "The key.")
     var key: String
 
-    @Option(parsing: .unconditional, help: .number("How much; may be negative."))
+    @Option(parsing: .unconditional, help: .number("Add this amount, which may be negative."))
     var by: Int64 = 1
 
     @OptionGroup var connection: ConnectionOptions

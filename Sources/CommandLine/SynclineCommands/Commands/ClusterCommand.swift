@@ -5,7 +5,7 @@ import SynclineClient
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
-        abstract: "See nodes and shards; move leadership.",
+        abstract: "Inspect nodes and shards, or move leadership.",
         subcommands: [Status.self, Shards.self, Transfer.self]
     )
 
@@ -65,14 +65,14 @@ struct ClusterCommand: AsyncParsableCommand {
 
     struct Transfer: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Hand a shard's leadership to another node, as before maintenance.",
-            discussion: "Ask the node that leads (--http), or name the shard and any node finds it."
+            abstract: "Hand a shard's leadership to another node, for example before maintenance.",
+            discussion: "Send this to the leading node with --http. With --shard, any node can find the leader."
         )
 
-        @Option(help: "The shard; all that the node leads if left out.")
+        @Option(help: "Hand over this shard. By default the node hands over all shards that it leads.")
         var shard: Int?
 
-        @Option(help: ArgumentHelp("The node to lead next; the best other one if left out.", valueName: "node"))
+        @Option(help: ArgumentHelp("Make this node the leader. By default the best one is chosen.", valueName: "node"))
         var to: String?
 
         @OptionGroup var http: HTTPOptions
@@ -123,7 +123,7 @@ enum ClusterRequests {
             message: problem?.detail ?? problem?.title ?? "the node answered with HTTP status \(response.status)",
             remedy: response.status == 503
                 ? "start the nodes that are missing, and try again"
-                : "look at the cluster with: syncline cluster status"
+                : "check the cluster with: syncline cluster status"
         )
     }
 }

@@ -12,10 +12,10 @@ struct ConfigCommand: ParsableCommand {
     struct Print: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Print each setting and where it comes from; secrets are hidden.",
-            discussion: "Takes the flags of syncline node."
+            discussion: "This command takes the flags of syncline node."
         )
 
-        @Argument(parsing: .captureForPassthrough, help: "Flags of syncline node.")
+        @Argument(parsing: .captureForPassthrough, help: "The flags that syncline node would be given.")
         var flags: [String] = []
 
         func run() throws { Console.raw(SettingsReport.table(try SettingsLoading.resolve(flags).resolved)) }
@@ -23,17 +23,17 @@ struct ConfigCommand: ParsableCommand {
 
     struct Check: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Find what is wrong with the settings, without starting anything.",
-            discussion: "Takes the flags of syncline node."
+            abstract: "Check the settings without starting anything.",
+            discussion: "This command takes the flags of syncline node."
         )
 
-        @Argument(parsing: .captureForPassthrough, help: "Flags of syncline node.")
+        @Argument(parsing: .captureForPassthrough, help: "The flags that syncline node would be given.")
         var flags: [String] = []
 
         func run() throws {
             let settings = try SettingsLoading.resolve(flags)
             let nodes = settings.peers.isEmpty ? "a cluster of one" : "one of \(settings.peers.count) nodes"
-            Console.out("the settings of \(settings.nodeID), \(nodes), are in order")
+            Console.out("the settings of \(settings.nodeID), \(nodes), are valid")
         }
     }
 

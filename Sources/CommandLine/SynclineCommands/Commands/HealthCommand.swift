@@ -7,12 +7,12 @@ struct HealthCommand: AsyncParsableCommand {
         commandName: "health",
         abstract: "Ask a node whether it is alive, or ready to serve.",
         discussion: """
-            Exits with 0 when it is, 1 when it answers that it is not, 123 when it does not answer. For the health \
-            checks of containers: liveness never asks for a quorum, readiness does.
+            The exit status is 0 if it is, 1 if it answers that it is not, and 123 if it does not answer. Use this for \
+            the health checks of containers. Readiness needs a quorum, and liveness does not.
             """
     )
 
-    @Flag(help: "Ask whether it is ready: caught up, and with a leader for its shards.")
+    @Flag(help: "Ask whether the node is ready, which means that it has caught up and its shards have leaders.")
     var ready = false
 
     @Flag(help: "Print nothing.")

@@ -5,19 +5,19 @@ import SynclineClient
 struct LocksCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "locks",
-        abstract: "See who holds and who waits; take a lock away.",
+        abstract: "See who holds locks and who waits for them, or break a lock.",
         subcommands: [List.self, Show.self, Break.self]
     )
 
     struct List: ClientSubcommand {
         static let configuration = CommandConfiguration(
-            abstract: "List locks, semaphores and elections with holders and waiters."
+            abstract: "List locks, semaphores and elections with their holders and waiters."
         )
 
-        @Option(help: "Only names that begin with it.")
+        @Option(help: "List only names that begin with this prefix.")
         var prefix = ""
 
-        @Option(help: "The namespace.")
+        @Option(help: "Look in this namespace.")
         var namespace = "default"
 
         @OptionGroup var paging: Paging
@@ -41,13 +41,13 @@ struct LocksCommand: AsyncParsableCommand {
 
     struct Show: ClientSubcommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show one lock's holders and its waiting line, in the order of service."
+            abstract: "Show a lock's holders, and its waiters in the order in which they will be served."
         )
 
         @Argument(help: "The lock's name.")
         var name: String
 
-        @Option(help: "The namespace.")
+        @Option(help: "Look in this namespace.")
         var namespace = "default"
 
         @OptionGroup var connection: ConnectionOptions
@@ -60,16 +60,16 @@ struct LocksCommand: AsyncParsableCommand {
 
     struct Break: ClientSubcommand {
         static let configuration = CommandConfiguration(
-            abstract: "Take a lock from its holders. Only a fencing token stops one that goes on writing."
+            abstract: "Take a lock from its holders. Only a fencing token stops a holder that keeps writing."
         )
 
         @Argument(help: "The lock's name.")
         var name: String
 
-        @Option(help: "Why; told to watchers and logs.")
+        @Option(help: "Report this reason to watchers and in the logs.")
         var reason: String
 
-        @Option(help: "The namespace.")
+        @Option(help: "Look in this namespace.")
         var namespace = "default"
 
         @OptionGroup var connection: ConnectionOptions
@@ -106,10 +106,10 @@ enum LockTable {
         }
         var head = "\(lock.kind.rawValue) \(lock.name) in namespace \(lock.namespace)"
         head += ", \(lock.holderCount) holding, \(lock.waiterCount) waiting"
-        if lock.isDelayed { head += "\nheld back by the lock-delay of a session that expired" }
+        if lock.isDelayed { head += "\nit is held back by the lock-delay of an expired session" }
         if let value = lock.value, !lock.holders.isEmpty { head += "\nvalue: \(text(value))" }
         if lock.holderCount > UInt64(lock.holders.count) || lock.waiterCount > UInt64(lock.waiters.count) {
-            head += "\nthe first of them are shown"
+            head += "\nonly the first holders and waiters are shown"
         }
         return head + "\n" + TextTable.render(["STATE", "MODE", "TOKEN", "FOR", "SESSION"], rows)
     }

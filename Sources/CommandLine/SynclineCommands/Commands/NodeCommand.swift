@@ -20,7 +20,7 @@ struct NodeCommand: AsyncParsableCommand {
     )
 
     /// Read by the settings table, where every setting is a flag.
-    @Argument(parsing: .captureForPassthrough, help: "Settings; syncline node --help lists them.")
+    @Argument(parsing: .captureForPassthrough, help: "The settings, which syncline node --help lists.")
     var flags: [String] = []
 
     func run() async throws {
@@ -45,11 +45,11 @@ struct NodeCommand: AsyncParsableCommand {
 
     private func text(_ error: any Error, _ settings: Settings) -> String {
         guard let error = error as? IOError, error.errnoCode == EADDRINUSE else {
-            return "the node has ended: \(error)"
+            return "the node has stopped: \(error)"
         }
         return
             "one of the ports \(settings.clientPort), \(settings.httpPort), \(settings.peerPort) is in "
-            + "use by another process\n  → end that process, or use --client-port, --http-port and --peer-port"
+            + "use by another process\n  → stop that process, or use --client-port, --http-port and --peer-port"
     }
 
     private func format(_ setting: Settings.LogFormat) -> LogFormat {

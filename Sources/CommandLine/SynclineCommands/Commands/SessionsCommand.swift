@@ -5,14 +5,14 @@ import SynclineClient
 struct SessionsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "sessions",
-        abstract: "See open sessions; close one.",
+        abstract: "List open sessions, or close one.",
         subcommands: [List.self, Close.self]
     )
 
     struct List: ClientSubcommand {
         static let configuration = CommandConfiguration(abstract: "List the sessions of a namespace.")
 
-        @Option(help: "The namespace.")
+        @Option(help: "Look in this namespace.")
         var namespace = "default"
 
         @OptionGroup var paging: Paging
@@ -38,7 +38,7 @@ struct SessionsCommand: AsyncParsableCommand {
 
     struct Close: ClientSubcommand {
         static let configuration = CommandConfiguration(
-            abstract: "End a session: what it holds goes to those who wait."
+            abstract: "Close a session and pass its locks to the next waiters."
         )
 
         @Argument(help: "The session's id.")

@@ -22,15 +22,15 @@ struct DemoCacheChapter {
 
     private func states() async throws {
         narrator.title("A cache whose copies agree")
-        narrator.say("Every node answers reads from copies of its own: Modified and Exclusive are the only copy,")
-        narrator.say("Shared is one of several, Invalid is none. Watch one key:")
-        try await set(0, "10", "is in the log of a majority; no node has a copy", expecting: ["I", "I", "I"])
+        narrator.say("Every node answers reads from its own copies. A Modified or Exclusive copy is the only one,")
+        narrator.say("a Shared copy is one of several, and Invalid means that the node has none. Watch one key:")
+        try await set(0, "10", "a majority has logged the write; no node has a copy", expecting: ["I", "I", "I"])
         try await get(0, "10", "the first reader has the only copy", expecting: ["E", "I", "I"])
-        try await set(0, "11", "so it may change it alone", .volatile, expecting: ["M", "I", "I"])
-        try await get(1, "11", "fetched from its owner, and written back by it", expecting: ["S", "S", "I"])
-        try await get(2, "11", "now all three answer by themselves", expecting: ["S", "S", "S"])
+        try await set(0, "11", "that node may therefore change it alone", .volatile, expecting: ["M", "I", "I"])
+        try await get(1, "11", "the owner supplied the value and wrote it back", expecting: ["S", "S", "I"])
+        try await get(2, "11", "all three nodes now answer from their own copies", expecting: ["S", "S", "S"])
         try await set(2, "12", "every copy was gone before the write was confirmed", expecting: ["I", "I", "I"])
-        try await get(1, "12", "so nobody can read the old one", expecting: ["I", "E", "I"])
+        try await get(1, "12", "nobody can read the old value", expecting: ["I", "E", "I"])
     }
 
     private func set(
@@ -79,8 +79,8 @@ struct DemoCacheChapter {
         narrator.command("syncline cache stats --endpoint \(cluster.nodes[1].client)")
         let each = Int((seconds * 1e6 / Double(Self.reads)).rounded())
         narrator.result(
-            "\(Self.reads) reads at node-1, one by one: \(narrator.strong("\(each) µs")) each there and back, "
-                + "\(after.hits - before.hits) from its own memory"
+            "\(Self.reads) reads in a row at node-1 took \(narrator.strong("\(each) µs")) per round trip; "
+                + "it answered \(after.hits - before.hits) from its own memory"
         )
     }
 
@@ -90,8 +90,8 @@ struct DemoCacheChapter {
         narrator.title("kill -9 of a cache line's owner")
         let victim = cluster.nodes[2]
         let survivor = caches[0]
-        narrator.say("\(victim.name) owns two keys. One write is replicated; the other key's last one is volatile,")
-        narrator.say("confirmed from the owner's memory and written back within a second.")
+        narrator.say("\(victim.name) owns two keys. One gets a replicated write. The other gets a volatile write,")
+        narrator.say("which is confirmed from the owner's memory and written back within a second.")
         // A node owns a key that nobody else has read since it was written.
         for key in ["demo/kept", "demo/risky"] {
             try await caches[victim.index].set(key, "begun")
@@ -109,12 +109,12 @@ struct DemoCacheChapter {
             throw DemoFailure("the replicated write was lost: demo/kept is \(kept ?? "absent")")
         }
         narrator.result("demo/kept  is “replicated” at node-0, read \(waited) after the kill:")
-        narrator.say("  nobody answers for a dead owner before its lease has run out, or it might still answer itself")
+        narrator.say("  nobody answers for a dead owner until its lease expires, in case it is still alive")
         let risky = try await survivor.text("demo/risky")
         guard risky == "first" || risky == "last" else {
             throw DemoFailure("demo/risky is \(risky ?? "absent"), which is neither of its last two values")
         }
-        let fate = risky == "last" ? "written back in time" : "the volatile write died with its owner"
+        let fate = risky == "last" ? "it was written back in time" : "the volatile write died with its owner"
         narrator.result("demo/risky is “\(risky ?? "")”: \(fate)")
         try await cluster.start([victim])
         // The old connections ended with the process.

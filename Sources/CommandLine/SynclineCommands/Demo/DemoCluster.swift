@@ -30,7 +30,7 @@ final class DemoCluster: Sendable {
     /// Set once the tour is over and the nodes stay up.
     let isStaying = Latch()
     private let executable: String
-    /// Beyond those that every demo's nodes have.
+    /// These flags are added to those that every demo node has.
     private let settings: [String]
     private let children = Mutex<[Int: ChildProcess]>([:])
 
@@ -109,7 +109,7 @@ final class DemoCluster: Sendable {
         while !Task.isCancelled { try await Task.sleep(for: .seconds(3600)) }
     }
 
-    /// TERM to all, KILL after ten seconds to those still there; removes temporary data.
+    /// Sends SIGTERM to all nodes and SIGKILL ten seconds later, and removes temporary data.
     func stop() async {
         let running = children.withLock { children in
             defer { children = [:] }
@@ -136,7 +136,7 @@ final class DemoCluster: Sendable {
         let base = ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp"
         var template = Array("\(base)/syncline-demo-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
-            throw DemoFailure("cannot make a folder under \(base): \(String(cString: strerror(errno)))")
+            throw DemoFailure("cannot create a folder under \(base): \(String(cString: strerror(errno)))")
         }
         return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
@@ -150,7 +150,7 @@ final class DemoCluster: Sendable {
         let base = bases.first { base in
             [0, 10, 20].allSatisfy { offset in (0..<3).allSatisfy { isFree(base + offset + $0) } }
         }
-        guard let base else { throw DemoFailure("no free ports; name some with --base-port") }
+        guard let base else { throw DemoFailure("no free ports were found; choose some with --base-port") }
         return base
     }
 

@@ -11,15 +11,15 @@ struct DemoCommand: AsyncParsableCommand {
             """
     )
 
-    @Flag(help: "End after the tour; for scripts. Exits with 0 when everything went as told.")
+    @Flag(help: "Exit after the tour, with status 0 if everything went as described. This is meant for scripts.")
     var noStay = false
 
-    @Option(help: ArgumentHelp("Keep the nodes' data and logs here, and use what is there.", valueName: "folder"))
+    @Option(help: ArgumentHelp("Keep the nodes' data and logs here, and reuse existing data.", valueName: "folder"))
     var dataDir: String?
 
     @Option(
         help: ArgumentHelp(
-            "Ports: this and the next two, and the same ten and twenty higher. Default: free ones.",
+            "Use three ports each from this one, from 10 higher and from 20 higher. By default free ones are chosen.",
             valueName: "port"
         )
     )
@@ -59,7 +59,7 @@ struct DemoCommand: AsyncParsableCommand {
     }
 }
 
-/// Something was not as the tour says.
+/// A step did not go as the tour describes it.
 struct DemoFailure: Error, CustomStringConvertible {
     let description: String
 

@@ -15,7 +15,7 @@ struct DemoQueueChapter {
     static let restartAfter = Duration.milliseconds(3_000)
 
     func run() async throws {
-        narrator.title("A queue, with a node killed under it")
+        narrator.title("A queue survives the loss of a node")
         let clients = cluster.nodes.map { client(of: $0) }
         defer { Task { for client in clients { await client.close() } } }
         let queue = clients[0].queue(Self.queue)
@@ -24,8 +24,8 @@ struct DemoQueueChapter {
         options.lease = .seconds(4)
         narrator.command("syncline queue declare \(Self.queue) --lanes 3 --lease 4s")
         try await queue.declare(options)
-        narrator.say("A producer and a consumer at each node. Each message is on two disks before it is confirmed, and")
-        narrator.say("gone only when its consumer has acknowledged it.")
+        narrator.say("Each node has a producer and a consumer. A message is on two disks before it is confirmed,")
+        narrator.say("and it is removed only when its consumer has acknowledged it.")
 
         let books = DemoBooks()
         let sequences = clients.map { $0.queue(Self.queue).messages(Self.consuming) }
@@ -119,13 +119,13 @@ struct DemoQueueChapter {
         narrator.result("duplicates  \(narrator.strong(books.duplicates))\(causes)")
         narrator.result("lost        \(narrator.strong(books.lost))")
         if books.uncertain > 0 {
-            narrator.say("\(books.uncertain) publishes ended with an unknown outcome, and are counted apart.")
+            narrator.say("\(books.uncertain) publishes had an unknown outcome and are counted separately.")
         }
         guard books.confirmed > 0 else { throw DemoFailure("no publish was confirmed") }
         guard books.lost == 0 else { throw DemoFailure("\(books.lost) confirmed messages were never delivered") }
-        guard books.phantoms == 0 else { throw DemoFailure("\(books.phantoms) messages came that nobody published") }
+        guard books.phantoms == 0 else { throw DemoFailure("\(books.phantoms) messages were never published") }
         guard books.unexplained == 0 else {
-            throw DemoFailure("\(books.unexplained) deliveries came again without a reason")
+            throw DemoFailure("\(books.unexplained) messages were redelivered without a reason")
         }
     }
 }

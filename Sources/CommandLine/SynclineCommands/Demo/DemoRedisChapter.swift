@@ -26,7 +26,7 @@ struct DemoRedisChapter {
     func run() async throws {
         narrator.title("Redis behind the cache, killed and started again")
         guard Self.isInstalled else {
-            return narrator.say("Left out: there is no redis-server on this machine.")
+            return narrator.say("This chapter is skipped because redis-server is not installed.")
         }
         var redis = try startRedis()
         try await ensuring {
@@ -41,15 +41,13 @@ struct DemoRedisChapter {
 
     private func tell(_ caches: [Cache], _ redis: inout ChildProcess) async throws {
         try await set(caches, 0, "100")
-        try await wait(for: "Redis is written back to") { try await sum("memory_writes_total", caches) > 0 }
-        narrator.result("confirmed by a majority, and a moment later written back to Redis")
+        try await wait(for: "Redis has the write") { try await sum("memory_writes_total", caches) > 0 }
+        narrator.result("a majority confirmed the write, and it was written back to Redis a moment later")
         narrator.command("kill -9 \(redis.pid)        # redis-server, which keeps nothing on disk here")
         await redis.killAndWait()
         try await set(caches, 1, "99")
         try await read(caches, "99")
-        narrator.result(
-            "Redis is gone: writes are confirmed all the same, and all three nodes read \(narrator.strong("99"))"
-        )
+        narrator.result("Redis is down, but writes are still confirmed and all nodes read \(narrator.strong("99"))")
         do {
             _ = try await caches[2].get("demo/never-seen")
             throw DemoFailure("a key that only Redis could know was reported as absent")
@@ -64,7 +62,7 @@ struct DemoRedisChapter {
         try await wait(for: "Redis has everything again") { try await sum("memory_dirty_keys", caches) == 0 }
         let time = narrator.time(since: began)
         try await read(caches, "99")
-        narrator.result("Redis has all the data again \(time) after its start")
+        narrator.result("Redis has everything again \(time) after its start")
     }
 
     private func set(_ caches: [Cache], _ node: Int, _ value: String) async throws {

@@ -23,7 +23,7 @@ struct DemoTour {
                 "\(node.name): process \(cluster.processID(of: node) ?? 0), clients \(node.client), HTTP \(node.http)"
             )
         }
-        narrator.result("ready after \(narrator.time(since: started)); data and logs in \(cluster.folder)")
+        narrator.result("they are ready after \(narrator.time(since: started)); data and logs are in \(cluster.folder)")
         try await election()
         let alice = try await session()
         let token = try await lock(alice)
@@ -58,18 +58,16 @@ struct DemoTour {
 
     private func session() async throws -> Session {
         narrator.title("A session")
-        narrator.say("Whoever holds locks does so through a session: a lease that is kept alive by renewals.")
+        narrator.say("A client holds locks through a session, which is a lease that renewals keep alive.")
         narrator.command("redis-cli -p \(port) SESSION.OPEN TTL 10000 LABEL alice")
         let alice = try await client.openSession(label: "alice")
-        narrator.result("session \(alice.id), which lives for 10 s after each renewal")
+        narrator.result("session \(alice.id) is open and lives for 10 s after each renewal")
         return alice
     }
 
     private func lock(_ alice: Session) async throws -> UInt64 {
         narrator.title("A lock and its fencing token")
-        narrator.say(
-            "Each grant is one entry of the replicated log, on disk at two nodes at least; its index is the token."
-        )
+        narrator.say("Each grant is an entry of the replicated log, on at least two disks. Its index is the token.")
         narrator.command("redis-cli -p \(port) LOCK.ACQUIRE demo/printer SESSION \(alice.id)")
         let began = ContinuousClock.now
         let grant = try await alice.lock("demo/printer", wait: .none)
@@ -79,15 +77,13 @@ struct DemoTour {
         narrator.command("redis-cli -p \(port) LOCK.CHECK demo/printer TOKEN \(grant.token)")
         let isValid = try await client.checkToken(grant.token, of: "demo/printer")
         try expect(isValid, "the token of the holder is not valid")
-        narrator.result("1: a service that sees this token may let its bearer write; an older one it refuses")
+        narrator.result("1: a service may accept writes that carry this token, and refuses older tokens")
         return grant.token
     }
 
     private func waitQueue(_ alice: Session, _ token: UInt64) async throws {
-        narrator.title("A waiting line")
-        narrator.say(
-            "Bob and carol want the lock too. They wait in line, served strictly in order, without asking again."
-        )
+        narrator.title("A wait queue")
+        narrator.say("Bob and carol want the lock too. They wait without polling and are served strictly in order.")
         let bob = try await client.openSession(label: "bob")
         let carol = try await client.openSession(label: "carol")
         let bobs = Task { try await bob.lock("demo/printer", wait: .forever) }
@@ -102,7 +98,7 @@ struct DemoTour {
         let toBob = try await handOver("alice releases it, and bob", from: alice, to: bobs)
         let toCarol = try await handOver("bob releases it, and carol", from: bob, to: carols)
         try expect(token < toBob.token && toBob.token < toCarol.token, "the tokens do not rise")
-        narrator.say("Tokens only ever rise: alice's \(token) is refused by whatever has seen \(toCarol.token).")
+        narrator.say("Tokens only rise, so a service that has seen \(toCarol.token) refuses alice's \(token).")
         try await bob.close()
         try await carol.close()
     }
@@ -129,20 +125,20 @@ struct DemoTour {
         do throws(SynclineError) {
             _ = try await erin.lock("demo/left", wait: .forever)
         } catch {
-            try expect(error.code == .deadlock, "the wait ended otherwise than as a deadlock: \(error)")
-            try expect(error.cycle.count == 2, "the cycle is not of two: \(error.message)")
-            narrator.result("erin is refused after \(narrator.time(since: began)), told of the whole circle:")
+            try expect(error.code == .deadlock, "the wait did not end with a deadlock: \(error)")
+            try expect(error.cycle.count == 2, "the cycle does not have two sessions: \(error.message)")
+            narrator.result("erin is refused after \(narrator.time(since: began)), and the error names the cycle:")
             for edge in error.cycle {
                 narrator.block("\(edge.label) waits for \(edge.lock) (\(edge.mode.rawValue))")
             }
             try await erin.release("demo/right")
             let grant = try await daves.value
-            narrator.result("the others go on: erin gives demo/right back, and dave has it with token \(grant.token)")
+            narrator.result("erin releases demo/right, and dave gets it with token \(grant.token)")
             try await dave.close()
             try await erin.close()
             return
         }
-        throw DemoFailure("the deadlock was not seen")
+        throw DemoFailure("the deadlock was not detected")
     }
 
     private func crash() async throws {
@@ -159,18 +155,18 @@ struct DemoTour {
         let held = try await frank.lock("demo/survivor", wait: .none)
         let graces = Task { try await grace.lock("demo/survivor", wait: .forever) }
         try await awaitWaiters("demo/survivor", count: 1)
-        narrator.say("Frank has demo/survivor with token \(held.token), grace waits for it, \(leader.name) leads.")
+        narrator.say("Frank has demo/survivor with token \(held.token), grace waits for it, and \(leader.name) leads.")
         let killed = ContinuousClock.now
         await cluster.kill(leader, narrator)
         _ = try await grace.lock("demo/next", wait: .none)
-        narrator.result("next grant (of another lock) \(narrator.time(since: killed)) after the kill")
+        narrator.result("another lock is granted \(narrator.time(since: killed)) after the kill")
         let isHeld = try await observer.checkToken(held.token, of: "demo/survivor")
-        try expect(isHeld, "the lock held over the crash was lost")
+        try expect(isHeld, "the lock that was held during the crash was lost")
         narrator.result("demo/survivor is still frank's, under the same token \(held.token)")
         try await frank.release("demo/survivor")
         let inherited = try await graces.value
         try expect(inherited.token > held.token, "the token after the crash is not higher")
-        narrator.result("frank lets go, and grace, who kept her place in line, has it with token \(inherited.token)")
+        narrator.result("frank releases it, and grace, who kept her place, gets it with token \(inherited.token)")
         let row = try await defaultShard(at: survivors[0])
         narrator.result("shard \(row.shard) is now led by \(row.leader ?? "nobody") in term \(row.term)")
         try await frank.close()
@@ -180,16 +176,14 @@ struct DemoTour {
         narrator.title("The killed node comes back")
         let restarted = ContinuousClock.now
         try await cluster.start([leader])
-        narrator.result(
-            "\(leader.name) has read its log, caught up and is ready again after \(narrator.time(since: restarted))"
-        )
+        narrator.result("\(leader.name) has read its log and caught up after \(narrator.time(since: restarted))")
     }
 
     func farewell(stays: Bool) {
-        narrator.header("\nThat was the tour; everything came out as told.")
+        narrator.header("\nThat was the tour. Everything went as described.")
         guard stays else { return }
         let endpoints = cluster.endpoints.map(\.description).joined(separator: ",")
-        narrator.say("The three nodes stay up until Ctrl-C. Try, in another terminal:\n")
+        narrator.say("The three nodes stay up until Ctrl-C. Try these commands in another terminal:\n")
         narrator.block(
             """
             export SYNCLINE_ENDPOINTS=\(endpoints)
@@ -209,7 +203,7 @@ struct DemoTour {
         )
     }
 
-    // MARK: Help
+    // MARK: Helpers
 
     private var port: Int { cluster.nodes[0].clientPort }
 

@@ -9,39 +9,40 @@ struct LockCommand: AsyncParsableCommand {
         abstract: "Run a command while holding a lock.",
         usage: "syncline lock <name> [options] -- <command> …",
         discussion: """
-            The command finds SYNCLINE_LOCK, SYNCLINE_TOKEN (the fencing token) and SYNCLINE_SESSION in its \
-            environment, and has standard input and output. It runs in a process group of its own; SIGINT, SIGTERM and \
-            SIGHUP are passed on to the group.
+            The command gets SYNCLINE_LOCK, SYNCLINE_TOKEN (the fencing token) and SYNCLINE_SESSION in its \
+            environment, and inherits standard input and output. It runs in its own process group, to which SIGINT, \
+            SIGTERM and SIGHUP are forwarded.
 
-            If the cluster cannot be reached for half the time to live, the group gets SIGTERM; if that lasts, SIGKILL \
-            before the cluster can give the lock to another. The lock is given back when the command ends. If syncline \
-            lock itself is killed with SIGKILL, nobody is left to end the command: what it writes should carry the \
-            fencing token.
+            If the cluster cannot be reached for half the time to live, the group gets SIGTERM. If the outage \
+            continues, it gets SIGKILL before the cluster can grant the lock to anyone else. The lock is released when \
+            the command exits. If syncline lock itself is killed with SIGKILL, nothing stops the command, so its \
+            writes should carry the fencing token.
 
-            Exit status: the command's own, or 128 + n when signal n ended it; 121 not acquired, 122 lost, 123 no node \
-            reachable, 126 and 127 when the command cannot be run or is not found.
+            The exit status is the command's own, or 128 + n if signal n ended it. It is 121 if the lock was not \
+            acquired, 122 if it was lost, 123 if no node can be reached, 126 if the command cannot be run and 127 if \
+            it is not found.
             """
     )
 
     @Argument(help: "The lock's name.")
     var name: String
 
-    @Option(help: "shared, update or exclusive.")
+    @Option(help: "Acquire the lock in this mode.")
     var mode: LockMode = .exclusive
 
-    @Option(help: .time("How long to wait for it: 0s, 500ms, 30s, 5m, forever."))
+    @Option(help: .time("Wait this long for the lock, such as 0s, 500ms, 30s, 5m or forever."))
     var wait = TimeSpan(.seconds(30))
 
-    @Option(help: .time("The session's time to live, 1s to 1h."))
+    @Option(help: .time("Give the session this time to live, from 1s to 1h."))
     var ttl = TimeSpan(.seconds(10))
 
     @Option(help: "The lock's namespace.")
     var namespace = "default"
 
-    @Option(help: "Shown to others as the holder; by default the command, host and process id.")
+    @Option(help: "Show this to others as the holder. The default is the command, host and process id.")
     var label: String?
 
-    @Option(help: .number("Deadlock victims are chosen by lowest priority first."))
+    @Option(help: .number("In a deadlock, the request with the lowest priority is the victim."))
     var priority: Int64 = 0
 
     @OptionGroup var connection: ConnectionOptions
@@ -51,7 +52,9 @@ struct LockCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard !command.isEmpty else {
-            throw ValidationError("no command to run; write it after --, as in: syncline lock \(name) -- make deploy")
+            throw ValidationError(
+                "the command is missing; put it after --, as in: syncline lock \(name) -- make deploy"
+            )
         }
         guard let duration = ttl.duration, duration >= .seconds(1), duration <= .seconds(3600) else {
             throw ValidationError("--ttl must be between 1s and 1h")

@@ -44,7 +44,7 @@ struct LockSupervision {
         case .session(let new):
             state = new
             return sessionChanged()
-        case .killDue: return kill("the cluster could not be reached in time, so the command is killed")
+        case .killDue: return kill("the cluster could not be reached in time")
         case .signal(let number): return [.signalGroup(number)]
         case .child(.stopped): return [.stopWithChild]
         case .child(.exited(let code)):
@@ -56,7 +56,7 @@ struct LockSupervision {
 
     private mutating func sessionChanged() -> [Action] {
         switch state {
-        case .live: return wasTold && !wasKilled ? [.say("the session is renewed again")] : []
+        case .live: return wasTold && !wasKilled ? [.say("the session is being renewed again")] : []
         case .inJeopardy(let remaining):
             guard !wasTold else { return [] }
             wasTold = true
@@ -73,7 +73,7 @@ struct LockSupervision {
         guard !wasKilled, state != .live else { return [] }
         wasKilled = true
         wasTold = true
-        return [.say("\(reason): SIGKILL to the command"), .signalGroup(SIGKILL)]
+        return [.say("\(reason); sending SIGKILL to the command"), .signalGroup(SIGKILL)]
     }
 
     /// Whether the command's end is to be laid to the loss of the lock, and not to the command.

@@ -21,7 +21,7 @@ struct ConsumeOutcome: Sendable, Equatable {
 
     var summary: String {
         let parts = [
-            (acked, "acknowledged"), (nacked, "failed"), (rejected, "rejected"), (givenBack, "given back"),
+            (acked, "acknowledged"), (nacked, "failed"), (rejected, "rejected"), (givenBack, "returned"),
             (unsettled, "not settled"),
         ]
         let told = parts.filter { $0.0 > 0 || $0.1 == "acknowledged" }
@@ -110,7 +110,7 @@ struct ConsumeRunner: Sendable {
             }
         } catch {
             control.count { $0.unsettled += 1 }
-            Console.error("message \(message.id) comes again: \(Failure.text(error))")
+            Console.error("message \(message.id) will be redelivered: \(Failure.text(error))")
         }
     }
 
@@ -159,7 +159,7 @@ final class ConsumeControl: Sendable {
         switch count {
         case 1:
             return running.isEmpty
-                ? nil : "\(Signals.name(number)): waiting for \(running.count) running; once more sends them SIGTERM"
+                ? nil : "\(Signals.name(number)): waiting for \(running.count) to finish; another signal sends SIGTERM"
         case 2: for child in running { child.signalGroup(SIGTERM) }
         default: for child in running { child.signalGroup(SIGKILL) }
         }

@@ -21,7 +21,7 @@ struct QueueStatistics: QueueSubcommand {
 struct QueueList: ClientSubcommand {
     static let configuration = CommandConfiguration(commandName: "list", abstract: "List queues with their depths.")
 
-    @Option(help: "Only names that begin with it.")
+    @Option(help: "List only names that begin with this prefix.")
     var prefix = ""
 
     @OptionGroup var paging: Paging
@@ -83,7 +83,7 @@ struct QueueSettingArguments: ParsableArguments {
 struct QueueDeclare: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "declare",
-        abstract: "Make a queue, or find that it is there as asked."
+        abstract: "Create a queue, or check that it exists with these settings."
     )
 
     @OptionGroup var settings: QueueSettingArguments
@@ -92,14 +92,14 @@ struct QueueDeclare: QueueSubcommand {
     func run(queue: Queue) async throws {
         let options = try settings.options()
         try await queue.declare(options)
-        connection.report("\(name) is there", ["queue": name])
+        connection.report("queue \(name) is declared", ["queue": name])
     }
 }
 
 struct QueueUpdate: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "update",
-        abstract: "Change settings of a queue; those not named stay as they are."
+        abstract: "Change the given settings of a queue and keep the others."
     )
 
     @OptionGroup var settings: QueueSettingArguments
@@ -109,7 +109,7 @@ struct QueueUpdate: QueueSubcommand {
         let options = try settings.options()
         guard options != QueueOptions() else { throw ValidationError("name at least one setting to change") }
         try await queue.update(options)
-        connection.report("\(name) is changed", ["queue": name])
+        connection.report("updated queue \(name)", ["queue": name])
     }
 }
 
@@ -123,7 +123,7 @@ struct QueuePurge: QueueSubcommand {
 
     func run(queue: Queue) async throws {
         let count = try await queue.purge()
-        connection.report("\(count) messages removed", ["messages": count])
+        connection.report("removed \(counted(count, "message"))", ["messages": count])
     }
 }
 
@@ -137,14 +137,14 @@ struct QueueDelete: QueueSubcommand {
 
     func run(queue: Queue) async throws {
         let count = try await queue.delete()
-        connection.report("\(name) is removed, with \(count) messages", ["messages": count])
+        connection.report("deleted queue \(name) and \(counted(count, "message"))", ["messages": count])
     }
 }
 
 struct QueueRedrive: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "redrive",
-        abstract: "Put dead letters back to work, each into the queue it came from."
+        abstract: "Move the dead letters that a queue holds back to the queues they came from."
     )
 
     enum Cause: String, ExpressibleByArgument, CaseIterable {
@@ -152,19 +152,19 @@ struct QueueRedrive: QueueSubcommand {
         case rejected
     }
 
-    @Option(help: .number("At most so many."))
+    @Option(help: .number("Move at most this many messages."))
     var count: Int?
 
-    @Option(help: .number("Messages a second."))
+    @Option(help: .number("Move this many messages per second."))
     var rate: Int?
 
-    @Option(help: ArgumentHelp("Into this queue instead.", valueName: "queue"))
+    @Option(help: ArgumentHelp("Move the messages to this queue instead.", valueName: "queue"))
     var to: String?
 
-    @Option(help: "Only those that died of it: attempts or rejected.")
+    @Option(help: "Move only dead letters with this cause.")
     var cause: Cause?
 
-    @Flag(help: "End the redrive under way.")
+    @Flag(help: "Stop the redrive that is in progress.")
     var stop = false
 
     @OptionGroup var target: QueueArguments
@@ -173,38 +173,38 @@ struct QueueRedrive: QueueSubcommand {
         let cause = cause.map { DeadLetterCause(rawValue: $0.rawValue) }
         let progress =
             try await stop ? queue.cancelRedrive() : queue.redrive(count: count, rate: rate, to: to, cause: cause)
-        let rest = progress.left > 0 ? ", \(progress.left) \(stop ? "left where they are" : "still to come")" : ""
-        connection.report("\(progress.moved) moved\(rest)", progress)
+        let rest = progress.left > 0 ? "; \(progress.left) \(stop ? "will not be moved" : "will follow")" : ""
+        connection.report("moved \(counted(progress.moved, "message"))\(rest)", progress)
     }
 }
 
 struct QueuePause: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "pause",
-        abstract: "Refuse publishes to a queue, or deliver nothing from it."
+        abstract: "Pause publishing to a queue or consuming from it."
     )
 
     @OptionGroup var target: QueueArguments
 
-    @Argument(help: "publish or consume.")
+    @Argument(help: "The side of the queue.")
     var side: QueueSide
 
     func run(queue: Queue) async throws {
         try await queue.pause(side)
-        connection.report("\(side.rawValue) is paused", ["paused": side])
+        connection.report("paused the \(side.rawValue) side of \(name)", ["paused": side])
     }
 }
 
 struct QueueResume: QueueSubcommand {
-    static let configuration = CommandConfiguration(commandName: "resume", abstract: "End a pause.")
+    static let configuration = CommandConfiguration(commandName: "resume", abstract: "Resume a paused queue.")
 
     @OptionGroup var target: QueueArguments
 
-    @Argument(help: "publish or consume.")
+    @Argument(help: "The side of the queue.")
     var side: QueueSide
 
     func run(queue: Queue) async throws {
         try await queue.resume(side)
-        connection.report("\(side.rawValue) goes on", ["resumed": side])
+        connection.report("resumed the \(side.rawValue) side of \(name)", ["resumed": side])
     }
 }

@@ -6,48 +6,48 @@ import SynclineClient
 struct QueueConsume: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "consume",
-        abstract: "Run a command for each message, and settle the message by how the command ends.",
+        abstract: "Run a command for each message, and settle the message by the command's exit status.",
         usage: "syncline queue consume <name> [options] -- <command> …",
         discussion: """
-            The command has the message's body as its standard input, and in its environment SYNCLINE_QUEUE, \
-            SYNCLINE_MESSAGE_ID, SYNCLINE_ATTEMPT (from 1 on), SYNCLINE_KEY when there is one, and the headers that \
-            are text: header content-type is SYNCLINE_HEADER_CONTENT_TYPE.
+            The command reads the message's body from standard input. Its environment has SYNCLINE_QUEUE, \
+            SYNCLINE_MESSAGE_ID, SYNCLINE_ATTEMPT (counted from 1), SYNCLINE_KEY if there is a key, and all text \
+            headers. For example, the header content-type becomes SYNCLINE_HEADER_CONTENT_TYPE.
 
-            It exits with 0: the message is acknowledged. With 65 (EX_DATAERR): the message is rejected and becomes a \
-            dead letter at once. With anything else, or by a signal: the message is refused, with that as the reason; \
-            it comes again after --retry-delay, doubled with each attempt, until its attempts are used up. While the \
-            command runs, the lease of its message is extended. Messages come again when syncline or its machine \
-            dies, so a command may see a message more than once.
+            If the command exits with 0, the message is acknowledged. If it exits with 65 (EX_DATAERR), the message \
+            becomes a dead letter immediately. Any other status or a signal is recorded as the reason of a failed \
+            attempt, and the message is redelivered after --retry-delay until its attempts are used up. The lease is \
+            extended while the command runs. Messages are also redelivered if syncline or its machine dies, so a \
+            command may see a message more than once.
 
-            On SIGTERM, SIGINT or SIGHUP no more messages are taken, those not begun go back, and running commands \
-            are waited for. A second signal is passed to them as SIGTERM, a third as SIGKILL; messages of commands \
-            that it ends go back without counting as an attempt.
+            On SIGTERM, SIGINT or SIGHUP, syncline stops receiving, returns the messages it has not started, and waits \
+            for running commands. A second signal sends them SIGTERM and a third SIGKILL. The messages of commands \
+            that end this way are returned without counting as an attempt.
 
-            Exit status: 0 after --max, --wait or one signal; 128 + n when signal n was the second; 123 no node \
-            reachable at the start; 126 and 127 when the command cannot be run or is not found (its message goes \
-            back); 1 for other failures, such as the queue being deleted.
+            The exit status is 0 after --max, --wait or one signal, and 128 + n after a second signal n. It is 123 if \
+            no node can be reached at the start, 126 or 127 if the command cannot be run or is not found (its message \
+            is returned), and 1 for other failures, such as the deletion of the queue.
             """
     )
 
-    @Option(help: .number("Commands that run at the same time."))
+    @Option(help: .number("Run this many commands at the same time."))
     var parallel = 1
 
-    @Option(help: .time("End when no message has come for so long; by default never."))
+    @Option(help: .time("Exit when no message has arrived for this long."))
     var wait = TimeSpan(nil)
 
-    @Option(help: .number("End after so many messages."))
+    @Option(help: .number("Exit after this many messages."))
     var max: Int?
 
-    @Option(help: .time("How long each message is leased; by default as the queue is set."))
+    @Option(help: .time("Lease each message for this long. By default the queue's setting applies."))
     var lease: TimeSpan?
 
-    @Option(help: .time("A failed message comes again after this, doubled each time."))
+    @Option(help: .time("Redeliver a failed message after this delay, which doubles with each attempt."))
     var retryDelay = TimeSpan(.seconds(1))
 
-    @Option(help: .time("The longest such delay."))
+    @Option(help: .time("Limit the retry delay to this time."))
     var maxRetryDelay = TimeSpan(.seconds(300))
 
-    @Option(help: .number("Messages taken ahead; by default as many as --parallel."))
+    @Option(help: .number("Fetch this many messages ahead. The default is the value of --parallel."))
     var prefetch: Int?
 
     @OptionGroup var target: QueueArguments
@@ -58,7 +58,7 @@ struct QueueConsume: QueueSubcommand {
     func validate() throws {
         guard !command.isEmpty else {
             throw ValidationError(
-                "no command to run; write it after --, as in: syncline queue consume \(name) -- ./handle"
+                "the command is missing; put it after --, as in: syncline queue consume \(name) -- ./handle"
             )
         }
         try check("--parallel", parallel, in: 1...1000)

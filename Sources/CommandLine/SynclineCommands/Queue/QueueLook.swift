@@ -9,13 +9,13 @@ struct QueuePeek: QueueSubcommand {
         abstract: "Look at messages without taking them."
     )
 
-    @Option(help: "ready, in-flight, delayed or dead.")
+    @Option(help: "Show messages in this state.")
     var state: MessageState = .ready
 
-    @Option(help: .number("At most so many, 1–100."))
+    @Option(help: .number("Show at most this many messages, from 1 to 100."))
     var count = 10
 
-    @Option(help: ArgumentHelp("The last message of the page before: go on behind it.", valueName: "id"))
+    @Option(help: ArgumentHelp("Continue after this message, the last of the previous page.", valueName: "id"))
     var after: String?
 
     @OptionGroup var target: QueueArguments
@@ -45,7 +45,7 @@ struct QueueGet: QueueSubcommand {
         abstract: "Look at one message by its id, in any state."
     )
 
-    @Flag(help: "Print the body alone, as it is.")
+    @Flag(help: "Print only the body, unchanged.")
     var body = false
 
     @OptionGroup var target: QueueArguments
@@ -56,7 +56,7 @@ struct QueueGet: QueueSubcommand {
     func run(queue: Queue) async throws {
         guard let message = try await queue.message(id) else {
             throw ExitStatus.failure.reporting(
-                "queue '\(name)' has no message \(id): it was settled, expired or removed"
+                "queue '\(name)' has no message \(id); it was settled or removed, or it expired"
             )
         }
         if body {
@@ -70,7 +70,7 @@ struct QueueGet: QueueSubcommand {
 struct QueueCancel: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "cancel",
-        abstract: "Remove one message that no consumer has, such as one that is scheduled."
+        abstract: "Remove a message that is not in flight, such as a scheduled one."
     )
 
     @OptionGroup var target: QueueArguments
@@ -85,7 +85,7 @@ struct QueueCancel: QueueSubcommand {
         case .cancelled:
             if connection.output == .table { Console.out("cancelled") }
         case .notFound: throw ExitStatus.failure.reporting("queue '\(name)' has no message \(id)")
-        case .inFlight: throw ExitStatus.failure.reporting("a consumer has message \(id), so it was left alone")
+        case .inFlight: throw ExitStatus.failure.reporting("message \(id) is in flight, so it was not cancelled")
         }
     }
 }

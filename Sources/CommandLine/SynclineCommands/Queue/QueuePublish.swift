@@ -5,50 +5,51 @@ import SynclineClient
 struct QueuePublish: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "publish",
-        abstract: "Store messages in a queue; they are on disk at a majority of its nodes when this returns.",
+        abstract: "Store messages in a queue, and return when a majority of its nodes have them on disk.",
         usage: """
             syncline queue publish <name> <body> … [options]
             syncline queue publish <name> - [options]
             syncline queue publish <name> --lines [options]
             """,
         discussion: """
-            Prints the id of each message. `-` reads one message from standard input as it is, whatever bytes it has; \
-            --lines reads one message from each line that is not empty, and makes UTF-8 of UTF-16 and UTF-32. Messages \
-            are stored in the order given; when one fails, nothing more is read, and it is told which are stored.
+            This prints the id of each message. A queue that does not exist is created with default settings. With \
+            `-`, one message is read unchanged from standard input and may contain any bytes. With --lines, each \
+            non-empty line is a message, and UTF-16 and UTF-32 are converted to UTF-8. Messages are stored in the \
+            order given. If one fails, the command stops reading and reports which were stored.
             """
     )
 
     /// Messages published together.
     static let batch = 256
 
-    @Flag(help: "Standard input holds one message per line.")
+    @Flag(help: "Read one message from each line of standard input.")
     var lines = false
 
-    @Option(help: "Messages of one key are delivered in order, one at a time.")
+    @Option(help: "Messages with the same key are delivered in order, one at a time.")
     var key: String?
 
-    @Option(help: .time("Not to be delivered before: 500ms, 30s, 5m, 2h."))
+    @Option(help: .time("Delay the delivery by this time, such as 500ms, 30s, 5m or 2h."))
     var delay: TimeSpan?
 
-    @Option(help: ArgumentHelp("Not to be delivered before this time, in milliseconds since 1970.", valueName: "ms"))
+    @Option(help: ArgumentHelp("Delay the delivery until this time, in milliseconds since 1970.", valueName: "ms"))
     var at: Int64?
 
-    @Option(help: .number("0–9; higher goes first."))
+    @Option(help: .number("Use this priority, from 0 to 9. Higher priorities are delivered first."))
     var priority = 0
 
-    @Option(help: .time("Dropped when nobody has taken it for so long."))
+    @Option(help: .time("Drop the message if nobody has received it within this time."))
     var ttl: TimeSpan?
 
-    @Option(help: "Your own id: a second message with it is not stored within the queue's window.")
+    @Option(help: "Give the message this id. A repeat of it within the queue's dedup window is not stored.")
     var id: String?
 
-    @Option(name: .customLong("header"), help: ArgumentHelp("May be given several times.", valueName: "name=value"))
+    @Option(name: .customLong("header"), help: ArgumentHelp("Add a header; can be repeated.", valueName: "name=value"))
     var headers: [HeaderArgument] = []
 
-    @Option(help: "Tenants share a queue fairly.")
+    @Option(help: "Publish as this tenant. Tenants share a queue fairly.")
     var tenant: String?
 
-    @Option(help: "Publish only while the token of this lock is its latest.")
+    @Option(help: "Publish only if --token is the latest token of this lock.")
     var lock: String?
 
     @Option(help: .number("The lock's fencing token."))
@@ -56,18 +57,18 @@ struct QueuePublish: QueueSubcommand {
 
     @OptionGroup var target: QueueArguments
 
-    @Argument(help: "One message each, or - for standard input.")
+    @Argument(help: "The body of each message, or - for standard input.")
     var bodies: [String] = []
 
     func validate() throws {
         if lines, !bodies.isEmpty { throw ValidationError("give message bodies or --lines, not both") }
-        if !lines, bodies.isEmpty { throw ValidationError("no message: give a body, - or --lines") }
+        if !lines, bodies.isEmpty { throw ValidationError("the message is missing; give a body, - or --lines") }
         if bodies.contains("-"), bodies.count > 1 {
-            throw ValidationError("- stands for all of standard input, so it is the only body")
+            throw ValidationError("- stands for all of standard input, so it must be the only body")
         }
         if id != nil, lines || bodies.count > 1 { throw ValidationError("--id is for a single message") }
         if delay != nil, at != nil { throw ValidationError("give --delay or --at, not both") }
-        if (lock == nil) != (token == nil) { throw ValidationError("--lock and --token belong together") }
+        if (lock == nil) != (token == nil) { throw ValidationError("--lock and --token must be given together") }
         try check("--priority", priority, in: 0...9)
         _ = try (delay?.finite("--delay"), ttl?.finite("--ttl"))
     }
@@ -166,7 +167,7 @@ struct PublishReport {
         guard last > 1 || stored > 0 else { return nil }
         var parts = ["messages stored: \(stored)"]
         if !failed.isEmpty { parts.append("not stored: \(places(failed))") }
-        if !unknown.isEmpty { parts.append("perhaps stored: \(places(unknown))") }
+        if !unknown.isEmpty { parts.append("possibly stored: \(places(unknown))") }
         return parts.joined(separator: "; ") + "; nothing was tried after \(unit) \(last)"
     }
 

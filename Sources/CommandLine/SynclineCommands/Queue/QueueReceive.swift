@@ -6,26 +6,26 @@ import SynclineClient
 struct QueueReceive: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "receive",
-        abstract: "Take messages on a lease and print them with their receipts.",
+        abstract: "Lease messages and print them with their receipts.",
         discussion: """
-            Unless --ack is given, settle each by its receipt (ack, nack, return, reject) before its lease runs out, \
-            or it comes again. Exits with 124 when there was no message in time.
+            Unless you give --ack, settle each message by its receipt (ack, nack, return, reject) before its lease \
+            expires, or it is redelivered. The exit status is 124 if no message arrived in time.
             """
     )
 
-    @Option(help: .number("At most so many, 1–1024."))
+    @Option(help: .number("Receive at most this many messages, from 1 to 1024."))
     var count = 1
 
-    @Option(help: .time("How long to wait for the first: 0s, 30s, 5m, forever."))
+    @Option(help: .time("Wait this long for the first message, such as 0s, 30s, 5m or forever."))
     var wait = TimeSpan(.zero)
 
-    @Option(help: .time("How long they are yours; by default as the queue is set."))
+    @Option(help: .time("Lease each message for this long. By default the queue's setting applies."))
     var lease: TimeSpan?
 
-    @Flag(help: "Acknowledge what was printed: it is no more.")
+    @Flag(help: "Acknowledge the messages after printing them, which removes them from the queue.")
     var ack = false
 
-    @Flag(help: "Print the bodies alone, as they are, each followed by a line end.")
+    @Flag(help: "Print only the bodies, unchanged, each followed by a newline.")
     var bodies = false
 
     @OptionGroup var target: QueueArguments
@@ -55,7 +55,7 @@ struct QueueReceive: QueueSubcommand {
         } else if connection.output == .json {
             Console.out(JSONText.encode(messages.map { MessageReport($0) }))
         } else if messages.isEmpty {
-            Console.note("no message")
+            Console.note("no message arrived")
         } else {
             let rows = messages.map { [$0.id, $0.receipt, "\($0.attempt)", $0.key ?? "-", QueueTable.body($0.body)] }
             Console.out(TextTable.render(["ID", "RECEIPT", "ATTEMPT", "KEY", "BODY"], rows))

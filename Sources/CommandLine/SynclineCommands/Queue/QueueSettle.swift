@@ -22,7 +22,7 @@ struct ReceiptArguments: ParsableArguments {
 struct QueueAck: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ack",
-        abstract: "Acknowledge messages: they are done with and no more."
+        abstract: "Acknowledge messages, which removes them from the queue."
     )
 
     @OptionGroup var target: ReceiptArguments
@@ -33,47 +33,47 @@ struct QueueAck: AsyncParsableCommand {
 struct QueueNack: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "nack",
-        abstract: "Report messages as failed: that counts as an attempt, and they come again or become dead letters."
+        abstract: "Report a failed attempt, so that the messages are redelivered or become dead letters."
     )
 
-    @Option(help: .time("They come again after: 500ms, 30s, 5m."))
+    @Option(help: .time("Redeliver the messages after this time, such as 500ms, 30s or 5m."))
     var delay = TimeSpan(.zero)
 
-    @Option(help: "Kept with a dead letter.")
+    @Option(help: "Keep this reason with a message that becomes a dead letter.")
     var reason = ""
 
     @OptionGroup var target: ReceiptArguments
 
     func run() async throws {
         let delay = try delay.finite("--delay")
-        try await target.settle("refused") { try await $0.nack(target.receipts, delay: delay, reason: reason) }
+        try await target.settle("nacked") { try await $0.nack(target.receipts, delay: delay, reason: reason) }
     }
 }
 
 struct QueueReturn: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "return",
-        abstract: "Give messages back unread, which does not count as an attempt."
+        abstract: "Return messages unread, which does not count as an attempt."
     )
 
-    @Option(help: .time("They come again after: 500ms, 30s, 5m."))
+    @Option(help: .time("Redeliver the messages after this time, such as 500ms, 30s or 5m."))
     var delay = TimeSpan(.zero)
 
     @OptionGroup var target: ReceiptArguments
 
     func run() async throws {
         let delay = try delay.finite("--delay")
-        try await target.settle("given back") { try await $0.giveBack(target.receipts, delay: delay) }
+        try await target.settle("returned") { try await $0.giveBack(target.receipts, delay: delay) }
     }
 }
 
 struct QueueReject: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "reject",
-        abstract: "Make dead letters of messages at once."
+        abstract: "Turn messages into dead letters immediately."
     )
 
-    @Option(help: "Kept with the dead letter.")
+    @Option(help: "Keep this reason with the dead letters.")
     var reason = ""
 
     @OptionGroup var target: ReceiptArguments
@@ -84,22 +84,19 @@ struct QueueReject: AsyncParsableCommand {
 }
 
 struct QueueExtend: QueueSubcommand {
-    static let configuration = CommandConfiguration(
-        commandName: "extend",
-        abstract: "Let the lease of a delivery run anew from now."
-    )
+    static let configuration = CommandConfiguration(commandName: "extend", abstract: "Restart the lease of a delivery.")
 
-    @Option(help: .time("1ms to 12h."))
+    @Option(help: .time("Lease the message for this long from now, from 1ms to 12h."))
     var lease: TimeSpan
 
     @OptionGroup var target: QueueArguments
 
-    @Argument(help: "The receipt.")
+    @Argument(help: "The receipt that receive printed.")
     var receipt: String
 
     func run(queue: Queue) async throws {
         let lease = try lease.finite("--lease")
         let isThere = try await queue.extend(receipt, lease: lease)
-        connection.report(isThere ? "extended" : "the message is no more there", ["extended": isThere])
+        connection.report(isThere ? "extended" : "the message no longer exists", ["extended": isThere])
     }
 }

@@ -74,15 +74,14 @@ struct ConnectionOptions: ParsableArguments {
     @Option(
         name: .customLong("endpoint"),
         help: ArgumentHelp(
-            "A node's client address; give several to survive the loss of one. (SYNCLINE_ENDPOINTS, comma-separated; "
-                + "default: 127.0.0.1:7700, or where SYNCLINE_HOST and SYNCLINE_CLIENT_PORT let this machine's node "
-                + "listen)",
+            "Connect to this node; name several to survive the loss of one. The default is the comma-separated list "
+                + "in SYNCLINE_ENDPOINTS, or the local node (SYNCLINE_HOST, SYNCLINE_CLIENT_PORT; 127.0.0.1:7700).",
             valueName: "host:port"
         )
     )
     var given: [Endpoint] = []
 
-    @Option(help: "How results are printed: table or json.")
+    @Option(help: "Print results in this format.")
     var output: OutputFormat = .table
 
     /// Flags, else the environment, else this machine's node.
@@ -118,8 +117,8 @@ struct ConnectionOptions: ParsableArguments {
 struct HTTPOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "A node's HTTP address. (SYNCLINE_HTTP; default: each endpoint's host with its port + 1; without endpoints "
-                + "127.0.0.1:7701, or where SYNCLINE_HOST and SYNCLINE_HTTP_PORT let this machine's node listen)",
+            "Use this HTTP address. The default is SYNCLINE_HTTP, or else each endpoint with its port + 1, or else "
+                + "the local node (SYNCLINE_HOST, SYNCLINE_HTTP_PORT; 127.0.0.1:7701).",
             valueName: "host:port"
         )
     )

@@ -20,16 +20,16 @@ enum ExitStatus: Int32, Error, CaseIterable {
 
     var meaning: String {
         switch self {
-        case .success: "done"
-        case .failure: "failed; the message says why"
-        case .usage: "the command line is wrong"
-        case .notAcquired: "lock: not acquired in time, or given up as a deadlock's victim"
-        case .lost: "lock: the session was lost while the command ran, so the command was ended"
-        case .noMessage: "queue receive: no message in time"
-        case .noKey: "cache: no such key, or its condition did not hold"
-        case .unreachable: "no node answers, or the cluster has no leader"
-        case .cannotExecute: "lock, queue consume: the command cannot be executed"
-        case .commandNotFound: "lock, queue consume: the command was not found"
+        case .success: "The command succeeded."
+        case .failure: "The command failed, and the message says why."
+        case .usage: "The command line is invalid."
+        case .notAcquired: "lock: The lock was not acquired in time, or the request was a deadlock's victim."
+        case .lost: "lock: The session was lost while the command ran, so the command was stopped."
+        case .noMessage: "queue receive: No message arrived in time."
+        case .noKey: "cache: The key does not exist, or the condition did not hold."
+        case .unreachable: "No node answers, or the cluster has no leader."
+        case .cannotExecute: "lock, queue consume: The command cannot be executed."
+        case .commandNotFound: "lock, queue consume: The command was not found."
         }
     }
 
@@ -45,7 +45,7 @@ enum ExitStatus: Int32, Error, CaseIterable {
             "  \($0.rawValue)\($0.rawValue < 10 ? "  " : $0.rawValue < 100 ? " " : "")  \($0.meaning)"
         }
         return "EXIT STATUS:\n" + rows.joined(separator: "\n")
-            + "\n  else syncline lock: the command's own; 128 + n when signal n ended it"
+            + "\n  Otherwise syncline lock exits with its command's status, or with 128 + n if signal n ended it."
     }
 }
 
@@ -79,8 +79,8 @@ enum Failure {
         switch error.outcome {
         // The message itself tells the parts apart.
         case .unknown where error.code == .partlyDone: break
-        case .unknown: text += "\n  whether it was done is unknown"
-        case .done: text += "\n  it was done all the same"
+        case .unknown: text += "\n  it is unknown whether the request was carried out"
+        case .done: text += "\n  the request was still carried out"
         case .notDone: break
         }
         if let remedy = remedy(error) { text += "\n  → \(remedy)" }
@@ -91,21 +91,21 @@ enum Failure {
         switch error.code {
         case .unreachable:
             "name nodes with --endpoint HOST:PORT or SYNCLINE_ENDPOINTS, or start a cluster with: syncline demo"
-        case .unavailable, .timeout: "a majority of the nodes must be up; look with: syncline cluster status"
+        case .unavailable, .timeout: "a majority of the nodes must be up; check with: syncline cluster status"
         case .notAcquired: "wait longer with --wait 5m, or see who has it with: syncline locks show NAME"
-        case .deadlock: "release what the session holds and begin again; take locks in one order, or all at once"
+        case .deadlock: "release the session's locks and start again; take locks in a fixed order, or all at once"
         case .busy, .limit: "try again later, or raise the limit the message names (syncline config docs)"
-        case .noQueue: "make it with: syncline queue declare NAME, or see which there are with: syncline queue list"
+        case .noQueue: "create it with: syncline queue declare NAME, or list the queues with: syncline queue list"
         case .exists: "see its settings with: syncline queue stats NAME; change them with: syncline queue update NAME"
-        case .full: "let consumers work it off, or raise the limit with: syncline queue update NAME --max-length N"
-        case .paused: "go on with: syncline queue resume NAME publish"
-        case .tooLarge: "store the data elsewhere and publish where it is, or raise max-message-bytes"
-        case .stale: "a message whose delivery has ended comes again by itself; a longer --lease leaves more time"
+        case .full: "wait for consumers to catch up, or raise the limit with: syncline queue update NAME --max-length N"
+        case .paused: "resume publishing with: syncline queue resume NAME publish"
+        case .tooLarge: "store the data elsewhere and publish its location, or raise max-message-bytes"
+        case .stale: "a message whose delivery has ended is redelivered automatically; a longer --lease gives more time"
         case .outOfMemory: "remove keys, let them expire (--ttl), or give the nodes more memory (cache-bytes)"
-        case .partlyDone: "what was done stays done; the same again does the rest"
-        case .memoryDown: "the memory below the cache must be up; then try again"
-        case .fenced: "acquire the lock anew and use its new token"
-        case .sessionLost, .noSession: "its locks may belong to others now; begin again with a new session"
+        case .partlyDone: "the completed part is kept; run the command again to do the rest"
+        case .memoryDown: "try again when the cache's backing store is up"
+        case .fenced: "acquire the lock again and use the new token"
+        case .sessionLost, .noSession: "its locks may belong to others now; start again with a new session"
         default: nil
         }
     }

@@ -20,7 +20,7 @@ struct HTTPResponse: Sendable {
         } catch {
             throw HTTPError(
                 message: "the node's answer is not what this version expects: \(error)",
-                remedy: "compare syncline version with the version the node prints at its start"
+                remedy: "compare the output of syncline version with the version that the node logs at startup"
             )
         }
     }
@@ -70,7 +70,7 @@ enum HTTPRequest {
             throw error
         }
         let timer = loop.scheduleTask(in: TimeAmount(timeout)) {
-            answer.fail(HTTPError(message: "no answer in time"))
+            answer.fail(HTTPError(message: "the node did not answer in time"))
             channel.close(promise: nil)
         }
         defer { timer.cancel() }

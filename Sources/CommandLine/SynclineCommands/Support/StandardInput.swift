@@ -126,7 +126,7 @@ struct InputLines {
             do throws(BrokenText) {
                 try decoder.decode(part, isLast: isAtEnd, into: &buffer)
             } catch {
-                throw InputError(cause: "\(error); save the text anew as UTF-8")
+                throw InputError(cause: "\(error); save the text again as UTF-8")
             }
             guard buffer.count <= StandardInput.maximumBytes else { throw .tooLong }
         } catch {
