@@ -181,7 +181,8 @@ struct QueueRedrive: QueueSubcommand {
 struct QueuePause: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "pause",
-        abstract: "Pause publishing to a queue or consuming from it."
+        abstract: "Pause publishing to a queue or consuming from it.",
+        usage: "syncline queue pause <name> <side> [options]"
     )
 
     @OptionGroup var target: QueueArguments
@@ -196,7 +197,11 @@ struct QueuePause: QueueSubcommand {
 }
 
 struct QueueResume: QueueSubcommand {
-    static let configuration = CommandConfiguration(commandName: "resume", abstract: "Resume a paused queue.")
+    static let configuration = CommandConfiguration(
+        commandName: "resume",
+        abstract: "Resume a paused queue.",
+        usage: "syncline queue resume <name> <side> [options]"
+    )
 
     @OptionGroup var target: QueueArguments
 

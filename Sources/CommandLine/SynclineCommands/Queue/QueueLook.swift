@@ -42,7 +42,8 @@ struct QueuePeek: QueueSubcommand {
 struct QueueGet: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "get",
-        abstract: "Look at one message by its id, in any state."
+        abstract: "Look at one message by its id, in any state.",
+        usage: "syncline queue get <name> <id> [options]"
     )
 
     @Flag(help: "Print only the body, unchanged.")
@@ -70,7 +71,8 @@ struct QueueGet: QueueSubcommand {
 struct QueueCancel: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "cancel",
-        abstract: "Remove a message that is not in flight, such as a scheduled one."
+        abstract: "Remove a message that is not in flight, such as a scheduled one.",
+        usage: "syncline queue cancel <name> <id> [options]"
     )
 
     @OptionGroup var target: QueueArguments

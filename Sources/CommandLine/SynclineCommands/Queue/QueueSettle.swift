@@ -4,17 +4,20 @@ import SynclineClient
 
 /// What the commands that settle deliveries take.
 struct ReceiptArguments: ParsableArguments {
-    @OptionGroup var queue: QueueArguments
+    @Argument(help: "The name of the queue.")
+    var name: String
 
     @Argument(help: "The receipts that receive printed.")
     var receipts: [String]
 
+    @OptionGroup var connection: ConnectionOptions
+
     func settle(_ done: String, _ body: (Queue) async throws -> Int) async throws {
         try await Failure.reporting {
-            let count = try await queue.connection.client().closing { try await body($0.queue(queue.name)) }
+            let count = try await connection.client().closing { try await body($0.queue(name)) }
             let gone = receipts.count - count
             let text = "\(done) \(counted(count, "message"))" + (gone > 0 ? "; \(gone) no longer existed" : "")
-            queue.connection.report(text, ["settled": count, "gone": gone])
+            connection.report(text, ["settled": count, "gone": gone])
         }
     }
 }
@@ -84,7 +87,11 @@ struct QueueReject: AsyncParsableCommand {
 }
 
 struct QueueExtend: QueueSubcommand {
-    static let configuration = CommandConfiguration(commandName: "extend", abstract: "Restart the lease of a delivery.")
+    static let configuration = CommandConfiguration(
+        commandName: "extend",
+        abstract: "Restart the lease of a delivery.",
+        usage: "syncline queue extend <name> <receipt> --lease <time> [options]"
+    )
 
     @Option(help: .time("Lease the message for this long from now, from 1ms to 12h."))
     var lease: TimeSpan
