@@ -3,7 +3,7 @@ import CacheCore
 import NIOCore
 
 extension AsyncRequests {
-    /// The same for the cache.
+    /// Asks the cache on one of the loops and waits for the answer.
     package func perform(_ request: CacheRequest) async -> CacheResult {
         let loop = nextLoop()
         return await withCheckedContinuation { continuation in
@@ -11,14 +11,14 @@ extension AsyncRequests {
         }
     }
 
-    /// What the node may answer from its own memory is no call.
+    /// A read that the node may answer from its own memory skips the service.
     func perform(_ request: CacheRequest, on loop: any EventLoop, completion: @escaping (CacheResult) -> Void) {
         guard let port = cache(loop) else { return completion(.failed(Problem(CacheFailure.disabled))) }
         if case .read(let key) = request, let read = port.held(key) { return completion(.read(read)) }
         CacheService(port, timeout: timeout).perform(request, completion: completion)
     }
 
-    /// Nil: there is no cache.
+    /// Returns nil when the node has no cache.
     func cacheStatistics() async -> CacheStatistics? {
         let loop = nextLoop()
         let cache = cache

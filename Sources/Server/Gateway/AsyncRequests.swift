@@ -5,7 +5,7 @@ package import Primitives
 package import Replica
 import Synchronization
 
-/// The request ports of a node's event loops as async calls, for the front ends that are written so.
+/// This offers the request ports of a node's event loops as async calls.
 package struct AsyncRequests: Sendable {
     private let loops: [any EventLoop]
     private let port: @Sendable (any EventLoop) -> any RequestPort
@@ -41,7 +41,7 @@ package struct AsyncRequests: Sendable {
 
     private typealias Departure = @Sendable (any EventLoop) -> Void
 
-    /// What another loop has asked in this pass of it: together it wakes a loop of the node once.
+    /// This gathers what another loop asks in one pass, so that a loop of the node is woken once for all of it.
     private final class Departures: Sendable {
         let waiting = Mutex<[Departure]>([])
     }
@@ -69,8 +69,8 @@ package struct AsyncRequests: Sendable {
         }
     }
 
-    /// For what does not wait, and so is not cancelled. `completion` is called exactly once, on one of the loops,
-    /// possibly before this returns.
+    /// Begins a request that does not wait, and so is never cancelled. `completion` is called exactly once, on one of
+    /// the loops, possibly before this returns.
     func begin(
         _ operation: ServiceRequest,
         from origin: (any EventLoop)? = nil,
@@ -88,7 +88,7 @@ package struct AsyncRequests: Sendable {
     }
 
     /// Submits on one of the loops and waits for the answer. When the task is cancelled or `signal` fires, a wait
-    /// leaves the waiting line; the answer (`cancelled`, or what came before) is still returned.
+    /// leaves the wait queue; the answer (`cancelled`, or what came before) is still returned.
     package func submit(_ request: Request, until signal: DisconnectSignal? = nil) async -> Response {
         await cancellable(until: signal) { loop, answer in
             let port = port(loop)
@@ -123,8 +123,8 @@ package struct AsyncRequests: Sendable {
         }
     }
 
-    /// Events of the namespace until the stream is no longer read. At most `bound` wait for a slow reader; the
-    /// stream ends when there would be more, since a gap must not pass unseen.
+    /// Streams the events of the namespace until the stream is no longer read. At most `bound` wait for a slow reader;
+    /// the stream ends when there would be more, since a gap must not pass unseen.
     package func events(namespace: Name, names: [Name], bound: Int = 4_096) -> AsyncStream<LockEvent> {
         AsyncStream(bufferingPolicy: .bufferingOldest(bound)) { continuation in
             let work = LoopWork(nextLoop())

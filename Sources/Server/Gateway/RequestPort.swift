@@ -4,7 +4,7 @@ package import NIOCore
 package import Primitives
 package import Replica
 
-/// One event loop's door to the cluster: what every front end submits requests through.
+/// Every front end submits its requests to the cluster through the port of its event loop.
 ///
 /// Confined to `eventLoop`: every call is made there and every completion arrives there.
 package protocol RequestPort: AnyObject {
@@ -24,7 +24,7 @@ package protocol RequestPort: AnyObject {
 
     var shardCount: Int { get }
 
-    /// The caller has gone: a wait leaves the waiting line. The completion is still called.
+    /// The caller has gone: a wait leaves the wait queue. The completion is still called.
     func cancel(_ handle: RequestHandle)
 
     /// Tells `sink` of every event of the namespace until it is cancelled. `names` empty means all of them.
@@ -56,7 +56,7 @@ package struct WatchHandle: Hashable, Sendable {
     package init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// What the front ends may ask of the node itself; safe from any thread.
+/// The front ends may ask this of the node itself, from any thread.
 package protocol NodeAdministration: Sendable {
     func status() async -> NodeStatus
     /// Hands the leadership of one shard (or of all that this node leads) to `target`, or to the best other node.
@@ -74,10 +74,10 @@ package enum AdministrationError: Error, Equatable, Sendable {
     case leadsAlready(target: String)
 }
 
-/// Of the cache's keys in one shard.
+/// These figures count the cache's keys in one shard.
 package struct KeyFigures: Sendable, Equatable {
     package var count: UInt64
-    /// Of them, those that expire, and how many milliseconds they have left, all together.
+    /// This many keys expire, and together they have `life` milliseconds left.
     package var expiring: UInt64
     package var life: Double
 
@@ -100,7 +100,7 @@ package struct ShardStatus: Sendable, Equatable {
     package var appliedIndex: UInt64
     package var sessions: Int
     package var objects: Int
-    /// Nil where Redis has the keys.
+    /// This is nil where Redis has the keys.
     package var keys: KeyFigures?
 
     package init(
@@ -134,7 +134,7 @@ package struct ShardStatus: Sendable, Equatable {
 
 package struct MemberStatus: Sendable, Equatable {
     package var name: String
-    /// Where peers reach it, `host:port`.
+    /// Peers reach the node at this `host:port`.
     package var address: String
     /// Its client and HTTP addresses as it announced them; nil while it was never met.
     package var clientAddress: String?
@@ -159,11 +159,11 @@ package struct MemberStatus: Sendable, Equatable {
     }
 }
 
-/// One thing that a node must have before it is ready.
+/// This is one thing that a node must have before it is ready.
 package struct ReadinessCheck: Sendable, Equatable {
-    /// What is looked at: `shard 3`.
+    /// This is what is looked at: `shard 3`.
     package var name: String
-    /// What is wrong with it, as the rest of a sentence that begins with the name: `has no leader`.
+    /// This is what is wrong with it, as the rest of a sentence that begins with the name: `has no leader`.
     package var failure: String?
 
     package init(name: String, failure: String?) {
@@ -182,7 +182,7 @@ package struct NodeStatus: Sendable, Equatable {
     package var members: [MemberStatus]
     package var shards: [ShardStatus]
     package var checks: [ReadinessCheck]
-    /// Empty when ready; otherwise what is missing, one sentence each.
+    /// This has a sentence for each thing that the node lacks, so it is empty when the node is ready.
     package var notReady: [String] {
         checks.compactMap { check in check.failure.map { "\(check.name) \($0)" } }
     }

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package import CacheCore
 
-/// What one command of a front end asks of the cache.
+/// This is what one command of a front end asks of the cache.
 package enum CacheRequest: Sendable, Equatable {
     case read(CacheKey)
-    /// Answered in the order of the keys, each on its own: no picture of all at one moment.
+    /// The keys are answered in order, each by itself, so the answer is not a snapshot of one moment.
     case readMany([CacheKey])
     case write(CacheKey, CacheOperation, CacheWriteOptions)
-    /// Each on its own; carried out in this order where keys are the same.
+    /// Each write is carried out by itself, and writes to one key keep this order.
     case writeMany([CacheWrite])
     case scan(CacheScan)
-    /// All keys that match, as far as the bound allows.
+    /// This asks for all keys that match, as far as the bound allows.
     case keys(KeyPattern)
     case count
     case removeAll
@@ -44,9 +44,9 @@ package struct CacheScan: Sendable, Equatable {
 
     package var cursor: UInt64
     package var count = CacheScan.defaultCount
-    /// Nil: every key.
+    /// Without a pattern, every key matches.
     package var pattern: KeyPattern?
-    /// A type that no value of the cache has: nothing matches.
+    /// The scan asks for a type that no value of the cache has, so nothing matches.
     package var isNothing = false
 
     package init(cursor: UInt64) { self.cursor = cursor }
@@ -77,7 +77,7 @@ package enum CacheResult: Sendable, Equatable {
     case evicted(Bool)
     indirect case failed(Problem)
 
-    /// What it may take in memory while it waits for its turn, roughly.
+    /// The result takes roughly this much memory while it waits for its turn.
     var weight: Int {
         switch self {
         case .read(let read): read.value?.count ?? 0

@@ -5,10 +5,10 @@ package import Primitives
 /// Carries out requests of one event loop on its cache port: several keys become several calls, a pattern becomes a
 /// walk over all keys.
 package final class CacheService {
-    /// Keys that `KEYS` answers at most, and bytes of them.
+    /// `KEYS` returns at most this many keys, and this many bytes of them.
     package static let listedKeys = 100_000
     package static let listedBytes = 16 << 20
-    /// Bytes of values that one request for several keys answers at most.
+    /// One request for several keys returns at most this many bytes of values.
     package static let readBytes = 64 << 20
     /// Reads of one request that are in flight together, so that large values do not all arrive at once.
     static let readWindow = 64
@@ -119,7 +119,7 @@ private final class ReadBatch {
         reads = Array(repeating: nil, count: keys.count)
     }
 
-    /// Not from within itself: a read that is answered at once must not nest the next one.
+    /// This is not reentrant, because a read that is answered at once must not nest the next one.
     func begin() {
         guard !isBeginning else { return }
         isBeginning = true
@@ -155,7 +155,7 @@ private final class ReadBatch {
     }
 }
 
-/// A full walk over all keys for `KEYS`. Those that come twice are named once.
+/// This is a full walk over all keys for `KEYS`. Those that come twice are named once.
 private final class KeyWalk {
     private let port: any CachePort
     private let pattern: KeyPattern
@@ -163,7 +163,7 @@ private final class KeyWalk {
     private var keys: [CacheKey] = []
     private var seen: Set<CacheKey> = []
     private var bytes = 0
-    /// A page that arrived while the one before it was asked for, so that quick pages do not nest.
+    /// A page that arrives while it is being asked for is kept, so that quick pages do not nest.
     private var isAsking = false
     private var nextCursor: UInt64?
 

@@ -34,16 +34,16 @@ final class CacheWriteBatch {
     }
 }
 
-/// What became of each of several writes.
+/// The tally records what became of each of several writes.
 private struct Tally {
-    /// A failure that is told for all keys that met it.
+    /// This is a failure that is told for all keys that met it.
     struct Failed {
         var reason: Problem
         var keys: [CacheKey]
     }
 
     var written: [CacheWritten] = []
-    /// Keys that were there and are no more.
+    /// This many keys existed and were removed.
     private var removed: Int64 = 0
     private var undone: [Failed] = []
     private var unknown: [Failed] = []
@@ -68,8 +68,8 @@ private struct Tally {
         }
     }
 
-    /// Nil when each was answered. That something may have been done outranks that something was, and that outranks
-    /// why something was not: what a code says has to hold for all keys.
+    /// Returns nil when each was answered. That something may have been done outranks that something was, and that
+    /// outranks why something was not: what a code says has to hold for all keys.
     func failure(of count: Int) -> Problem? {
         let failed = unknown + undone
         guard let first = failed.first else { return nil }
@@ -87,7 +87,7 @@ private struct Tally {
     }
 }
 
-/// Keys as an error names them: on one line, whatever bytes they have, and no more than a person reads.
+/// An error names keys on one line, whatever bytes they have, and no more of them than a person reads.
 enum KeyList {
     static let maxKeys = 16
     static let maxBytes = 64

@@ -10,7 +10,7 @@ struct HTTPRouteTable: Sendable {
         part.operations.compactMap { HTTPRoute($0, part.family) }
     }
 
-    /// By the second part of their paths, which is no parameter; under "" those that have none.
+    /// Routes are grouped by the second part of their paths, which is never a parameter, or under "" if they have none.
     private static let places = Dictionary(grouping: routes) { route in
         let parts = route.path.split(separator: "/")
         return parts.count > 1 ? String(parts[1]) : ""
@@ -30,7 +30,7 @@ struct HTTPRouteTable: Sendable {
         case problem(Problem)
     }
 
-    /// What a request's target names: the path and, behind a question mark, the query, both percent-encoded.
+    /// Returns what a request's target names: the path and, behind a question mark, the query, both percent-encoded.
     static func split(_ target: String) -> (path: Substring, query: Substring) {
         guard let mark = target.utf8.firstIndex(of: UInt8(ascii: "?")) else { return (target[...], "") }
         let rest = target[target.utf8.index(after: mark)...]
@@ -38,7 +38,7 @@ struct HTTPRouteTable: Sendable {
         return (target[..<mark], rest[..<end])
     }
 
-    /// `path` as it arrived.
+    /// `path` is still percent-encoded.
     static func find(_ method: String, path: Substring) -> Found {
         var parts: [[UInt8]] = []
         parts.reserveCapacity(4)

@@ -2,13 +2,14 @@
 package import NIOCore
 import Primitives
 
-/// Why a text is not JSON, and where.
+/// The error says why a text is not JSON, and where.
 package struct JSONError: Error, Equatable, Sendable {
     package var reason: String
     package var offset: Int
 }
 
-/// A strict parser of JSON (RFC 8259): no comments, no trailing commas, no member twice, at most `depth` levels.
+/// This is a strict parser of JSON (RFC 8259): no comments, no trailing commas, no member twice, at most `depth`
+/// levels.
 package struct JSONParser {
     private let bytes: [UInt8]
     private var index = 0

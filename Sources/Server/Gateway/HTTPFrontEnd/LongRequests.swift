@@ -25,7 +25,7 @@ final class LongRequests: Sendable {
 final class LargeBodies: Sendable {
     private let allowance: Allowance
 
-    /// `limit` in bytes; at least one body of the largest size must fit.
+    /// `limit` counts bytes, and at least one body of the largest size must fit.
     init(limit: Int) { allowance = Allowance(limit: limit) }
 
     /// Throws `busy` when that many bytes are not left. The body has not been read then, so the connection closes.
@@ -41,7 +41,7 @@ final class LargeBodies: Sendable {
     }
 }
 
-/// A bounded amount of something, of which parts are taken for a time.
+/// This is a bounded amount of something, of which parts are taken for a time.
 final class Allowance: Sendable {
     let limit: Int
     private let taken = Mutex(0)
@@ -50,7 +50,7 @@ final class Allowance: Sendable {
 
     var used: Int { taken.withLock { $0 } }
 
-    /// A taken part; it is free again when the last reference to it has gone.
+    /// This is a taken part; it is free again when the last reference to it has gone.
     final class Part: Sendable {
         private let owner: Allowance
         private let amount: Int
@@ -63,7 +63,7 @@ final class Allowance: Sendable {
         deinit { owner.taken.withLock { $0 -= amount } }
     }
 
-    /// Nil when not that much is left.
+    /// Returns nil when not that much is left.
     func take(_ amount: Int) -> Part? {
         let isTaken = taken.withLock { taken in
             guard amount <= limit - taken else { return false }

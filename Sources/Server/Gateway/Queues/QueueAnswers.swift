@@ -3,9 +3,9 @@ package import Primitives
 package import QueueCore
 import Replica
 
-/// Reading the answers of lines.
+/// These read the answers of lanes.
 extension Response {
-    /// The queue service's answer when it is not a refusal.
+    /// Returns the queue service's answer when it is not a refusal.
     var queueResponse: QueueResponse? {
         guard case .queue(let answer) = self else { return nil }
         if case .refused = answer.response { return nil }
@@ -17,16 +17,16 @@ extension Response {
         return refusal
     }
 
-    /// True when the line of a lane is not there.
+    /// Returns true when a lane is not there.
     var isNoQueue: Bool {
         if case .noQueue = queueRefusal { true } else { false }
     }
 
-    /// As an answer about the whole queue: refusals name queues, not lines.
+    /// Makes a refusal name the queue instead of its lane.
     var ofQueue: Response {
         switch queueRefusal {
-        case .noQueue(let line): .queue(QueueAnswer(.refused(.noQueue(line.queue))))
-        case .full(let line): .queue(QueueAnswer(.refused(.full(line.queue))))
+        case .noQueue(let laneName): .queue(QueueAnswer(.refused(.noQueue(laneName.queue))))
+        case .full(let laneName): .queue(QueueAnswer(.refused(.full(laneName.queue))))
         case .noConsumer(let key): .queue(QueueAnswer(.refused(.noConsumer(ConsumerKey.id(of: key)))))
         case .consumerExists(let key): .queue(QueueAnswer(.refused(.consumerExists(ConsumerKey.id(of: key)))))
         case .noCredit(let key): .queue(QueueAnswer(.refused(.noCredit(ConsumerKey.id(of: key)))))
@@ -36,18 +36,18 @@ extension Response {
 }
 
 extension Name {
-    /// The queue that a line belongs to.
+    /// Returns the queue that a lane belongs to.
     var queue: Name { LaneMap.parse(self)?.queue ?? self }
 }
 
 extension DeadLetter {
-    /// The queue it died in, whichever lane that was.
+    /// Returns the queue it died in, whichever lane that was.
     package var originQueue: Name { origin.queue }
 }
 
 extension [Response] {
-    /// What an operation over several lanes failed with, if it did. When a part was carried out all the same, or may
-    /// have been, the outcome is unknown to whoever asked for the whole.
+    /// Returns what an operation over several lanes failed with, if it did. When a part was carried out all the same,
+    /// or may have been, the outcome is unknown to whoever asked for the whole.
     func failure(of what: String) -> Response? {
         var failure: Response?
         var done = 0
@@ -66,7 +66,7 @@ extension [Response] {
 }
 
 extension QueueAnswer {
-    /// The deliveries that still have their messages.
+    /// Returns the deliveries that still have their messages.
     var received: [ReceivedMessage] {
         guard case .received(let deliveries) = response else { return [] }
         return zip(deliveries, contents).compactMap { delivery, content in
@@ -93,7 +93,7 @@ extension QueueAnswer {
 }
 
 extension MessageView {
-    /// As its queue's users know it.
+    /// Returns the view as the queue's users know it.
     fileprivate var told: MessageView {
         var view = self
         view.consumer = ConsumerKey.id(of: consumer)
@@ -102,6 +102,6 @@ extension MessageView {
 }
 
 extension StoredMessage {
-    /// Nil for damaged bytes: such a message is never handed out, and becomes a dead letter by its attempts.
+    /// Returns nil for damaged bytes: such a message is never handed out, and becomes a dead letter by its attempts.
     fileprivate var readable: PublishMessage? { try? unpacked() }
 }

@@ -3,7 +3,7 @@ package import Primitives
 package import QueueCore
 package import Replica
 
-/// What a front end may ask of a queue, as its users see it: a whole queue, whatever number of lanes it has.
+/// This is what a front end may ask of a queue, as its users see it: a whole queue, whatever number of lanes it has.
 /// `QueueService` carries it out.
 package enum QueueOperation: Sendable {
     /// Creates the queue and its lanes, or answers that it exists as asked. With `DEADLETTER` that queue too. Zero
@@ -12,14 +12,14 @@ package enum QueueOperation: Sendable {
     /// Changes what `change` names and leaves the rest.
     case update(Name, QueueSettingsChange)
     case delete(Name)
-    /// Stored whole or not at all where all messages fall into one lane; several lanes are each stored whole or not.
+    /// The messages that fall into one lane are stored together or not at all.
     indirect case publish(Publish)
     /// `waitMilliseconds` is for all lanes together.
     case receive(Receive)
     case settle(Settle)
-    /// The first messages in a state, or those that follow one.
+    /// This asks for the first messages in a state, or those that follow one.
     case peek(Name, MessageState, after: QueueMessageID? = nil, limit: Int)
-    /// One message in any state, by id.
+    /// This asks for one message in any state, by id.
     case message(Name, QueueMessageID)
     case cancel(Name, QueueMessageID)
     case purge(Name)
@@ -29,7 +29,7 @@ package enum QueueOperation: Sendable {
     case cancelRedrive(Name)
     case stats(Name)
     case list(prefix: String, after: Name, limit: Int)
-    /// Opened at every lane's shard; the id is the caller's.
+    /// The consumer is opened in every lane's shard, under the caller's id.
     case openConsumer(Name, OpenConsumer)
     case renewConsumer(Name, Name)
     case closeConsumer(Name, Name)
@@ -41,15 +41,15 @@ package enum QueueOperation: Sendable {
 /// A change sets the settings that a request names and leaves the others.
 package typealias QueueSettingsChange = @Sendable (inout QueueSettings) -> Void
 
-/// What became of a `QueueOperation`.
+/// This is what became of a `QueueOperation`.
 package enum QueueResult: Sendable {
     case declared(created: Bool)
     case updated(QueueSettings)
     case deleted(messages: UInt64)
-    /// One for each message, in their order.
+    /// There is one for each message, in their order.
     case published([PublishedMessage])
     case received([ReceivedMessage])
-    /// One for each receipt, in their order.
+    /// There is one for each receipt, in their order.
     case settled([SettleOutcome])
     case messages([PeekedMessage])
     case message(PeekedMessage?)
@@ -57,21 +57,21 @@ package enum QueueResult: Sendable {
     case purged(messages: UInt64)
     case pausedOrResumed
     case redrive(moved: UInt64, left: UInt64)
-    /// All lanes added up; nil when there is no such queue.
+    /// The view adds up all lanes, and it is nil when there is no such queue.
     indirect case stats(QueueView?)
-    /// Queues in the order of their names, lanes added up; `next` is empty at the end.
+    /// The queues come in the order of their names, with their lanes added up; `next` is empty at the end.
     case list([QueueView], next: Name)
     case consumerOpened(Name, ttlMilliseconds: UInt64)
     case consumerRenewed(ttlMilliseconds: UInt64)
     case consumerClosed(returned: UInt64)
     case consumerResumed([SettleOutcome], returned: UInt64)
     indirect case consumer(ConsumerView?)
-    /// Refused, busy or without an answer: `Problem(response)` puts it into words.
+    /// The operation was refused or got no answer, and `Problem(response)` puts that into words.
     indirect case failed(Response)
 }
 
-/// A message's id as users of its queue see it. Each lane has a log of its own, so its number tells messages of equal
-/// log positions apart: `1205-0` in the first lane, `1205-0-3` in lane 3.
+/// This is a message's id as users of its queue see it. Each lane has a log of its own, so its number tells messages of
+/// equal log positions apart: `1205-0` in the first lane, `1205-0-3` in lane 3.
 package struct QueueMessageID: Hashable, Sendable, CustomStringConvertible {
     package var lane: UInt16
     package var id: MessageID
@@ -94,7 +94,7 @@ package struct QueueMessageID: Hashable, Sendable, CustomStringConvertible {
     package var description: String { lane == 0 ? id.description : "\(id)-\(lane)" }
 }
 
-/// A message that a publish stored, or had stored before.
+/// This is a message that a publish stored, or had stored before.
 package struct PublishedMessage: Equatable, Sendable {
     package var id: QueueMessageID
     package var isDuplicate: Bool
@@ -105,7 +105,7 @@ package struct PublishedMessage: Equatable, Sendable {
     }
 }
 
-/// A delivery with its body.
+/// This is a delivery with its body.
 package struct ReceivedMessage: Sendable, Equatable {
     package var delivery: Delivery
     package var content: PublishMessage
@@ -120,11 +120,11 @@ package struct ReceivedMessage: Sendable, Equatable {
     package var id: QueueMessageID { QueueMessageID(lane: delivery.receipt.lane, id: delivery.id) }
 }
 
-/// A message that was only looked at.
+/// This is a message that was only looked at.
 package struct PeekedMessage: Sendable, Equatable {
     package var view: MessageView
     package var lane: Int
-    /// Nil when it went while it was looked up.
+    /// This is nil when the message was removed during the lookup.
     package var content: PublishMessage?
     package var calendar: ClusterCalendar
 

@@ -3,7 +3,7 @@ import Primitives
 import QueueCore
 import Replica
 
-/// What concerns a queue as a whole. All of it can be repeated: what was done is found done.
+/// These operations concern a queue as a whole. All of it can be repeated: what was done is found done.
 extension QueueService {
     // MARK: Declaring
 
@@ -36,7 +36,7 @@ extension QueueService {
         }
     }
 
-    /// Of an operation that has begun to take effect, nobody may be told that nothing was done.
+    /// Once an operation has begun to take effect, nobody may be told that nothing was done.
     private static func begun(_ what: String, _ completion: @escaping Completion) -> Completion {
         { result in
             guard case .failed(let response) = result, let text = Problem(response) else {
@@ -47,19 +47,19 @@ extension QueueService {
         }
     }
 
-    /// Makes lines with these settings, or gives them to those that exist.
+    /// Makes lanes with these settings, or gives them to those that exist.
     private func put(
-        _ lines: [Name],
+        _ laneNames: [Name],
         _ settings: QueueSettings,
         _ timeout: Interval?,
         _ completion: @escaping Completion,
         then: @escaping () -> Void
     ) {
-        gather(lines.map { .declare($0, settings) }, timeout) { responses in
+        gather(laneNames.map { .declare($0, settings) }, timeout) { responses in
             var others: [Name] = []
             var done: [Response] = []
-            for (line, response) in zip(lines, responses) {
-                if case .exists = response.queueRefusal { others.append(line) } else { done.append(response) }
+            for (laneName, response) in zip(laneNames, responses) {
+                if case .exists = response.queueRefusal { others.append(laneName) } else { done.append(response) }
             }
             if let failure = done.failure(of: "the change") { return completion(.failed(failure)) }
             self.gather(others.map { .update($0, settings) }, timeout) { responses in
@@ -70,7 +70,7 @@ extension QueueService {
     }
 
     /// The dead-letter queue has a lane for each of the queue's. One that was not there has been made with the queue's
-    /// lines, unless there were too many queues.
+    /// lanes, unless there were too many queues.
     private func provide(
         deadLettersOf name: Name,
         _ settings: QueueSettings,
@@ -79,7 +79,7 @@ extension QueueService {
         then: @escaping () -> Void
     ) {
         let other = settings.deadLetter
-        // What may not be is refused by the line that is told of it.
+        // What may not be is refused by the lane that is told of it.
         guard other.byteCount > 0, other != name, LaneMap.areTogether(name, other) else { return then() }
         find(other, timeout, completion) { view in
             let carryOn: Completion = { result in
@@ -122,7 +122,8 @@ extension QueueService {
         }
     }
 
-    /// New lanes first, so that whoever learns of them finds them; the first lane, which tells of them, last.
+    /// New lanes are made first, so that whoever learns of them finds them. The first lane announces them, so it
+    /// changes last.
     private func apply(
         _ settings: QueueSettings,
         to name: Name,
@@ -130,11 +131,11 @@ extension QueueService {
         _ timeout: Interval?,
         _ completion: @escaping Completion
     ) {
-        let lines = LaneMap(queue: name, lanes: Int(clamping: settings.lanes)).names
+        let laneNames = LaneMap(queue: name, lanes: Int(clamping: settings.lanes)).names
         let isOne = old == 1 && settings.lanes == 1
         let begun = isOne ? completion : Self.begun("some of its lanes were changed", completion)
-        put(Array(lines[Int(clamping: old)...]), settings, timeout, completion) {
-            self.put(Array(lines[..<Int(clamping: old)].dropFirst()), settings, timeout, begun) {
+        put(Array(laneNames[Int(clamping: old)...]), settings, timeout, completion) {
+            self.put(Array(laneNames[..<Int(clamping: old)].dropFirst()), settings, timeout, begun) {
                 self.port.submit(.queue(.update(name, settings)), timeout: timeout) { response in
                     guard case .updated = response.queueResponse else {
                         return begun(.failed(response.ofQueue))
@@ -151,8 +152,8 @@ extension QueueService {
     /// The first lane goes last: as long as it is there, an interrupted deletion can be repeated.
     func delete(_ name: Name, _ timeout: Interval?, _ completion: @escaping Completion) {
         look(at: name, timeout, completion) { view in
-            let lines = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names
-            self.gather(lines.dropFirst().map { .delete($0) }, timeout) { responses in
+            let laneNames = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names
+            self.gather(laneNames.dropFirst().map { .delete($0) }, timeout) { responses in
                 let present = responses.filter { !$0.isNoQueue }
                 if let failure = present.failure(of: "the deletion") { return completion(.failed(failure)) }
                 self.port.submit(.queue(.delete(name)), timeout: timeout) { response in
@@ -202,7 +203,7 @@ extension QueueService {
 
     // MARK: Redrive
 
-    /// All lanes at once when all dead letters are meant; lane by lane when only so many are.
+    /// All lanes are asked at once when all dead letters are to move, and one by one when the count is limited.
     func redrive(_ redrive: Redrive, _ timeout: Interval?, _ completion: @escaping Completion) {
         look(at: redrive.queue, timeout, completion) { view in
             let lanes = LaneMap(queue: redrive.queue, lanes: Int(clamping: view.settings.lanes))
@@ -243,8 +244,8 @@ extension QueueService {
     func cancel(_ name: Name, _ id: QueueMessageID, _ timeout: Interval?, _ completion: @escaping Completion) {
         look(at: name, timeout, completion) { view in
             guard UInt64(id.lane) < view.settings.lanes else { return completion(.cancelled(.notFound)) }
-            let line = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).name(of: Int(id.lane))
-            self.port.submit(.queue(.cancelMessage(line, id.id)), timeout: timeout) { response in
+            let laneName = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).name(of: Int(id.lane))
+            self.port.submit(.queue(.cancelMessage(laneName, id.id)), timeout: timeout) { response in
                 guard case .messageCancelled(let outcome) = response.queueResponse else {
                     return completion(.failed(response.ofQueue))
                 }
@@ -255,7 +256,7 @@ extension QueueService {
 }
 
 extension Response {
-    /// Messages that a purge or a deletion removed.
+    /// Returns messages that a purge or a deletion removed.
     fileprivate var removed: UInt64 {
         switch queueResponse {
         case .purged(let messages), .deleted(let messages): messages

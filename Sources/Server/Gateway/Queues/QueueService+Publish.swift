@@ -17,7 +17,7 @@ extension QueueService {
         return QueueCall(isTentative: true)
     }
 
-    /// One request as long as the queue has one lane, which is assumed of an unknown one.
+    /// A publish takes one request while the queue has one lane, which is assumed of an unknown queue.
     private func route(
         _ publish: Publish,
         _ timeout: Interval?,
@@ -47,13 +47,13 @@ extension QueueService {
     }
 }
 
-/// A publish to a queue of several lanes: one command for each lane that has a message in it.
+/// This is a publish to a queue of several lanes: one command for each lane that has a message in it.
 private final class LanePublish {
     private let service: QueueService
     private let publish: Publish
     private let timeout: Interval?
     private let completion: QueueService.Completion
-    /// Chosen once, so that sending anew keeps messages together.
+    /// The turn is chosen once, so that messages stay together when they are sent again.
     private let turn: UInt64
     private var routings: Int
     private var stored: [PublishedMessage?]
@@ -61,7 +61,7 @@ private final class LanePublish {
     private var pending: [Int]
     private var outstanding = 0
     private var failures: [Response] = []
-    /// Why the pending ones are to be sent anew.
+    /// This says why the pending messages must be sent again.
     private var refusal: Response?
 
     init(
@@ -100,8 +100,8 @@ private final class LanePublish {
         }
     }
 
-    /// By key, so that order holds. What may be published again, and is known again by its id, must go the same way
-    /// again; anything else takes turns, a batch as one.
+    /// The key chooses the lane, so that its order holds. What may be published again, and is known again by its id,
+    /// must go the same way again; anything else takes turns, a batch as one.
     private func lane(of message: PublishMessage, _ map: LaneMap) -> Int {
         if message.key.byteCount > 0 { return map.lane(forKey: message.key) }
         if message.dedup.byteCount > 0 { return map.lane(forKey: message.dedup) }

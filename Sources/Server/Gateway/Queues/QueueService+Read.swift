@@ -8,27 +8,27 @@ extension QueueService {
     func stats(_ name: Name, _ timeout: Interval?, _ completion: @escaping Completion) {
         find(name, timeout, completion) { view in
             guard var view else { return completion(.stats(nil)) }
-            let lines = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names.dropFirst()
-            self.views(of: Array(lines), timeout, completion) { others in
+            let laneNames = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names.dropFirst()
+            self.views(of: Array(laneNames), timeout, completion) { others in
                 for other in others { view.add(other) }
                 completion(.stats(view))
             }
         }
     }
 
-    /// The lines that exist, in the order asked for.
+    /// Returns the lanes that exist, in the order asked for.
     private func views(
-        of lines: [Name],
+        of laneNames: [Name],
         _ timeout: Interval?,
         _ completion: @escaping Completion,
         then: @escaping ([QueueView]) -> Void
     ) {
-        ask(lines.map { .queue($0) }, timeout, completion) { answers in
+        ask(laneNames.map { .queue($0) }, timeout, completion) { answers in
             then(answers.compactMap { if case .queue(let view) = $0.response { view } else { nil } })
         }
     }
 
-    /// All answers, or the first failure.
+    /// Returns all answers, or the first failure.
     private func ask(
         _ queries: [QueueQuery],
         to shards: [ShardID]? = nil,
@@ -53,7 +53,7 @@ extension QueueService {
 
     // MARK: Messages
 
-    /// In the order of a queue of one lane: ready ones by id, others by when they are due or died.
+    /// Messages come in the order of a queue with one lane: ready ones by id, and others by when they are due or died.
     func peek(
         _ name: Name,
         _ state: MessageState,
@@ -63,20 +63,20 @@ extension QueueService {
         _ completion: @escaping Completion
     ) {
         look(at: name, timeout, completion) { view in
-            let lines = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names
-            var peek = Peek(lines: lines, state: state, limit: max(0, limit), timeout: timeout)
+            let laneNames = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names
+            var peek = Peek(laneNames: laneNames, state: state, limit: max(0, limit), timeout: timeout)
             guard let id else {
-                peek.todo = lines.indices.map { ($0, nil) }
+                peek.todo = laneNames.indices.map { ($0, nil) }
                 return self.peek(peek, completion)
             }
             self.place(of: id, peek, completion) { place in
-                peek.todo = lines.indices.map { ($0, place.seen(from: $0, in: Int(id.lane))) }
+                peek.todo = laneNames.indices.map { ($0, place.seen(from: $0, in: Int(id.lane))) }
                 self.peek(peek, completion)
             }
         }
     }
 
-    /// Where the message stands. The id of a ready one says it, whatever became of it.
+    /// Returns where the message stands. The id of a ready one says it, whatever became of it.
     private func place(
         of id: QueueMessageID,
         _ peek: Peek,
@@ -86,8 +86,8 @@ extension QueueService {
         guard peek.state != .ready else { return then(MessagePlace(time: 0, id: id.id)) }
         let gone = QueueError.invalid("message \(id) is no longer \(peek.state.word): begin again without it")
         let refusal = QueueResult.failed(.queue(QueueAnswer(.refused(gone))))
-        guard Int(id.lane) < peek.lines.count else { return completion(refusal) }
-        ask([.message(peek.lines[Int(id.lane)], id.id)], peek.timeout, completion) { answers in
+        guard Int(id.lane) < peek.laneNames.count else { return completion(refusal) }
+        ask([.message(peek.laneNames[Int(id.lane)], id.id)], peek.timeout, completion) { answers in
             guard case .message(.some(let view)) = answers.first?.response, view.state == peek.state else {
                 return completion(refusal)
             }
@@ -96,24 +96,24 @@ extension QueueService {
     }
 
     private struct Peek {
-        let lines: [Name]
+        let laneNames: [Name]
         let state: MessageState
         let limit: Int
         let timeout: Interval?
         /// Lanes that are still to be asked, and for what follows which place.
         var todo: [(lane: Int, after: MessagePlace?)] = []
-        /// The first of those that have been asked.
+        /// These are the first messages of the lanes that have been asked.
         var found: [PeekedMessage] = []
 
         func query(_ lane: Int, after place: MessagePlace?) -> QueueQuery {
-            guard let place else { return .peek(lines[lane], state, limit: limit) }
-            return .page(lines[lane], state, after: place, limit: limit)
+            guard let place else { return .peek(laneNames[lane], state, limit: limit) }
+            return .page(laneNames[lane], state, after: place, limit: limit)
         }
 
         /// Takes what a lane has shown. It may have to go on looking, unless the page is full without that.
         mutating func take(_ answer: QueueAnswer, of lane: Int) {
             found += answer.peeked(in: lane)
-            if lines.count > 1 { found.sort { ($0.view.place, $0.lane) < ($1.view.place, $1.lane) } }
+            if laneNames.count > 1 { found.sort { ($0.view.place, $0.lane) < ($1.view.place, $1.lane) } }
             found = QueueService.page(of: found, limit: limit)
             guard case .page(_, .some(let next)) = answer.response else { return }
             let place = MessagePlace(time: 0, id: next)
@@ -124,7 +124,7 @@ extension QueueService {
     /// Lanes whose answers, each with its bodies, are in memory together.
     private static let lanesPeekedTogether = 4
 
-    /// A few lanes after the other, and of what they show only the first is kept: a queue may have a thousand lanes.
+    /// A queue may have a thousand lanes, so a few are asked at a time and only the first messages are kept.
     private func peek(_ peek: Peek, _ completion: @escaping Completion) {
         guard !peek.todo.isEmpty else { return completion(.messages(peek.found)) }
         let part = peek.todo.prefix(Self.lanesPeekedTogether)
@@ -136,7 +136,7 @@ extension QueueService {
         }
     }
 
-    /// As many as one answer may carry.
+    /// Returns as many messages as one answer may carry.
     fileprivate static func page(of messages: [PeekedMessage], limit: Int) -> [PeekedMessage] {
         var bytes = 0
         var count = 0
@@ -151,8 +151,8 @@ extension QueueService {
     func message(_ name: Name, _ id: QueueMessageID, _ timeout: Interval?, _ completion: @escaping Completion) {
         look(at: name, timeout, completion) { view in
             guard UInt64(id.lane) < view.settings.lanes else { return completion(.message(nil)) }
-            let line = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).name(of: Int(id.lane))
-            self.ask([.message(line, id.id)], timeout, completion) { answers in
+            let laneName = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).name(of: Int(id.lane))
+            self.ask([.message(laneName, id.id)], timeout, completion) { answers in
                 completion(.message(answers.first?.peeked(in: Int(id.lane)).first))
             }
         }
@@ -160,7 +160,7 @@ extension QueueService {
 
     // MARK: The list
 
-    /// Every shard is asked for its lines. What all have told of is sure; the rest is left to the next page.
+    /// Every shard is asked for its lanes. What all have told of is sure; the rest is left to the next page.
     func list(
         _ prefix: String,
         _ after: Name,
@@ -208,8 +208,8 @@ extension QueueService {
             then(
                 queues.map { queue in
                     var whole = queue
-                    let lines = LaneMap(queue: queue.name, lanes: Int(clamping: queue.settings.lanes)).names
-                    for line in lines.dropFirst() { if let lane = lanes[line] { whole.add(lane) } }
+                    let laneNames = LaneMap(queue: queue.name, lanes: Int(clamping: queue.settings.lanes)).names
+                    for laneName in laneNames.dropFirst() { if let lane = lanes[laneName] { whole.add(lane) } }
                     return whole
                 }
             )
@@ -218,8 +218,8 @@ extension QueueService {
 }
 
 extension MessagePlace {
-    /// The place after which a lane goes on. Each lane has a log of its own, so that messages of several may stand at
-    /// the same place: then in the order of their lanes.
+    /// Returns the place after which a lane goes on. Each lane has a log of its own, so that messages of several may
+    /// stand at the same place: then in the order of their lanes.
     fileprivate func seen(from lane: Int, in own: Int) -> MessagePlace {
         guard lane > own, id.rawValue > 0 else { return self }
         return MessagePlace(time: time, id: MessageID(rawValue: id.rawValue - 1))

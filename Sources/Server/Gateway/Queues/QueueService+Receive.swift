@@ -13,13 +13,14 @@ extension QueueService {
     }
 }
 
-/// A receive under way. From one lane it is one request. From several, the lanes are tried one after another from a
-/// rotating start, and when none had anything all are waited on at once: the first that has something ends the rest.
+/// This is a receive under way. From one lane it is one request. From several, the lanes are tried one after another
+/// from a rotating start, and when none had anything all are waited on at once: the first that has something ends the
+/// rest.
 final class Receiving {
     private let service: QueueService
     private let receive: Receive
     private let timeout: Interval?
-    /// Nil once it was called.
+    /// This is nil once it was called.
     private var completion: QueueService.Completion?
     private let began: NIODeadline
     private let deadline: NIODeadline
@@ -28,11 +29,11 @@ final class Receiving {
     private var firstLane = 0
     private var tried = 0
     private var collected: [ReceivedMessage] = []
-    /// Messages taken and their bytes, those included whose bodies went meanwhile.
+    /// These count the messages taken and their bytes, including those whose bodies have been removed since.
     private var taken: UInt64 = 0
     private var takenBytes: UInt64 = 0
     private var failures: [Response] = []
-    /// Requests that wait, by lane.
+    /// These are the waiting requests, by lane.
     private var waits: [Int: RequestHandle] = [:]
     private var open = 0
     private var hasChangedLanes = false
@@ -215,7 +216,7 @@ final class Receiving {
 }
 
 extension Response {
-    /// A refusal that the other lanes would give too. A consumer's credit counts in each shard.
+    /// Tells whether the other lanes would give this refusal too. A consumer's credit counts in each shard.
     fileprivate var isRefusalOfAll: Bool {
         switch queueRefusal {
         case nil, .noCredit: false

@@ -8,14 +8,15 @@ import Synchronization
 
 /// Carries out what front ends ask of queues: finds the lanes, asks each, and puts the answers together.
 ///
-/// A queue's number of lanes is known only to its lines, so it is assumed and learned: what is sent by a wrong number
+/// A queue's number of lanes is known only to its lanes, so it is assumed and learned: what is sent by a wrong number
 /// is refused with the right one, nothing was done, and it is sent again. Confined to its port's event loop.
 package final class QueueService {
     package typealias Completion = (QueueResult) -> Void
 
-    /// Queues whose number of lanes is remembered. A full cache is emptied: each queue then costs one refusal at most.
+    /// The number of lanes is remembered for this many queues. A full cache is emptied: each queue then costs one
+    /// refusal at most.
     static let maxKnownQueues = 1 << 16
-    /// How often one request is sent anew because the number of lanes was another than assumed.
+    /// A request is sent again at most this often because it assumed a wrong number of lanes.
     static let maxRoutings = 3
 
     let port: any RequestPort
@@ -65,13 +66,13 @@ package final class QueueService {
         return QueueCall()
     }
 
-    /// The caller has gone: a receive that waits leaves its lines, and what arrives all the same is given back. Its
+    /// The caller has gone: a receive that waits leaves its lanes, and what arrives all the same is given back. Its
     /// completion is called at once with the refusal `cancelled`. Anything else runs to its end.
     package func cancel(_ call: QueueCall) { call.receiving?.cancel() }
 
     // MARK: Lanes
 
-    /// Nil when nothing is known.
+    /// Returns nil when nothing is known.
     func knownLanes(of queue: Name) -> Int? { lanes[queue] }
 
     func learn(_ count: UInt64, of queue: Name) {
@@ -89,11 +90,11 @@ package final class QueueService {
         return turn
     }
 
-    /// The shards of a queue's lanes, each once.
+    /// Returns the shards of a queue's lanes, each once.
     func shards(of map: LaneMap) -> [ShardID] {
         var found: [ShardID] = []
-        for line in map.names {
-            let shard = QueuePlacement.shard(ofLane: line, count: port.shardCount)
+        for laneName in map.names {
+            let shard = QueuePlacement.shard(ofLane: laneName, count: port.shardCount)
             if !found.contains(shard) { found.append(shard) }
         }
         return found
@@ -146,7 +147,7 @@ package final class QueueService {
         }
     }
 
-    /// The same for one that need not exist.
+    /// Does the same for a queue that need not exist.
     func find(
         _ queue: Name,
         _ timeout: Interval?,
@@ -163,9 +164,9 @@ package final class QueueService {
     }
 }
 
-/// Something that was asked of a `QueueService`, to be cancelled.
+/// A call is the handle by which a request to a `QueueService` is cancelled.
 package struct QueueCall {
-    /// Set for receives.
+    /// This is set for receives.
     let receiving: Receiving?
     /// It went by a guess. To keep the order of a queue's messages, nothing more is sent to it before the answer.
     package let isTentative: Bool
@@ -179,7 +180,7 @@ package struct QueueCall {
     package var isCancellable: Bool { receiving != nil }
 }
 
-/// One queue service for each event loop, made on the loop when it is first asked for. Safe from any thread.
+/// Each event loop has one queue service, which is made on the loop when it is first asked for. Safe from any thread.
 package final class QueueServices: Sendable {
     private let services = Mutex<[ObjectIdentifier: NIOLoopBound<QueueService>]>([:])
 
@@ -197,7 +198,7 @@ package final class QueueServices: Sendable {
 }
 
 extension QueueOperation {
-    /// The queue it is about; nil for a list of them.
+    /// Returns the queue it is about; nil for a list of them.
     package var queue: Name? {
         switch self {
         case .declare(let name, _), .update(let name, _), .delete(let name), .peek(let name, _, _, _),
@@ -214,7 +215,7 @@ extension QueueOperation {
         }
     }
 
-    /// A lane is no queue: its name would reach past the routing.
+    /// A lane cannot be named as a queue, because that would bypass the routing.
     fileprivate var refusal: QueueError? {
         guard let queue else { return nil }
         guard queue.byteCount > 0 else { return .invalid("a queue's name has 1 to \(QueueLimits.nameBytes) bytes") }

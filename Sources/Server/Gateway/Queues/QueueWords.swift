@@ -48,7 +48,8 @@ extension SettleOutcome: Worded {
         }
     }
 
-    /// Why a receipt was refused; nil when its message was settled, or had been: to settle twice is no mistake.
+    /// This says why a receipt was refused. It is nil when the message is settled, because settling twice is not a
+    /// mistake.
     var mistake: String? {
         switch self {
         case .done, .gone: nil

@@ -18,7 +18,7 @@ extension CacheCommandParser {
         }
     }
 
-    /// `SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]`.
+    /// Parses `SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]`.
     private func scan() throws(CacheMistake) -> ParsedCacheCommand {
         guard let cursor = unsigned(1) else { throw .cursor }
         var scan = CacheScan(cursor: cursor)

@@ -3,9 +3,9 @@ import CacheCore
 import Primitives
 import RESP
 
-/// Bad input to a command of the cache: in Redis' own words, because that is what its clients look for.
+/// Bad input to a command of the cache is refused in Redis' own words, because its clients look for them.
 enum CacheMistake: Error, Equatable {
-    /// The command's name in lower case.
+    /// This is the command's name in lower case.
     case arity(String)
     case syntax
     case notInteger
@@ -17,7 +17,7 @@ enum CacheMistake: Error, Equatable {
     case valueTooLong
     /// A RESP2 connection listens to the channel of invalidations.
     case confined(CommandID)
-    /// Everything that Redis has no words for.
+    /// Redis has no words for this mistake.
     case other(String)
 
     var line: String {
@@ -39,7 +39,7 @@ enum CacheMistake: Error, Equatable {
     }
 }
 
-/// A command of the cache: what it asks for, and what its answer looks like.
+/// This is a command of the cache: what it asks for, and what its answer looks like.
 struct ParsedCacheCommand {
     var request: CacheRequest
     var shape: CacheShape
@@ -55,10 +55,10 @@ struct ParsedCacheCommand {
 struct CacheCommandParser {
     let id: CommandID
     let arguments: RESPArguments
-    /// Milliseconds since 1970.
+    /// The clock gives milliseconds since 1970.
     let clock: @Sendable () -> Int64
 
-    /// In lower case, for error texts.
+    /// Error texts have the name in lower case.
     var name: String { CommandTable.shared[id].name.lowercased() }
 
     var now: Int64 { clock() }
@@ -256,7 +256,7 @@ struct CacheCommandParser {
         return number
     }
 
-    /// For error texts.
+    /// Returns an argument for an error text.
     func text(_ index: Int) -> String { String(decoding: arguments[index].prefix(128), as: UTF8.self) }
 
     private func write(_ operation: CacheOperation) throws(CacheMistake) -> CacheRequest {

@@ -3,21 +3,21 @@ import CacheCore
 import Primitives
 import RESP
 
-/// What the answer to a command of the cache looks like.
+/// This is what the answer to a command of the cache looks like.
 enum CacheShape: Equatable {
-    /// As the kind of the answer says.
+    /// The kind of the answer decides its shape.
     case plain
     /// The catalogue says how this command is answered.
     case catalogued(CommandID)
     // Of a read.
     case value
     case length
-    /// Both ends included; negative ones count from the end.
+    /// Both ends are included, and negative ones count from the end.
     case range(Int64, Int64)
     case type
-    /// What is left of its life: -1 for ever, -2 there is no such key.
+    /// The answer is the time that is left, -1 for a key that never expires, or -2 for no key.
     case timeToLive(isSeconds: Bool)
-    /// When it ends, in Unix time; -1 and -2 likewise.
+    /// The answer is the expiry in Unix time, or -1 or -2 as above.
     case expiry(isSeconds: Bool)
     // Of several reads.
     case values
@@ -28,7 +28,7 @@ enum CacheShape: Equatable {
     case isDone
     case count
     case number
-    /// What stood there before.
+    /// The answer is the previous value.
     case old
     // Of several writes.
     case sum
@@ -37,7 +37,7 @@ enum CacheShape: Equatable {
 
 /// Writes the answers of the cache as Redis writes them.
 struct CacheEncoder {
-    /// Milliseconds since 1970.
+    /// The clock gives milliseconds since 1970.
     let clock: @Sendable () -> Int64
 
     /// Returns the error instead of writing when the answer is one.
@@ -96,7 +96,7 @@ struct CacheEncoder {
             ? second.partialValue : milliseconds
     }
 
-    /// In milliseconds.
+    /// The unit is milliseconds.
     static let momentError: Int64 = 20
 
     static func range(_ value: [UInt8], _ start: Int64, _ end: Int64) -> ArraySlice<UInt8> {

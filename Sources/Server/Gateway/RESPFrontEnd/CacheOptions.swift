@@ -5,7 +5,7 @@ import NIOCore
 import Primitives
 import RESP
 
-/// When a value is to expire, as it was asked for.
+/// This is when a value is to expire, as it was asked for.
 struct ExpiryArgument {
     enum Unit {
         case seconds
@@ -13,9 +13,9 @@ struct ExpiryArgument {
     }
 
     var unit: Unit
-    /// Counted from 1970 rather than from now.
+    /// A moment is counted from 1970 rather than from now.
     var isMoment = false
-    /// The argument that names it.
+    /// This is the argument that names it.
     var at: Int
 
     func change(_ parser: CacheCommandParser) throws(CacheMistake) -> ExpiryChange {
@@ -30,7 +30,7 @@ struct ExpiryArgument {
     }
 }
 
-/// An option of SET or GETEX.
+/// This is an option of SET or GETEX.
 private enum SetOption: Int, CaseIterable {
     case nx, xx, get, keepTTL, persist, ex, px, exat, pxat
     case ifEqual, ifDifferent, ifVersion, durability, lock, token, namespace
@@ -79,7 +79,7 @@ private enum SetOption: Int, CaseIterable {
     }
 }
 
-/// The options of SET and GETEX, in any order.
+/// These are the options of SET and GETEX, in any order.
 struct SetOptions {
     enum Command {
         case set
@@ -169,7 +169,7 @@ struct SetOptions {
         do { return try field.read(.bytes(ByteBuffer(bytes: bytes))) } catch { throw .other(error.respLine) }
     }
 
-    /// Nil when none was named.
+    /// Returns nil when none was named.
     func lock() throws(CacheMistake) -> CacheLockGuard? {
         guard lockName != nil || lockToken != nil || lockNamespace != nil else { return nil }
         guard let lockName, let lockToken else {
@@ -179,7 +179,7 @@ struct SetOptions {
     }
 }
 
-/// NX, XX, GT and LT of the EXPIRE commands.
+/// This reads the options NX, XX, GT and LT of the EXPIRE commands.
 enum ExpiryOptions {
     static func condition(_ parser: CacheCommandParser, from start: Int) throws(CacheMistake) -> ExpiryCondition {
         var (nx, xx, gt, lt) = (false, false, false, false)

@@ -5,7 +5,7 @@ import Primitives
 import RESP
 
 extension RESPConnectionHandler {
-    /// What a RESP2 connection may still ask that listens to the channel of invalidations.
+    /// A RESP2 connection that listens to the channel of invalidations may still send these commands.
     static let allowedWhileListening: [CommandID] = [.subscribe, .unsubscribe, .ping, .quit, .reset]
 
     // MARK: Straight from the input
@@ -46,7 +46,7 @@ extension RESPConnectionHandler {
         )
     }
 
-    /// False, and nothing done, when it is no hit.
+    /// Returns false, and does nothing, when the command is not a hit.
     private func answer(_ command: RESPPlainCommand, _ cache: any CachePort, _ now: Instant) -> Bool {
         guard command.key.count <= CacheLimits.keyBytes else { return false }
         guard let value = command.value else {

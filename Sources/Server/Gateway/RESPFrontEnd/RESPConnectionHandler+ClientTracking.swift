@@ -7,7 +7,7 @@ import Synchronization
 // `CLIENT TRACKING` and its kin, and the only channel of SUBSCRIBE, with Redis' replies.
 
 extension RESPConnectionHandler {
-    /// Nil: none of these. The texts on wrong arity are Redis', unlike those of our own commands.
+    /// Returns nil for other subcommands. The texts on wrong arity are Redis', unlike those of our own commands.
     func clientTracking(_ subcommand: String, _ command: RESPCommand) -> Bool {
         switch (subcommand, command.count) {
         case ("TRACKING", 3...): changeTracking(command)
@@ -70,7 +70,7 @@ extension RESPConnectionHandler {
         return terms
     }
 
-    /// Whether the options go together, and with what is on already.
+    /// Checks that the options fit each other and the tracking that is already on.
     private func check(_ terms: TrackingTerms) throws(CacheMistake) {
         guard terms.isBroadcast || terms.prefixes.isEmpty else {
             throw .other("ERR PREFIX option requires BCAST mode to be enabled")

@@ -4,7 +4,7 @@ import RESP
 extension RESPConnectionHandler {
     private static let commandSubcommands = ["COUNT", "DOCS", "GETKEYS", "INFO", "LIST"]
 
-    /// `COMMAND` and its subcommands, answered from the command table.
+    /// Answers `COMMAND` and its subcommands from the command table.
     func describeCommands(_ command: RESPCommand) {
         guard command.count > 1 else {
             writer.array(table.commands.count)
@@ -37,7 +37,7 @@ extension RESPConnectionHandler {
         }
     }
 
-    /// `COMMAND GETKEYS command argument …`.
+    /// Answers `COMMAND GETKEYS command argument …`.
     private func keys(of command: RESPCommand) {
         guard let description = table.find(command.text(2)) else { return writeError("ERR Invalid command specified") }
         guard description.accepts(count: command.count - 2) else {
@@ -95,13 +95,14 @@ extension RESPConnectionHandler {
 struct CommandSyntax {
     struct Argument: Equatable {
         var name: String
-        /// The option's word in front of the value.
+        /// This is the option's word in front of the value.
         var token: String?
         var isOptional: Bool
         var isMultiple: Bool
     }
 
-    /// `name SESSION id [WAIT ms|FOREVER]` as a list of arguments; brackets make one optional, `…` repeatable.
+    /// Reads `name SESSION id [WAIT ms|FOREVER]` as a list of arguments; brackets make one optional, and `…` makes it
+    /// repeatable.
     static func arguments(of syntax: String) -> [Argument] {
         var result: [Argument] = []
         var group: [Substring] = []

@@ -101,7 +101,7 @@ extension RESPConnectionHandler {
         writer.simple("RESET")
     }
 
-    /// `HELLO [protover [AUTH username password] [SETNAME name]]`. Nothing changes unless all of it is right.
+    /// Answers `HELLO [protover [AUTH username password] [SETNAME name]]`. Nothing changes unless all of it is right.
     private func hello(_ command: RESPCommand) {
         var version = writer.version
         var name: String?
@@ -152,12 +152,12 @@ extension RESPConnectionHandler {
 
     static let badName = "ERR Client names cannot contain spaces, newlines or special characters."
 
-    /// Redis' rule: printable ASCII without blanks.
+    /// Redis allows printable ASCII without blanks.
     static func isPlainName(_ text: String) -> Bool {
         text.utf8.count <= RequestLimits.nameBytes && text.utf8.allSatisfy { (0x21...0x7e).contains($0) }
     }
 
-    /// What `redis-benchmark` and client libraries ask before they begin.
+    /// Returns what `redis-benchmark` and client libraries ask before they begin.
     private func config(_ command: RESPCommand) {
         guard command.text(1).uppercased() == "GET", command.count > 2 else {
             return writeError("ERR CONFIG supports only GET; settings are given at start-up (syncline config docs)")
@@ -210,7 +210,7 @@ extension RESPConnectionHandler {
     /// Many clients ask for `INFO` before anything else: it does not wait for nodes that are away.
     private static let longestCount = TimeAmount.milliseconds(200)
 
-    /// Nil where Redis has the keys, or a shard that has no copy on this node does not answer.
+    /// Returns nil where Redis has the keys, or a shard that has no copy on this node does not answer.
     private func countKeys(_ status: NodeStatus, _ completion: @escaping (UInt64?) -> Void) {
         let known = status.shards.compactMap { $0.keys?.count }
         guard let cache, known.count == status.shards.count else { return completion(nil) }
@@ -232,7 +232,7 @@ extension RESPConnectionHandler {
 }
 
 extension RESPCommand {
-    /// One argument's bytes, sharing the command's storage.
+    /// Returns one argument's bytes, sharing the command's storage.
     func argument(_ index: Int) -> ByteBuffer {
         let slot = slots[index]
         return buffer.getSlice(at: buffer.readerIndex + slot.offset, length: slot.count) ?? ByteBuffer()

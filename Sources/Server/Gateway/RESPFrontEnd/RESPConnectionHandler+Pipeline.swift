@@ -35,7 +35,8 @@ extension RESPConnectionHandler {
         if tracking != nil { tellDelayed() }
     }
 
-    /// False when the client has to take what was answered before anything more is written: values may be large.
+    /// Returns false when the client has to take what was answered before anything more is written: values may be
+    /// large.
     private func hasRoom() -> Bool {
         guard writer.buffer.readableBytes > services.configuration.outboundBytes else { return true }
         flush()
@@ -150,7 +151,7 @@ extension RESPConnectionHandler {
             && promisedBytes + next.bytes <= Self.maxPromisedBytes
     }
 
-    /// Bytes that the receives of one connection may answer together; more of them wait their turn.
+    /// The receives of one connection may return this many bytes together; further receives wait their turn.
     static let maxPromisedBytes = 64 << 20
 
     /// Submits the first slot that has not been started; its state is already "in flight".
@@ -196,7 +197,7 @@ extension RESPConnectionHandler {
 
     // MARK: Answers
 
-    /// An answer for slot `number`; of no interest once the connection has gone.
+    /// Takes the answer for slot `number`, unless the connection has gone.
     func answer(_ number: UInt64, _ reply: Reply) {
         guard number >= headNumber, number - headNumber < UInt64(queue.count), context != nil else { return }
         let index = queue.index(queue.startIndex, offsetBy: Int(number - headNumber))
@@ -261,8 +262,8 @@ extension RESPConnectionHandler {
 
     // MARK: Output
 
-    /// At once when nothing else is in flight, else at the end of the loop's turn, so that answers which arrive
-    /// together leave together.
+    /// Flushes at once when nothing else is in flight, and otherwise at the end of the loop's turn, so that answers
+    /// which arrive together leave together.
     func flushSoon() {
         guard !isReading else { return }
         if unanswered == 0 { return flush() }

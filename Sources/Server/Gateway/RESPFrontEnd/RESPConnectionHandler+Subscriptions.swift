@@ -6,16 +6,16 @@ import RESP
 import Replica
 import Synchronization
 
-/// A queue whose messages are pushed to the connection: there is always one receive waiting for it while it has
+/// This is a queue whose messages are pushed to the connection: there is always one receive waiting for it while it has
 /// credit left and the client takes what it is sent.
 final class Subscription {
     /// The count of this receive is the credit: so many messages may be unsettled at once.
     let terms: Receive
     var unsettled = 0
-    /// The receive that waits.
+    /// This is the receive that waits.
     var call: QueueCall?
     var isReceiving = false
-    /// When it goes on after a failure, or after a lease that runs out.
+    /// This timer resumes the subscription after a failure, or when a lease runs out.
     var retry: Scheduled<Void>?
     var hasEnded = false
 
@@ -23,17 +23,17 @@ final class Subscription {
 }
 
 extension RESPConnectionHandler {
-    /// A pushed message that the client has not settled.
+    /// This is a pushed message that the client has not settled.
     struct Unsettled {
         var queue: Name
         var subscription: Subscription
-        /// When its lease has run out for certain.
+        /// By then its lease has certainly run out.
         var deadline: NIODeadline
     }
 
-    /// Queues one connection may be subscribed to.
+    /// One connection may subscribe to this many queues.
     static let maxSubscriptions = 64
-    /// Messages of one push, and about how many bytes.
+    /// One batch of pushes has at most this many messages, and about this many bytes.
     private static let batchCount = 64
     private static let batchBytes: UInt64 = 1 << 20
     private static let pollMilliseconds: UInt64 = 60_000
@@ -172,7 +172,8 @@ extension RESPConnectionHandler {
         )
     }
 
-    /// What passes is tried again; a queue or consumer that is no more ends the subscription, and the client is told.
+    /// A temporary failure is retried. When the queue or the consumer no longer exists, the subscription ends and the
+    /// client is told.
     private func failed(_ response: Response, _ subscription: Subscription) {
         switch response.queueRefusal {
         case nil, .noCredit, .lanes, .limit, .cancelled: pumpLater(subscription, after: Self.retryDelay)

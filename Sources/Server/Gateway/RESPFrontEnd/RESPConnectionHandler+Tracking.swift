@@ -12,7 +12,7 @@ extension RESPConnectionHandler: CacheTracker {
 
     // MARK: Reads and writes of this connection
 
-    /// Before the reads are begun, so that no change is missed.
+    /// This is called before the reads begin, so that no change is missed.
     func trackReads(_ keys: [CacheKey], slot: UInt64) {
         guard let cache, let terms = tracking?.terms else { return }
         let isCounted = tracking?.tracksReads(of: slot) == true
@@ -145,7 +145,7 @@ extension RESPConnectionHandler: CacheTracker {
         pushed()
     }
 
-    /// Another connection's invalidation, redirected to this one.
+    /// Takes an invalidation that another connection has redirected to this one.
     func receive(invalidated key: CacheKey?) {
         guard entry != nil, !isClosing, writer.version == .three || isListening else { return }
         push(invalidated: key)
@@ -239,7 +239,7 @@ extension CacheRequest {
 }
 
 extension CacheResult {
-    /// The versions that the writes of a request made, in its order; nil for one that made none.
+    /// Returns the versions that the writes of a request made, in its order; nil for one that made none.
     fileprivate var changedVersions: [CacheVersion?] {
         switch self {
         case .written(let answer, let version): [answer.mayHaveChanged ? version : nil]
@@ -250,7 +250,7 @@ extension CacheResult {
 }
 
 extension CacheAnswer {
-    /// False when nothing was changed for certain. A count of zero may be INCR's, so it says nothing.
+    /// Returns false when nothing was changed for certain. A count of zero may be INCR's, so it says nothing.
     fileprivate var mayHaveChanged: Bool {
         switch self {
         case .done, .number: true

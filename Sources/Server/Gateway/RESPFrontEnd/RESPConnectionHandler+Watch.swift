@@ -5,7 +5,7 @@ import Primitives
 import RESP
 
 extension RESPConnectionHandler {
-    /// One watched name.
+    /// This is one watched name.
     struct Watch {
         var namespace: Name
         var name: Name

@@ -6,7 +6,7 @@ import QueueCore
 import RESP
 import Replica
 
-/// One client connection of the RESP front end: bytes in, replies out, in order.
+/// The handler serves one client connection of the RESP front end and replies in the order of its commands.
 ///
 /// Every command takes a slot in `queue`. Commands that go to the cluster may be in flight together when their order
 /// is certain to be kept (see `Ordering`); the others start when all before them are answered. Replies are encoded
@@ -20,13 +20,13 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     package typealias OutboundIn = ByteBuffer
     package typealias OutboundOut = ByteBuffer
 
-    /// What fills a slot's turn.
+    /// This is what fills a slot's turn.
     enum Reply {
         case response(Response, RESPOperation)
         indirect case queue(QueueResult, QueueShape)
         indirect case cache(CacheResult, CacheShape)
         case error(String)
-        /// An error after which the connection cannot go on.
+        /// This is an error after which the connection cannot go on.
         case fatal(String)
         case text(String)
     }
@@ -41,20 +41,21 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     }
 
     enum SlotState {
-        /// Parsed, waiting for those before it.
+        /// The command is parsed and waits for those before it.
         indirect case request(Request, Ordering, RESPOperation)
         indirect case operation(QueueOperation, Ordering, QueueShape)
         indirect case cache(ParsedCacheCommand, Ordering)
         case local(RESPCommand)
-        /// Given to the cluster, or to something else that answers later; with what is to be cancelled, if anything.
+        /// The answer comes later. The value is what must be cancelled if the client goes.
         case inFlight(Cancellable?)
         indirect case answered(Reply)
     }
 
-    /// A request in flight whose answer somebody must be there to take. A change that is under way is not cancelled.
+    /// This is a request in flight whose answer somebody must be there to take. A change that is under way is not
+    /// cancelled.
     enum Cancellable {
         case wait(RequestHandle)
-        /// A receive; it may answer this many bytes.
+        /// This is a receive; it may answer this many bytes.
         case receive(QueueCall, mayWait: Bool)
     }
 
@@ -62,7 +63,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         var id: CommandID
         var arrived: NIODeadline
         var state: SlotState
-        /// What its answer may weigh, until it is written.
+        /// This many bytes are set aside for the answer until it is written.
         var promisedBytes = 0
     }
 
@@ -70,34 +71,35 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     let port: any RequestPort
     let queues: QueueService
     let cache: (any CachePort)?
-    /// Nil like `cache`.
+    /// This is nil when `cache` is.
     let cacheService: CacheService?
     let table = CommandTable.shared
     var context: ChannelHandlerContext?
-    /// Nil before the channel is active and when the connection was refused.
+    /// This is nil before the channel is active and when the connection was refused.
     var entry: ClientEntry?
     var parser: RESPCommandParser
     var writer = RESPWriter()
     var queue = CircularBuffer<Slot>()
-    /// The number of the slot at the head of `queue`; numbers rise by one.
+    /// This is the number of the slot at the head of `queue`; numbers rise by one.
     var headNumber: UInt64 = 0
-    /// As `headNumber` was when the node's commands were counted.
+    /// `headNumber` had this value when the node's commands were last counted.
     var countedNumber: UInt64 = 0
     /// Slots from the head that are in flight or answered.
     var started = 0
     /// Slots in flight, and the order they share.
     var unanswered = 0
     var order: Ordering?
-    /// Bytes that receives in flight may answer.
+    /// The receives in flight may return this many bytes.
     var promisedBytes = 0
-    /// Bytes of `writer` that the client asked for as messages: too many of these are no sign of a slow reader.
+    /// The client asked for this many bytes of `writer` as messages, so they are not a sign of a slow reader.
     var solicitedBytes = 0
-    /// What is in flight at the cache.
+    /// This is what is in flight at the cache.
     var flights = CacheFlights()
-    /// Whether GET and SET without options may be answered straight from the input, if nothing is ahead of them.
+    /// These say whether GET and SET without options may be answered straight from the input, if nothing is ahead of
+    /// them.
     var isPlainRead: Bool
     var isPlainWrite: Bool
-    /// Nil: off.
+    /// This is nil while tracking is off.
     var tracking: ClientTracking?
     /// Takes the invalidations of other connections (`SUBSCRIBE`).
     var isListening = false
@@ -108,7 +110,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var silentNumber: UInt64?
     var watches: [Watch] = []
     var subscriptions: [Subscription] = []
-    /// Pushed and not settled.
+    /// These messages were pushed and are not settled yet.
     var unsettled: [Receipt: Unsettled] = [:]
     var lastCommand: CommandID?
 
@@ -121,18 +123,18 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var hasInputEnded = false
     /// The last answers are on their way; the channel closes behind them.
     var isEnding = false
-    /// Read on after an error, so that the client is not cut off before it has read why.
+    /// The connection keeps reading after an error, so that the client is not cut off before it has read why.
     var lingers = false
     /// The channel's `read` was withheld to push back on the client.
     var isReadWithheld = false
     var unblockAsTimeout = false
     var lastActivity = NIODeadline.uptimeNanoseconds(0)
     var partialSince: NIODeadline?
-    /// For each `partialUnit` of a command that has not arrived whole.
+    /// There is one part for each `partialUnit` of a command that has not arrived whole.
     var partialInput: [Allowance.Part] = []
     var unwritableSince: NIODeadline?
     var timer: Scheduled<Void>?
-    /// When a client that does not close its side is cut off.
+    /// This timer cuts off a client that does not close its side.
     var ending: Scheduled<Void>?
 
     /// Without `cache` every command of the cache is refused: the node does not serve it.
@@ -247,7 +249,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         }
     }
 
-    /// The client has gone: whatever it waits for leaves the waiting lines.
+    /// The client has gone, so its requests leave the wait queues.
     private func end() {
         isClosing = true
         timer?.cancel()
