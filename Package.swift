@@ -53,7 +53,6 @@ let packages: [Package.Dependency] = [
     .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
     .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
     .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
-    .package(url: "https://github.com/apple/swift-configuration", exact: "1.4.0", traits: []),
     .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", exact: "0.2.0"),
 ]
 
@@ -133,7 +132,6 @@ let outer: [Target] = [
     module(
         "Sources/Server/Node",
         cores + nio + ["Wire", "Storage", "Transport", "BackingStore", "Telemetry", "Gateway", logging]
-            + [.product(name: "Configuration", package: "swift-configuration")]
     ),
     module(
         "Sources/CommandLine/SynclineCommands",

@@ -5,15 +5,13 @@ import Testing
 
 @Suite("File descriptors")
 struct DescriptorPlanTests {
-    private static let settings: Settings = {
-        var settings = Settings()
-        settings.maxClients = 500
-        return settings
-    }()
+    private let settings: Settings
+
+    init() throws { settings = try Settings.resolve(flags: ["--max-clients", "500"], environment: [:]) }
 
     @Test("where there is room for all, max-clients holds")
     func enough() {
-        let plan = DescriptorPlan(limit: 20_000, settings: Self.settings)
+        let plan = DescriptorPlan(limit: 20_000, settings: settings)
         #expect(plan.clients == 500)
         #expect(plan.httpConnections == 2_000)
         #expect(plan.bodyFiles == 128)
@@ -22,17 +20,17 @@ struct DescriptorPlanTests {
 
     @Test("clients leave room for the log, the other nodes and health checks", arguments: [200, 256, 512, 700])
     func few(limit: Int) throws {
-        let plan = DescriptorPlan(limit: limit, settings: Self.settings)
+        let plan = DescriptorPlan(limit: limit, settings: settings)
         #expect(plan.clients > 0 && plan.clients < 500)
         #expect(plan.httpConnections > 0)
         #expect(plan.clients + plan.httpConnections + plan.bodyFiles + 64 <= limit)
         let wanted = try #require(plan.wantedLimit)
-        #expect(DescriptorPlan(limit: wanted, settings: Self.settings).clients == 500)
+        #expect(DescriptorPlan(limit: wanted, settings: settings).clients == 500)
     }
 
     @Test("a limit below what the node needs for itself still lets somebody connect")
     func hardlyAny() {
-        let plan = DescriptorPlan(limit: 64, settings: Self.settings)
+        let plan = DescriptorPlan(limit: 64, settings: settings)
         #expect(plan.clients > 0 && plan.httpConnections > 0)
     }
 }

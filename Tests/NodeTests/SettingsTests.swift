@@ -1,6 +1,7 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import FoundationEssentials
+import Gateway
 import Primitives
 import Testing
 
@@ -57,19 +58,15 @@ struct SettingsTests {
 
     @Test("the defaults in the table are the defaults of Settings()")
     func defaults() throws {
-        let resolved = try resolve()
         let plain = Settings()
-        #expect(resolved.nodeID == plain.nodeID && resolved.dataDirectory == plain.dataDirectory)
-        #expect(
-            resolved.host == plain.host && resolved.peerPort == plain.peerPort && resolved.replicas == plain.replicas
-        )
-        #expect(resolved.heartbeat == plain.heartbeat && resolved.electionMax == plain.electionMax)
-        #expect(
-            resolved.walSegmentBytes == plain.walSegmentBytes && resolved.snapshotLogBytes == plain.snapshotLogBytes
-        )
-        #expect(resolved.maxLocks == plain.maxLocks && resolved.requestTimeout == plain.requestTimeout)
-        #expect(resolved.idleTimeout == nil && resolved.clusterID == nil && !resolved.leaseReads)
-        #expect(resolved.loops == plain.loops)
+        #expect(try resolve().resolved == plain.resolved)
+        #expect([plain.nodeID, plain.dataDirectory, plain.host] == ["node-0", "syncline-data", "127.0.0.1"])
+        #expect([plain.peerPort, plain.replicas, plain.loops, plain.pipelineDepth] == [7702, 1, 1, 1024])
+        let times = [plain.heartbeat, plain.electionMax, plain.requestTimeout, plain.sessionTTL, plain.cacheFlush]
+        #expect(times.map(\.milliseconds) == [50, 300, 5_000, 10_000, 1_000])
+        #expect(plain.walSegmentBytes == 64 << 20 && plain.snapshotLogBytes == 16 << 20)
+        #expect(plain.maxLocks == 1_000_000 && plain.redis.configuration.tls.verifiesServer)
+        #expect(plain.idleTimeout == nil && plain.clusterID == nil && !plain.leaseReads)
     }
 
     @Test("flags are written --key value, --key=value, --switch, --no-switch")
@@ -313,7 +310,7 @@ struct SettingsTests {
     @Test("secrets are hidden, are read from the file of their _FILE variable, and never stand in a message")
     func secrets() throws {
         let table = [
-            SettingDefinition("redis-password", .hexadecimal(bytes: 2), default: nil, secret: true, "A secret.")
+            SettingDefinition("redis-password", .hexadecimal(bytes: 2), secret: true)
         ]
         func resolution(_ flags: [String], _ environment: [String: String]) throws(SettingsError) -> SettingsResolution
         {
@@ -374,6 +371,9 @@ struct SettingsTests {
     func documentation() throws {
         let page = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent().appending(path: "docs/CONFIGURATION.md")
+        if ProcessInfo.processInfo.environment["SYNCLINE_REWRITE"] == "1" {
+            try Data(SettingsReport.markdown().utf8).write(to: page)
+        }
         let text = try String(contentsOf: page, encoding: .utf8)
         #expect(text == SettingsReport.markdown(), "run: syncline config docs > docs/CONFIGURATION.md")
         for row in SettingDefinition.all { #expect(SettingsReport.help().contains(row.flag)) }
@@ -381,8 +381,8 @@ struct SettingsTests {
 
     @Test("edit distance counts a swap of neighbours as one")
     func distance() {
-        #expect(Suggestion.distance("shards", "shrads") == 1)
-        #expect(Suggestion.distance("", "abc") == 3)
+        #expect(Suggestion.distance(Array("shards".utf8), Array("shrads".utf8)) == 1)
+        #expect(Suggestion.distance([], Array("abc".utf8)) == 3)
         #expect(Suggestion.nearest(to: "zzzzzz", in: ["shards", "host"]) == nil)
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Finds what a mistyped word was probably meant to be.
-enum Suggestion {
+package enum Suggestion {
     /// The candidate nearest to `word` by edits (insert, delete, replace, swap neighbours), ignoring case; nil when
     /// none is within a third of the word's length.
     static func nearest(to word: String, among candidates: some Sequence<String>) -> String? {
@@ -16,7 +16,7 @@ enum Suggestion {
     }
 
     /// Optimal string alignment distance.
-    static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
+    package static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
         var beforeLast = [Int](repeating: 0, count: right.count + 1)
         var last = Array(0...right.count)
         for row in 0..<left.count {

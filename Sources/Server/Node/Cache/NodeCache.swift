@@ -16,12 +16,10 @@ final class CacheStripe: Sendable {
 }
 
 /// Which keys are written how when the writer does not say.
-package struct DurabilityRules: Sendable, Equatable {
+struct DurabilityRules: Sendable {
     var standard = CacheDurability.replicated
     /// By prefix of the key, the longest first.
     var namespaces: [(prefix: [UInt8], durability: CacheDurability)] = []
-
-    package init() {}
 
     /// Reads `prefix=mode,…`; nil when it is something else. A prefix may hold neither comma nor equals sign.
     static func namespaces(_ text: String) -> [(prefix: [UInt8], durability: CacheDurability)]? {
@@ -41,12 +39,6 @@ package struct DurabilityRules: Sendable, Equatable {
         return standard
     }
 
-    package static func == (left: DurabilityRules, right: DurabilityRules) -> Bool {
-        left.standard == right.standard
-            && left.namespaces.elementsEqual(right.namespaces) {
-                $0.prefix == $1.prefix && $0.durability == $1.durability
-            }
-    }
 }
 
 /// The node's cache, shared by its loops.

@@ -26,10 +26,7 @@ package struct PeerAddress: Sendable, Hashable {
         }
         for (index, peer) in peers.enumerated() {
             if peers[..<index].contains(where: { $0.name == peer.name }) {
-                throw SettingValueError(
-                    "\(peer.name) is listed twice",
-                    "give each node one entry and a name of its own"
-                )
+                throw SettingValueError("\(peer.name) is listed twice", "give each node one entry and its own name")
             }
             if let other = peers[..<index].first(where: { $0.host == peer.host && $0.port == peer.port }) {
                 throw SettingValueError(
@@ -60,10 +57,7 @@ package struct PeerAddress: Sendable, Hashable {
         if host.hasPrefix("["), host.hasSuffix("]") {
             host = String(host.dropFirst().dropLast())
         } else if host.contains(":") {
-            throw SettingValueError(
-                "the IPv6 address in '\(entry)' stands without brackets",
-                "write it as name=[::1]:7702"
-            )
+            throw SettingValueError("the IPv6 address in '\(entry)' has no brackets", "write it as name=[::1]:7702")
         }
         guard !host.isEmpty, !host.contains(where: \.isWhitespace) else {
             throw SettingValueError("the entry '\(entry)' has no host", remedy)
@@ -82,16 +76,9 @@ enum HostPort {
 
 enum NodeName {
     static func isValid(_ name: String) -> Bool {
-        let bytes = Array(name.utf8)
-        guard let first = bytes.first, bytes.count <= 63, isAlphanumeric(first) else { return false }
-        return bytes.allSatisfy {
-            isAlphanumeric($0) || [UInt8(ascii: "."), UInt8(ascii: "_"), UInt8(ascii: "-")].contains($0)
-        }
-    }
-
-    private static func isAlphanumeric(_ byte: UInt8) -> Bool {
-        (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) || (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte)
-            || (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte)
+        func isAlphanumeric(_ letter: Character) -> Bool { letter.isASCII && (letter.isLetter || letter.isNumber) }
+        guard let first = name.first, name.utf8.count <= 63, isAlphanumeric(first) else { return false }
+        return name.allSatisfy { isAlphanumeric($0) || "._-".contains($0) }
     }
 }
 

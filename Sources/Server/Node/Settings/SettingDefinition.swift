@@ -32,10 +32,11 @@ package enum SettingKind: Sendable, Equatable {
         }
     }
 
-    /// 67108864 as `64MiB`; a number with no whole unit as it is.
+    static let units = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)]
+
+    /// Writes 67108864 as `64MiB`, and leaves a number that is not a multiple of any unit as it is.
     static func bytesText(_ count: Int) -> String {
-        for (unit, size) in [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)]
-        where count >= size && count % size == 0 {
+        for (unit, size) in units where count >= size && count % size == 0 {
             return "\(count / size)\(unit)"
         }
         return "\(count)"
@@ -51,21 +52,15 @@ package struct SettingDefinition: Sendable, Equatable {
     package let defaultText: String?
     /// Never printed, and also taken from the file that `SYNCLINE_X_Y_FILE` names.
     package let isSecret: Bool
-    /// One sentence, with units.
-    package let summary: String
+    package private(set) var summary = ""
+    /// The documentation lists such settings in its second table.
+    package private(set) var isAdvanced = false
 
-    package init(
-        _ key: String,
-        _ kind: SettingKind,
-        default defaultText: String?,
-        secret: Bool = false,
-        _ summary: String
-    ) {
+    package init(_ key: String, _ kind: SettingKind, default defaultText: String? = nil, secret: Bool = false) {
         self.key = key
         self.kind = kind
         self.defaultText = defaultText
         self.isSecret = secret
-        self.summary = summary
     }
 
     package var flag: String { "--" + key }
@@ -76,7 +71,22 @@ package struct SettingDefinition: Sendable, Equatable {
 
     package var fileKey: String { key.replacing("-", with: ".") }
 
-    var words: [String] { key.split(separator: "-").map(String.init) }
+    /// Describes a setting that most operators should know.
+    func common(_ summary: String) -> Self {
+        var row = self
+        row.summary = summary
+        return row
+    }
+
+    /// Describes a setting that few operators need.
+    func advanced(_ summary: String) -> Self {
+        var row = common(summary)
+        row.isAdvanced = true
+        return row
+    }
+
+    /// Marks a setting that is bound to the cluster's data.
+    var fixedAtFirstStart: Self { common(summary + " It is fixed at the cluster's first start.") }
 }
 
 /// Where a value came from, strongest first.
@@ -103,8 +113,8 @@ package enum SettingOrigin: Sendable, Equatable, CustomStringConvertible {
 package struct ResolvedSetting: Sendable, Equatable {
     package let definition: SettingDefinition
     /// nil: not set, and there is no default.
-    package let text: String?
-    package let origin: SettingOrigin
+    package var text: String?
+    package var origin: SettingOrigin
 
     /// What may be shown to anyone.
     package var shownText: String {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Gateway
 
 /// A setting's text, read as its kind says.
 enum SettingValue: Sendable, Equatable {
@@ -12,7 +13,7 @@ enum SettingValue: Sendable, Equatable {
         // Secrets of Kubernetes and files of variables often bring a line end along. In a text it may be meant.
         let text = if case .text = kind { written } else { written.trimmingSpaces }
         switch kind {
-        case .integer(let range): self = .integer(try Self.integer(text, unit: "", in: range))
+        case .integer(let range): self = .integer(try Self.integer(text, in: range))
         case .bytes(let range): self = .integer(try Self.bytes(text, in: range))
         case .boolean: self = .boolean(try Self.boolean(text))
         case .choice(let names):
@@ -36,18 +37,17 @@ enum SettingValue: Sendable, Equatable {
             }
             self = .text(text)
         case .hexadecimal(let count):
-            let digits = text.utf8.compactMap(\.hexadecimalValue)
+            let digits = text.utf8.compactMap { Character(Unicode.Scalar($0)).hexDigitValue.map(UInt8.init) }
             guard digits.count == text.utf8.count, digits.count == count * 2, digits.contains(where: { $0 != 0 }) else {
-                throw SettingValueError("'\(text)' is not such an id", "use \(kind.summary), not all zero")
+                throw SettingValueError("'\(text)' is not a valid id", "use \(kind.summary), not all zero")
             }
             self = .hexadecimal(stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
         case .peers: self = .peers(try PeerAddress.parse(text))
         }
     }
 
-    private static func integer(_ text: String, unit: String, in range: ClosedRange<Int>) throws(SettingValueError)
-        -> Int
-    {
+    private static func integer(_ text: String, in range: ClosedRange<Int>) throws(SettingValueError) -> Int {
+        let bounds = "\(range.lowerBound)–\(range.upperBound)"
         guard let number = Int(text) else {
             if text.hasPrefix("tcp://") || text.hasPrefix("udp://") {
                 throw SettingValueError(
@@ -55,24 +55,17 @@ enum SettingValue: Sendable, Equatable {
                     "set enableServiceLinks: false in the pod, or give the service another name"
                 )
             }
-            throw SettingValueError(
-                "'\(text)' is not a whole number",
-                "use a number in \(range.lowerBound)–\(range.upperBound)"
-            )
+            throw SettingValueError("'\(text)' is not a whole number", "use a number in the range \(bounds)")
         }
         guard range.contains(number) else {
-            throw SettingValueError(
-                "\(number) is outside \(range.lowerBound)–\(range.upperBound)",
-                "use a number in that range"
-            )
+            throw SettingValueError("\(number) is outside \(bounds)", "use a number in that range")
         }
         return number
     }
 
     private static func bytes(_ text: String, in range: ClosedRange<Int>) throws(SettingValueError) -> Int {
         let kind = SettingKind.bytes(range)
-        for (unit, size) in [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)]
-        where text.lowercased().hasSuffix(unit.lowercased()) {
+        for (unit, size) in SettingKind.units where text.lowercased().hasSuffix(unit.lowercased()) {
             guard let number = Int(text.dropLast(unit.count).trimmingSpaces) else { break }
             let (count, overflow) = number.multipliedReportingOverflow(by: size)
             guard !overflow, range.contains(count) else {
@@ -94,17 +87,6 @@ enum SettingValue: Sendable, Equatable {
         case "true", "yes", "on", "1": true
         case "false", "no", "off", "0": false
         default: throw SettingValueError("'\(text)' is neither true nor false", "use true or false")
-        }
-    }
-}
-
-extension UInt8 {
-    fileprivate var hexadecimalValue: UInt8? {
-        switch self {
-        case UInt8(ascii: "0")...UInt8(ascii: "9"): self - UInt8(ascii: "0")
-        case UInt8(ascii: "a")...UInt8(ascii: "f"): self - UInt8(ascii: "a") + 10
-        case UInt8(ascii: "A")...UInt8(ascii: "F"): self - UInt8(ascii: "A") + 10
-        default: nil
         }
     }
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package import CacheCore
+import Glibc
 package import Primitives
 
-/// A node's settings, checked. `Settings()` holds the defaults, for a cluster of one.
+/// A node's checked settings. `SettingsTable.swift` has the range, the default and the meaning of each.
 package struct Settings: Sendable {
     package enum LogFormat: String, Sendable {
         /// Text on a terminal, JSON elsewhere.
@@ -11,66 +12,69 @@ package struct Settings: Sendable {
         case json
     }
 
-    package var nodeID = "node-0"
-    /// Address that all ports listen on.
-    package var host = "127.0.0.1"
-    package var clientPort = 7700
-    package var httpPort = 7701
-    package var peerPort = 7702
-    package var dataDirectory = "syncline-data"
-    /// Every node, this one included, in the order they were written; empty for a cluster of one.
-    package var peers: [PeerAddress] = []
-    /// Sixteen bytes; nil: the one on disk, or one that the cluster makes up.
-    package var clusterID: [UInt8]?
-    package var shards = 16
-    /// At most the number of nodes.
-    package var replicas = 1
-    package var heartbeat = Interval.milliseconds(50)
-    package var electionMin = Interval.milliseconds(150)
-    package var electionMax = Interval.milliseconds(300)
-    package var sessionTTL = Interval.milliseconds(10_000)
-    /// Event loops, at least 1.
-    package var loops = 1
-    package var maxClients = 10_000
-    package var pipelineDepth = 1024
-    /// nil: never.
-    package var idleTimeout: Interval?
-    package var requestTimeout = Interval.milliseconds(5_000)
-    /// A swift-log level's name.
-    package var logLevel = "info"
-    package var logFormat = LogFormat.auto
-    package var leaseReads = false
-    package var acceptDataLoss = false
-    package var walSegmentBytes = 64 << 20
-    package var snapshotLogBytes = 16 << 20
-    package var insecure = false
-    /// Of one namespace, as `maxLocks`.
-    package var maxSessions = 100_000
-    package var maxLocks = 1_000_000
-    package var virtualNodes = 150
-    /// Of one message's body; as `maxLocks`, the same on all nodes.
-    package var maxMessageBytes = 1 << 20
-    /// Of one lock.
-    package var maxWaiters = 10_000
-    package var cacheBytes = 256 << 20
-    package var cacheEviction = EvictionPolicy.leastRecentlyUsed
-    package var cacheRules = DurabilityRules()
-    /// As it was written.
-    var cacheNamespaces = ""
-    package var cacheFlush = Interval.milliseconds(1_000)
-    package var cacheStoreBytes = 1 << 30
-    package var cacheDirtyBytes = 256 << 20
-    package var redis = RedisSettings()
+    private let values: SettingsResolution
+    /// The process may hold this many bytes in memory. It is nil if the limit is not known.
+    package let memoryLimit: Int?
+    /// These values are used as they stand, although the operator may have meant something else.
+    package let warnings: [SettingProblem]
 
-    /// What the process may hold in memory, in bytes; nil where it is not known.
-    package var memoryLimit: Int?
+    /// This lists each setting with its text and origin, in the table's order.
+    package var resolved: [ResolvedSetting] { values.resolved }
 
-    /// Each setting with its text and where it came from, in the table's order; empty unless made by `resolve`.
-    package internal(set) var resolved: [ResolvedSetting] = []
-    /// What is used as it stands and may be meant otherwise.
-    package internal(set) var warnings: [SettingProblem] = []
+    package var nodeID: String { values.text("node-id") ?? "" }
+    package var peers: [PeerAddress] { values.peers("peers") }
+    package var clusterID: [UInt8]? { values.hexadecimal("cluster-id") }
+    package var shards: Int { values.integer("shards") }
+    package var replicas: Int { values.integer("replicas") }
+    package var virtualNodes: Int { values.integer("virtual-nodes") }
 
-    package init() {}
+    package var host: String { values.text("host") ?? "" }
+    package var clientPort: Int { values.integer("client-port") }
+    package var httpPort: Int { values.integer("http-port") }
+    package var peerPort: Int { values.integer("peer-port") }
+    package var insecure: Bool { values.boolean("insecure") }
+    package var loops: Int { values.integer("loops") == 0 ? Self.cores : values.integer("loops") }
+    package var requestTimeout: Interval { values.interval("request-timeout-ms") }
+
+    package var heartbeat: Interval { values.interval("heartbeat-ms") }
+    package var electionMin: Interval { values.interval("election-min-ms") }
+    package var electionMax: Interval { values.interval("election-max-ms") }
+    package var leaseReads: Bool { values.boolean("lease-reads") }
+
+    package var dataDirectory: String { values.text("data-dir") ?? "" }
+    package var acceptDataLoss: Bool { values.boolean("accept-data-loss") }
+    package var walSegmentBytes: Int { values.integer("wal-segment-bytes") }
+    package var snapshotLogBytes: Int { values.integer("snapshot-log-bytes") }
+
+    package var sessionTTL: Interval { values.interval("session-ttl-ms") }
+    package var maxClients: Int { values.integer("max-clients") }
+    package var pipelineDepth: Int { values.integer("pipeline-depth") }
+    package var idleTimeout: Interval? {
+        values.integer("idle-timeout-ms") == 0 ? nil : values.interval("idle-timeout-ms")
+    }
+    package var maxSessions: Int { values.integer("max-sessions") }
+    package var maxLocks: Int { values.integer("max-locks") }
+    package var maxWaiters: Int { values.integer("max-waiters") }
+    package var maxMessageBytes: Int { values.integer("max-message-bytes") }
+
+    package var cacheBytes: Int { values.integer("cache-bytes") }
+    package var cacheEviction: EvictionPolicy { values.text("cache-eviction") == "lru" ? .leastRecentlyUsed : .s3fifo }
+    package var cacheFlush: Interval { values.interval("cache-flush-ms") }
+    package var cacheStoreBytes: Int { values.integer("cache-store-bytes") }
+    package var cacheDirtyBytes: Int { values.integer("cache-dirty-bytes") }
+    package var redis: RedisSettings { RedisSettings(values: values) }
+    var cacheNamespaces: String { values.text("cache-namespaces") ?? "" }
+    var cacheRules: DurabilityRules {
+        DurabilityRules(
+            standard: values.text("cache-durability").flatMap(CacheDurability.init(word:)) ?? .replicated,
+            namespaces: DurabilityRules.namespaces(cacheNamespaces) ?? []
+        )
+    }
+
+    package var logLevel: String { values.text("log-level") ?? "" }
+    package var logFormat: LogFormat { values.text("log-format").flatMap(LogFormat.init) ?? .auto }
+
+    private static let cores = max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))))
 }
 
 extension Settings {
@@ -91,56 +95,15 @@ extension Settings {
         var resolution = try SettingsResolution(sources, table: table)
         resolution.derive()
         if let memoryLimit { resolution.fit(into: memoryLimit) }
-        var settings = Settings(resolution)
-        settings.memoryLimit = memoryLimit
-        let problems = settings.contradictions(flags: flags)
+        let settings = Settings(values: resolution, memoryLimit: memoryLimit, warnings: sources.warnings)
+        let problems = SettingsContradictions(settings, flags: flags).problems
         // A misunderstood value may well be the cause.
         guard problems.isEmpty else { throw SettingsError(problems + sources.warnings) }
-        settings.warnings = sources.warnings
         return settings
     }
 
-    private init(_ values: SettingsResolution) {
-        nodeID = values.text("node-id") ?? nodeID
-        host = values.text("host") ?? host
-        clientPort = values.integer("client-port") ?? clientPort
-        httpPort = values.integer("http-port") ?? httpPort
-        peerPort = values.integer("peer-port") ?? peerPort
-        dataDirectory = values.text("data-dir") ?? dataDirectory
-        peers = values.peers("peers")
-        clusterID = values.hexadecimal("cluster-id")
-        shards = values.integer("shards") ?? shards
-        replicas = values.integer("replicas") ?? replicas
-        heartbeat = values.interval("heartbeat-ms") ?? heartbeat
-        electionMin = values.interval("election-min-ms") ?? electionMin
-        electionMax = values.interval("election-max-ms") ?? electionMax
-        sessionTTL = values.interval("session-ttl-ms") ?? sessionTTL
-        loops = values.integer("loops").flatMap { $0 == 0 ? nil : $0 } ?? Processors.count
-        maxClients = values.integer("max-clients") ?? maxClients
-        pipelineDepth = values.integer("pipeline-depth") ?? pipelineDepth
-        idleTimeout = values.interval("idle-timeout-ms").flatMap { $0 == .zero ? nil : $0 }
-        requestTimeout = values.interval("request-timeout-ms") ?? requestTimeout
-        logLevel = values.text("log-level") ?? logLevel
-        logFormat = values.text("log-format").flatMap(LogFormat.init) ?? logFormat
-        leaseReads = values.boolean("lease-reads") ?? leaseReads
-        acceptDataLoss = values.boolean("accept-data-loss") ?? acceptDataLoss
-        walSegmentBytes = values.integer("wal-segment-bytes") ?? walSegmentBytes
-        snapshotLogBytes = values.integer("snapshot-log-bytes") ?? snapshotLogBytes
-        insecure = values.boolean("insecure") ?? insecure
-        maxSessions = values.integer("max-sessions") ?? maxSessions
-        maxLocks = values.integer("max-locks") ?? maxLocks
-        virtualNodes = values.integer("virtual-nodes") ?? virtualNodes
-        maxMessageBytes = values.integer("max-message-bytes") ?? maxMessageBytes
-        maxWaiters = values.integer("max-waiters") ?? maxWaiters
-        cacheBytes = values.integer("cache-bytes") ?? cacheBytes
-        cacheEviction = values.text("cache-eviction") == "s3-fifo" ? .s3fifo : .leastRecentlyUsed
-        cacheFlush = values.interval("cache-flush-ms") ?? cacheFlush
-        cacheStoreBytes = values.integer("cache-store-bytes") ?? cacheStoreBytes
-        cacheRules.standard = values.text("cache-durability").flatMap(CacheDurability.init(word:)) ?? .replicated
-        cacheDirtyBytes = values.integer("cache-dirty-bytes") ?? cacheDirtyBytes
-        redis = RedisSettings(values)
-        cacheNamespaces = values.text("cache-namespaces") ?? ""
-        cacheRules.namespaces = DurabilityRules.namespaces(cacheNamespaces) ?? []
-        resolved = values.resolved
+    /// Takes the defaults, which describe a cluster of one node.
+    package init() {
+        do { self = try Self.resolve(flags: [], environment: [:]) } catch { invariantFailure("the defaults are valid") }
     }
 }

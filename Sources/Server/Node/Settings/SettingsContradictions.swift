@@ -1,145 +1,136 @@
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
+import Gateway
 import Primitives
 
-extension Settings {
-    /// Values that are well written each but wrong together.
-    func contradictions(flags: [String]) -> [SettingProblem] {
-        timingProblems() + portProblems() + peerProblems() + exposureProblems(flags: flags) + cacheProblems()
-            + memoryProblems()
+/// Finds values that are valid one by one but wrong together.
+struct SettingsContradictions {
+    private let settings: Settings
+    private(set) var problems: [SettingProblem] = []
+
+    init(_ settings: Settings, flags: [String]) {
+        self.settings = settings
+        checkTiming()
+        checkPorts()
+        checkPeers()
+        checkExposure(flags: flags)
+        checkCache()
     }
 
-    private func cacheProblems() -> [SettingProblem] {
-        guard DurabilityRules.namespaces(cacheNamespaces) == nil else { return [] }
-        return [
-            SettingProblem(
-                subject: "cache-namespaces",
-                cause:
-                    "`\(cacheNamespaces)` is not a list of prefixes, each with `replicated`, `through`, `local` or "
-                    + "`volatile`",
-                remedy: "write it as `session:=volatile,price:=replicated`"
-            )
-        ]
+    private mutating func add(_ subject: String, _ cause: String, _ remedy: String) {
+        problems.append(SettingProblem(subject, cause, remedy))
     }
 
-    private func memoryProblems() -> [SettingProblem] {
-        guard redis.isMemory, cacheDirtyBytes > cacheStoreBytes else { return redis.problems }
-        return redis.problems + [
-            SettingProblem(
-                subject: "cache-dirty-bytes",
-                cause: "\(SettingKind.bytesText(cacheDirtyBytes)) may wait to be written back, and cache-store-bytes "
-                    + "lets only \(SettingKind.bytesText(cacheStoreBytes)) be held",
-                remedy: "use --cache-dirty-bytes \(SettingKind.bytesText(cacheStoreBytes)) or less"
-            )
-        ]
-    }
-
-    private func timingProblems() -> [SettingProblem] {
-        var problems: [SettingProblem] = []
-        if electionMin.nanoseconds < heartbeat.nanoseconds * 2 {
-            problems.append(
-                SettingProblem(
-                    subject: "election-min-ms",
-                    cause:
-                        "\(electionMin.milliseconds) is less than twice the heartbeat of \(heartbeat.milliseconds) ms, "
-                        + "so one late heartbeat would start an election",
-                    remedy: "use --election-min-ms \(heartbeat.milliseconds * 3) or more"
-                )
+    private mutating func checkTiming() {
+        let heartbeat = settings.heartbeat.milliseconds
+        let (shortest, longest) = (settings.electionMin.milliseconds, settings.electionMax.milliseconds)
+        if shortest < heartbeat * 2 {
+            add(
+                "election-min-ms",
+                "\(shortest) is less than two heartbeats of \(heartbeat) ms, so a late one would start an election",
+                "use --election-min-ms \(heartbeat * 3) or more"
             )
         }
-        if electionMax <= electionMin {
-            problems.append(
-                SettingProblem(
-                    subject: "election-max-ms",
-                    cause: "\(electionMax.milliseconds) is not above election-min-ms (\(electionMin.milliseconds)), "
-                        + "so nodes would stand for election together",
-                    remedy: "use --election-max-ms \(electionMin.milliseconds * 2)"
-                )
+        if longest <= shortest {
+            add(
+                "election-max-ms",
+                "\(longest) is not above election-min-ms (\(shortest)), so nodes would stand for election together",
+                "use --election-max-ms \(shortest * 2)"
             )
         }
-        return problems
     }
 
-    private func portProblems() -> [SettingProblem] {
-        let ports = [("client-port", clientPort), ("http-port", httpPort), ("peer-port", peerPort)]
-        var problems: [SettingProblem] = []
-        for (index, (key, port)) in ports.enumerated() {
-            for (other, otherPort) in ports[..<index] where otherPort == port {
-                problems.append(
-                    SettingProblem(
-                        subject: key,
-                        cause: "port \(port) is \(other)'s already",
-                        remedy: "give each of the three its own port"
-                    )
-                )
+    private mutating func checkPorts() {
+        let keys = ["client-port", "http-port", "peer-port"]
+        let ports = [settings.clientPort, settings.httpPort, settings.peerPort]
+        for (index, port) in ports.enumerated() {
+            for other in 0..<index where ports[other] == port {
+                add(keys[index], "\(keys[other]) already uses port \(port)", "give each of the three its own port")
             }
         }
-        return problems
     }
 
-    private func peerProblems() -> [SettingProblem] {
+    private mutating func checkPeers() {
+        let (node, peers, replicas) = (settings.nodeID, settings.peers, settings.replicas)
+        let entry = "\(node)=HOST:\(settings.peerPort)"
+        let need = "\(replicas) copies need \(replicas) nodes, but peers names"
         guard !peers.isEmpty else {
-            return replicas == 1
-                ? []
-                : [
-                    SettingProblem(
-                        subject: "replicas",
-                        cause: "\(replicas) copies need \(replicas) nodes, and peers names none",
-                        remedy: "name all nodes with --peers \(nodeID)=HOST:\(peerPort),…, or use --replicas 1"
-                    )
-                ]
+            guard replicas > 1 else { return }
+            return add("replicas", "\(need) none", "name all nodes with --peers \(entry),…, or use --replicas 1")
         }
-        guard let own = peers.first(where: { $0.name == nodeID }) else {
+        guard let own = peers.first(where: { $0.name == node }) else {
             let names = peers.map(\.name)
-            let suggestion = Suggestion.nearest(to: nodeID, in: names) ?? names.joined(separator: " or ")
-            return [
-                SettingProblem(
-                    subject: "peers",
-                    cause: "it does not name this node, \(nodeID)",
-                    remedy:
-                        "start this node with --node-id \(suggestion), or add \(nodeID)=HOST:\(peerPort) to peers"
-                )
-            ]
+            let suggestion = Suggestion.nearest(to: node, in: names) ?? names.joined(separator: " or ")
+            let remedy = "start this node with --node-id \(suggestion), or add \(entry) to peers"
+            return add("peers", "it does not name this node, \(node)", remedy)
         }
-        var problems: [SettingProblem] = []
         if replicas > peers.count {
-            problems.append(
-                SettingProblem(
-                    subject: "replicas",
-                    cause: "\(replicas) copies need \(replicas) nodes, and peers names \(peers.count)",
-                    remedy: "use --replicas \(peers.count), or add nodes to peers"
-                )
-            )
+            add("replicas", "\(need) \(peers.count)", "use --replicas \(peers.count), or add nodes to peers")
         }
-        if Loopback.contains(host), Loopback.isAddress(own.host), !Loopback.contains(own.host) {
-            problems.append(
-                SettingProblem(
-                    subject: "host",
-                    cause: "peers will look for \(nodeID) at \(own.host), but it would listen on \(host) only",
-                    remedy: "use --host \(own.host) --insecure, or loopback addresses in peers"
-                )
-            )
+        if Loopback.contains(settings.host), Loopback.isAddress(own.host), !Loopback.contains(own.host) {
+            let cause = "peers will look for \(node) at \(own.host), but it would listen on \(settings.host) only"
+            add("host", cause, "use --host \(own.host) --insecure, or loopback addresses in peers")
         }
-        return problems
     }
 
-    private func exposureProblems(flags: [String]) -> [SettingProblem] {
-        guard !insecure, !Loopback.contains(host) else { return [] }
+    private mutating func checkExposure(flags: [String]) {
+        guard !settings.insecure, !Loopback.contains(settings.host) else { return }
         let command = (["syncline", "node"] + Self.hidingSecrets(flags) + ["--insecure"]).joined(separator: " ")
-        return [
-            SettingProblem(
-                subject: "host",
-                cause: "listening on \(host) would let anyone who reaches it use and join the cluster: "
-                    + "this version has neither tokens nor TLS",
-                remedy: "on a network you trust run: \(command)\n    (or set SYNCLINE_INSECURE=true); "
-                    + "otherwise use --host 127.0.0.1"
-            )
-        ]
+        add(
+            "host",
+            "listening on \(settings.host) would let anyone who reaches it use and join the cluster: "
+                + "this version has neither tokens nor TLS",
+            "on a network you trust run: \(command)\n    (or set SYNCLINE_INSECURE=true); "
+                + "otherwise use --host 127.0.0.1"
+        )
     }
-}
 
-extension Settings {
-    /// The command line as it may be shown to anyone.
-    fileprivate static func hidingSecrets(_ flags: [String]) -> [String] {
+    private mutating func checkCache() {
+        let namespaces = settings.cacheNamespaces
+        if DurabilityRules.namespaces(namespaces) == nil {
+            add(
+                "cache-namespaces",
+                "`\(namespaces)` is not a list of prefixes, each with `replicated`, `through`, `local` or `volatile`",
+                "write it as `session:=volatile,price:=replicated`"
+            )
+        }
+        guard settings.redis.isMemory else {
+            guard settings.redis.url != nil || settings.redis.password != nil else { return }
+            let cause = "an address or a password for Redis is set, but the cache's backing store is the cluster"
+            return add("memory", cause, "use --memory redis, or leave redis-url and redis-password out")
+        }
+        checkRedis()
+        guard settings.cacheDirtyBytes > settings.cacheStoreBytes else { return }
+        let dirty = SettingKind.bytesText(settings.cacheDirtyBytes)
+        let held = SettingKind.bytesText(settings.cacheStoreBytes)
+        let cause = "\(dirty) may wait to be written back, but cache-store-bytes allows only \(held) to be held"
+        add("cache-dirty-bytes", cause, "use --cache-dirty-bytes \(held) or less")
+    }
+
+    private mutating func checkRedis() {
+        guard let url = settings.redis.url else {
+            let cause = "the cache's backing store is Redis, but its address is not set"
+            return add("redis-url", cause, "use --redis-url redis://HOST:6379, or --memory cluster")
+        }
+        do throws(RedisAddressError) {
+            let (address, tls) = (try RedisAddress(url), settings.redis.configuration.tls)
+            if address.password != nil, settings.redis.password != nil {
+                add("redis-password", "redis-url already has a password", "leave one of the two out")
+            }
+            if (tls.certificateFile == nil) != (tls.keyFile == nil) {
+                let cause = "\(RedisConfigurationError.certificateWithoutKey)"
+                add("redis-tls-cert", cause, "set both redis-tls-cert and redis-tls-key, or neither")
+            } else if !address.usesTLS, tls != RedisConfiguration.TLS() {
+                let remedy = address.isCluster ? "use rediss+cluster://" : "use rediss://"
+                add("redis-url", "TLS settings are given, but the address does not use TLS", remedy)
+            }
+        } catch {
+            add("redis-url", "\(error)", "write it as redis://HOST:6379 or redis+cluster://HOST:6379,HOST:6379")
+        }
+    }
+
+    /// Returns the command line in a form that may be shown to anyone.
+    private static func hidingSecrets(_ flags: [String]) -> [String] {
         let secrets = SettingDefinition.all.filter(\.isSecret).map(\.flag)
         return flags.indices.map { index in
             if index > 0, secrets.contains(flags[index - 1]) { return "…" }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+import Gateway
 
-/// One thing wrong with the settings: where, why and what mends it.
+/// One thing that is wrong with the settings: where it is, why it is wrong and how to correct it.
 package struct SettingProblem: Sendable, Equatable, CustomStringConvertible {
     /// What the operator wrote: a flag, a variable, a file key.
     package let subject: String
@@ -8,7 +9,7 @@ package struct SettingProblem: Sendable, Equatable, CustomStringConvertible {
     /// An instruction, with the exact command or value where there is one.
     package let remedy: String
 
-    package init(subject: String, cause: String, remedy: String) {
+    package init(_ subject: String, _ cause: String, _ remedy: String) {
         self.subject = subject
         self.cause = cause
         self.remedy = remedy
@@ -27,7 +28,7 @@ package struct SettingsError: Error, Equatable, CustomStringConvertible {
 }
 
 /// Why a text is not a value of its setting.
-struct SettingValueError: Error {
+struct SettingValueError: Error, Equatable {
     let cause: String
     let remedy: String
 
@@ -37,33 +38,12 @@ struct SettingValueError: Error {
     }
 }
 
-enum Suggestion {
-    /// The candidate nearest to `word`, if it is near enough to be a slip of the fingers.
+extension Suggestion {
+    /// Returns the candidate that is nearest to `word`, if it is near enough for a typing error. Letter case counts.
     static func nearest(to word: String, in candidates: [String]) -> String? {
-        let ranked = candidates.map { (candidate: $0, distance: distance(word, $0)) }
+        let ranked = candidates.map { (candidate: $0, distance: distance(Array(word.utf8), Array($0.utf8))) }
         guard let best = ranked.min(by: { $0.distance < $1.distance }) else { return nil }
         return best.distance <= max(2, word.utf8.count / 3) ? best.candidate : nil
     }
 
-    /// Edits (insert, delete, replace, swap of neighbours) between two words: optimal string alignment distance.
-    static func distance(_ left: String, _ right: String) -> Int {
-        let left = Array(left.utf8)
-        let right = Array(right.utf8)
-        var beforePrevious: [Int] = []
-        var previous = Array(0...right.count)
-        for row in left.indices {
-            var current = [row + 1]
-            for column in right.indices {
-                var cost = min(previous[column + 1], current[column]) + 1
-                cost = min(cost, previous[column] + (left[row] == right[column] ? 0 : 1))
-                if row > 0, column > 0, left[row] == right[column - 1], left[row - 1] == right[column] {
-                    cost = min(cost, beforePrevious[column - 1] + 1)
-                }
-                current.append(cost)
-            }
-            beforePrevious = previous
-            previous = current
-        }
-        return previous[right.count]
-    }
 }

@@ -31,7 +31,7 @@ package struct SettingsFile: Sendable, Equatable {
     package static func load(flags: [String], environment: [String: String]) throws(SettingsError) -> SettingsFile? {
         guard let path = try SettingsFlags(flags).configPath ?? environment["SYNCLINE_CONFIG"] else { return nil }
         func failure(_ cause: String, _ remedy: String) -> SettingsError {
-            SettingsError([SettingProblem(subject: path, cause: cause, remedy: remedy)])
+            SettingsError([SettingProblem(path, cause, remedy)])
         }
         let remedy = "name a readable file with --config PATH, or leave it out"
         let data: Data
@@ -45,7 +45,7 @@ package struct SettingsFile: Sendable, Equatable {
         do throws(BrokenText) {
             return try SettingsFile(path: path, bytes: data)
         } catch {
-            throw failure("the settings file is no text: \(error)", "save it anew as UTF-8")
+            throw failure("the settings file is not text: \(error)", "save it again as UTF-8")
         }
     }
 
@@ -60,18 +60,18 @@ package struct SettingsFile: Sendable, Equatable {
         var lines: [String: Int] = [:]
         for entry in found {
             if let first = lines.updateValue(entry.line, forKey: entry.key) {
-                let both = first == entry.line ? "twice" : "on line \(first) already"
-                throw problem(entry.line, "\(entry.written) stands \(both)", "keep one of the two")
+                let both = first == entry.line ? "twice" : "on line \(first) as well"
+                throw problem(entry.line, "\(entry.written) is set \(both)", "keep one of the two")
             }
             if isRepaired, (entry.written + entry.value).contains("\u{fffd}") {
-                throw problem(entry.line, "it has a letter that is not saved as UTF-8", "save the file anew as UTF-8")
+                throw problem(entry.line, "it has a character that is not UTF-8", "save the file again as UTF-8")
             }
         }
         return found
     }
 
     private func problem(_ line: Int, _ cause: String, _ remedy: String) -> SettingsError {
-        SettingsError([SettingProblem(subject: "line \(line) in \(path)", cause: cause, remedy: remedy)])
+        SettingsError([SettingProblem("line \(line) in \(path)", cause, remedy)])
     }
 
     private func flatEntries(_ table: [SettingDefinition]) throws(SettingsJSON.Failure) -> [SettingsEntry] {
@@ -103,29 +103,8 @@ struct SettingsEntry: Equatable {
     let written: String
     var value: String
     let line: Int
-    /// What may be meant in another way than it was taken.
-    var doubt: Doubt?
-
-    enum Doubt {
-        /// Something that may be a comment or quotes is a part of the value.
-        case extras
-        /// The same object has the name again, further down.
-        case repetition
-
-        var cause: String {
-            switch self {
-            case .extras: "all that follows '=' is taken as the value, with '#' and quotes"
-            case .repetition: "the name stands again in the same object, and only the first one counts"
-            }
-        }
-
-        var remedy: String {
-            switch self {
-            case .extras: "put a comment on a line of its own; write the value in double quotes if it is meant so"
-            case .repetition: "keep one of the two"
-            }
-        }
-    }
+    /// This is set if the operator may have meant something other than what was read.
+    var doubt: SettingValueError?
 
     init(_ written: String, _ value: String, line: Int) {
         self.written = written
@@ -149,7 +128,11 @@ struct SettingsEntry: Equatable {
         }
         let found = plain.trimmingSpaces
         guard found != value.trimmingSpaces else { return }
-        if (try? SettingValue(value, as: kind)) == nil { value = found } else { doubt = .extras }
+        guard (try? SettingValue(value, as: kind)) != nil else { return value = found }
+        doubt = SettingValueError(
+            "everything after '=' is taken as the value, including '#' and quotes",
+            "put a comment on a line of its own, or write the value in double quotes if it is meant this way"
+        )
     }
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Gateway
 
 /// The flags of `syncline node`, read by the settings table itself so that every setting is a flag.
 struct SettingsFlags {
@@ -11,13 +12,7 @@ struct SettingsFlags {
         var rest = arguments[...]
         while let argument = rest.popFirst() {
             guard argument.hasPrefix("--"), argument.count > 2 else {
-                problems.append(
-                    SettingProblem(
-                        subject: argument,
-                        cause: "it is not a flag",
-                        remedy: "write settings as --key value; see --help"
-                    )
-                )
+                problems.append(SettingProblem(argument, "it is not a flag", "write --key value; see --help"))
                 continue
             }
             var name = String(argument.dropFirst(2))
@@ -50,9 +45,9 @@ struct SettingsFlags {
             let known = table.map(\.key) + ["config"]
             let suggestion = Suggestion.nearest(to: name, in: known).map { "did you mean --\($0)? " } ?? ""
             return SettingProblem(
-                subject: "--\(name)",
-                cause: "there is no such flag",
-                remedy: suggestion + "syncline node --help lists all"
+                "--\(name)",
+                "there is no such flag",
+                suggestion + "syncline node --help lists them all"
             )
         }
         if value == nil, definition?.kind == .boolean {
@@ -63,11 +58,7 @@ struct SettingsFlags {
         }
         guard let value else {
             let form = definition?.kind.summary ?? "path"
-            return SettingProblem(
-                subject: "--\(name)",
-                cause: "its value is missing",
-                remedy: "write --\(name) with \(form)"
-            )
+            return SettingProblem("--\(name)", "its value is missing", "write --\(name) with \(form)")
         }
         if definition == nil { configPath = value } else { values[name] = value }
         return nil

@@ -11,6 +11,8 @@ struct SettingsJSON {
     }
 
     private static let maximumDepth = 16
+    private static let repetition =
+        SettingValueError("the name is repeated in one object, and only the first one counts", "keep one of the two")
 
     private let bytes: [UInt8]
     private var index = 0
@@ -60,7 +62,7 @@ struct SettingsJSON {
             } else if accept("#") || accept("//") {
                 while let byte = next, byte != 0x0a, byte != 0x0d { index += 1 }
             } else if accept("/*") {
-                let unended = failure("a comment has no end", "end it with */")
+                let unended = failure("a comment is not closed", "end it with */")
                 while !accept("*/") {
                     guard next != nil else { throw unended }
                     step()
@@ -110,7 +112,7 @@ struct SettingsJSON {
             try reader.value(key, depth: depth)
             reader.isSkipping = wasSkipping
             reader.entries.removeSubrange(count...)
-            if !first.isEmpty { reader.entries[first.lowerBound].doubt = .repetition }
+            if !first.isEmpty { reader.entries[first.lowerBound].doubt = Self.repetition }
         }
     }
 
@@ -149,7 +151,7 @@ struct SettingsJSON {
             while let byte = next, byte != UInt8(ascii: "\""), byte >= 0x20 {
                 index = min(index + (byte == UInt8(ascii: "\\") ? 2 : 1), bytes.count)
             }
-            guard accept("\"") else { throw failure("a text has no closing quote") }
+            guard accept("\"") else { throw failure("a string has no closing quote") }
         } else {
             while let byte = next, !",:]}[{\"#/ \t\r\n".utf8.contains(byte) { index += 1 }
         }
@@ -158,8 +160,8 @@ struct SettingsJSON {
             return try JSONParser.parse(token)
         } catch {
             throw failure(
-                token.isEmpty ? "a value is missing" : "\(token) is no value of JSON: \(error.reason)",
-                "write texts in double quotes"
+                token.isEmpty ? "a value is missing" : "\(token) is not a JSON value: \(error.reason)",
+                "write strings in double quotes"
             )
         }
     }

@@ -4,35 +4,41 @@
 package enum SettingsReport {
     /// What `syncline config docs` prints and `docs/CONFIGURATION.md` holds.
     package static func markdown() -> String {
-        var text = """
-            # Settings of a node
+        """
+        # Settings of a node
 
-            Made by `syncline config docs`; a test keeps this page equal to it.
+        `syncline config docs` prints this page, and a test keeps the two equal.
 
-            A flag wins over the environment, the environment over the settings file, the file over the default.
-            `syncline config print` shows each value and where it came from; `syncline config check` finds what is wrong
-            without starting anything. An unknown flag, `SYNCLINE_…` variable or file key is an error.
+        A flag overrides the environment, which overrides the settings file, which overrides the default.
+        `syncline config print` shows each value and where it came from. `syncline config check` finds mistakes
+        without starting anything. An unknown flag, `SYNCLINE_…` variable or file key is an error.
 
-            The settings file is named by `--config PATH` or `SYNCLINE_CONFIG`. It is a JSON object (nested objects or
-            dotted keys), or lines of `key = value`, with comments. Dots and dashes in its keys mean the same. A text,
-            such as a folder's name, is all that follows `=` on its line, any `#` too: put its comment above it.
+        `--config PATH` or `SYNCLINE_CONFIG` names the settings file. It holds either a JSON object (with nested
+        objects or dotted keys) or lines of `key = value`, and it may have comments. Dots and dashes in its keys mean
+        the same. A text value, such as a directory, is everything after `=` on its line, including any `#`, so put
+        its comment on the line above.
 
-            Where a container or the machine has less than 3 GiB of memory, or than 128 MiB for each shard, the defaults
-            of `cache-bytes`, `cache-dirty-bytes`, `cache-store-bytes`, `snapshot-log-bytes` and `wal-segment-bytes` are
-            lower. A node that has used up 85 % of its memory, or less where it has little, refuses new work as busy. It
-            goes on serving reads and all that ends or gives back something.
+        If the container or machine has less than 3 GiB of memory, or less than 128 MiB for each shard, the node lowers
+        the defaults of `cache-bytes`, `cache-dirty-bytes`, `cache-store-bytes`, `snapshot-log-bytes` and
+        `wal-segment-bytes`. A node that has used 85 % of its memory (less, if it has little) refuses new work as busy.
+        It still serves reads and every request that ends or releases something.
 
-            | flag | environment | file key | values | default | meaning |
-            |---|---|---|---|---|---|
+        ## Common settings
 
-            """
-        for row in SettingDefinition.all {
+        \(markdownTable(SettingDefinition.all.filter { !$0.isAdvanced }))
+        ## Settings that few need
+
+        \(markdownTable(SettingDefinition.all.filter(\.isAdvanced)))
+        """
+    }
+
+    private static func markdownTable(_ rows: [SettingDefinition]) -> String {
+        var text = "| flag | environment | file key | values | default | meaning |\n|---|---|---|---|---|---|\n"
+        for row in rows {
             let defaultText = row.defaultText.map { "`\($0)`" } ?? "—"
-            let variable =
-                row.isSecret ? "`\(row.environmentName)`, `\(row.environmentName)_FILE`" : "`\(row.environmentName)`"
-            text +=
-                "| `\(row.flag)` | \(variable) | `\(row.fileKey)` | \(row.kind.summary) | \(defaultText) | "
-                + "\(row.summary) |\n"
+            let variable = "`\(row.environmentName)`" + (row.isSecret ? ", `\(row.environmentName)_FILE`" : "")
+            let cells = ["`\(row.flag)`", variable, "`\(row.fileKey)`", row.kind.summary, defaultText, row.summary]
+            text += "| \(cells.joined(separator: " | ")) |\n"
         }
         return text
     }
@@ -44,15 +50,15 @@ package enum SettingsReport {
 
             USAGE: syncline node [--config <path>] [--<setting> <value> …]
 
-            A flag wins over its environment variable (--client-port: SYNCLINE_CLIENT_PORT), the variable over the
-            settings file, the file over the default.
+            A flag overrides its environment variable (SYNCLINE_CLIENT_PORT for --client-port), which overrides the
+            settings file, which overrides the default.
 
             SETTINGS:
 
             """
         let rows = SettingDefinition.all
         let width = (rows.map { $0.flag.count }.max() ?? 0) + 2
-        text += "  \("--config".padded(to: width))Settings file: JSON, or lines of key = value. (SYNCLINE_CONFIG)\n"
+        text += "  \("--config".padded(to: width))This file holds JSON or lines of key = value. (SYNCLINE_CONFIG)\n"
         let indent = String(repeating: " ", count: width + 2)
         for row in rows {
             let defaultText = row.defaultText.map { "; default: \($0)" } ?? ""

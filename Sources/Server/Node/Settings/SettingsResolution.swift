@@ -2,12 +2,6 @@
 import FoundationEssentials
 import Primitives
 
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
-
 /// Every setting's value by key, with where it came from.
 struct SettingsResolution {
     private(set) var resolved: [ResolvedSetting] = []
@@ -21,7 +15,7 @@ struct SettingsResolution {
                 (text, origin) = try Self.text(of: definition, in: sources)
             } catch {
                 let subject = definition.environmentName + "_FILE"
-                problems.append(SettingProblem(subject: subject, cause: error.cause, remedy: error.remedy))
+                problems.append(SettingProblem(subject, error.cause, error.remedy))
                 continue
             }
             do throws(SettingValueError) {
@@ -35,7 +29,7 @@ struct SettingsResolution {
             } catch {
                 let subject = definition.isSecret ? "\(definition.key)" : sources.subject(definition, origin)
                 let cause = definition.isSecret ? "its value is not \(definition.kind.summary)" : error.cause
-                problems.append(SettingProblem(subject: subject, cause: cause, remedy: error.remedy))
+                problems.append(SettingProblem(subject, cause, error.remedy))
             }
         }
         guard problems.isEmpty else { throw SettingsError(problems) }
@@ -63,7 +57,7 @@ struct SettingsResolution {
             throw SettingValueError("the file \(path) cannot be read", "make \(variable) name a readable file")
         }
         guard let bytes = try? TextDecoder.utf8(data), let text = String(validating: bytes, as: UTF8.self) else {
-            throw SettingValueError("the file \(path) is not UTF-8", "save the file \(path) anew as UTF-8")
+            throw SettingValueError("the file \(path) is not UTF-8", "save the file \(path) again as UTF-8")
         }
         return text.trimmingSpaces
     }
@@ -75,7 +69,7 @@ struct SettingsResolution {
             replaceDefault("peer-port", with: .integer(own.port), text: "\(own.port)", from: "peers")
         }
         let nodes = max(peers.count, 1)
-        if let replicas = integer("replicas"), replicas > nodes {
+        if integer("replicas") > nodes {
             replaceDefault("replicas", with: .integer(nodes), text: "\(nodes)", from: "peers")
         }
     }
@@ -85,14 +79,14 @@ struct SettingsResolution {
         lower("cache-bytes", to: memory / 8)
         lower("cache-dirty-bytes", to: memory / 8)
         // Never below what the operator lets wait for Redis.
-        lower("cache-store-bytes", to: max(memory / 8 * 3, integer("cache-dirty-bytes") ?? 0))
+        lower("cache-store-bytes", to: max(memory / 8 * 3, integer("cache-dirty-bytes")))
         // A shard's log is in memory until its next snapshot; a start reads a segment at a time.
-        lower("snapshot-log-bytes", to: memory / 8 / max(1, integer("shards") ?? 1))
+        lower("snapshot-log-bytes", to: memory / 8 / integer("shards"))
         lower("wal-segment-bytes", to: memory / 16)
     }
 
     private mutating func lower(_ key: String, to most: Int) {
-        guard let value = integer(key), value > most else { return }
+        guard integer(key) > most else { return }
         let bytes = max(1 << 20, (most >> 20) << 20)
         replaceDefault(key, with: .integer(bytes), text: SettingKind.bytesText(bytes), from: "the memory limit")
     }
@@ -103,24 +97,18 @@ struct SettingsResolution {
             return
         }
         values[key] = value
-        resolved[index] = ResolvedSetting(
-            definition: resolved[index].definition,
-            text: text,
-            origin: .derived(from: source)
-        )
+        resolved[index].text = text
+        resolved[index].origin = .derived(from: source)
     }
 
-    func integer(_ key: String) -> Int? {
-        guard case .integer(let value) = values[key] else { return nil }
+    func integer(_ key: String) -> Int {
+        guard case .integer(let value) = values[key] else { invariantFailure("\(key) is a number with a default") }
         return value
     }
 
-    func interval(_ key: String) -> Interval? { integer(key).map { .milliseconds(UInt64($0)) } }
+    func interval(_ key: String) -> Interval { .milliseconds(UInt64(integer(key))) }
 
-    func boolean(_ key: String) -> Bool? {
-        guard case .boolean(let value) = values[key] else { return nil }
-        return value
-    }
+    func boolean(_ key: String) -> Bool { values[key] == .boolean(true) }
 
     func text(_ key: String) -> String? {
         guard case .text(let value) = values[key] else { return nil }
@@ -136,9 +124,4 @@ struct SettingsResolution {
         guard case .peers(let value) = values[key] else { return [] }
         return value
     }
-}
-
-enum Processors {
-    /// Cores that are online, at least 1.
-    static var count: Int { max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN)))) }
 }

@@ -1,21 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-import Configuration
+import Gateway
 
-/// The three places a value can be written, strongest first, behind one question.
-///
-/// Each place is a provider of swift-configuration holding text; the table reads the text, because an error must say
-/// which of the three it came from.
+/// The three places where a value can be written: flags, the environment and the settings file.
 struct SettingsSources {
-    private let flags: InMemoryProvider
-    private let environment: EnvironmentVariablesProvider
-    private let file: InMemoryProvider
-    private let filePath: String
-    /// Of each key in the file.
-    private let lines: [String: Int]
-    /// What is used as it stands and may be meant otherwise.
-    let warnings: [SettingProblem]
-    /// Variables that name files with secrets in them.
+    private var flags: [String: String] = [:]
     private let variables: [String: String]
+    private var entries: [SettingsEntry] = []
+    private let filePath: String
 
     init(
         flags arguments: [String],
@@ -24,10 +15,10 @@ struct SettingsSources {
         table: [SettingDefinition]
     ) throws(SettingsError) {
         var problems: [SettingProblem] = []
-        var flagValues: [String: String] = [:]
-        var entries: [SettingsEntry] = []
+        self.variables = variables
+        filePath = file?.path ?? ""
         do {
-            flagValues = try SettingsFlags(arguments, table: table).values
+            flags = try SettingsFlags(arguments, table: table).values
         } catch {
             problems += error.problems
         }
@@ -36,44 +27,33 @@ struct SettingsSources {
         } catch {
             problems += error.problems
         }
-        problems += Self.unknownVariables(variables, table: table)
-        problems += Self.unknownKeys(entries, path: file?.path ?? "", table: table)
+        problems += unknownVariables(table) + unknownKeys(table)
         guard problems.isEmpty else { throw SettingsError(problems) }
-
-        self.flags = Self.provider("flags", flagValues.map { ($0.key, $0.value) })
-        self.environment = EnvironmentVariablesProvider(environmentVariables: variables)
-        self.file = Self.provider("file", entries.map { ($0.key, $0.value) })
-        self.filePath = file?.path ?? ""
-        self.lines = Dictionary(entries.map { ($0.key, $0.line) }) { first, _ in first }
-        self.warnings = entries.compactMap { entry in
-            entry.doubt.map { doubt in
-                SettingProblem(
-                    subject: "\(entry.written) in \(file?.path ?? ""), line \(entry.line)",
-                    cause: doubt.cause,
-                    remedy: doubt.remedy
-                )
-            }
-        }
-        self.variables = variables
     }
 
-    /// The strongest text for this setting, and where it stands; nil when it is written nowhere.
+    /// These values are used as they stand, although the operator may have meant something else.
+    var warnings: [SettingProblem] {
+        entries.compactMap { entry in entry.doubt.map { SettingProblem(subject(entry), $0.cause, $0.remedy) } }
+    }
+
+    /// Returns the text that takes precedence for this setting and its origin, or nil if it is written nowhere.
     func lookup(_ definition: SettingDefinition) -> (text: String, origin: SettingOrigin)? {
-        let key = AbsoluteConfigKey(definition.words)
-        if let text = text(flags, key) { return (text, .flag(definition.flag)) }
-        if let text = text(environment, key.prepending("syncline")) {
-            return (text, .environment(definition.environmentName))
-        }
-        return text(file, key).map { ($0, .file(path: filePath)) }
+        if let text = flags[definition.key] { return (text, .flag(definition.flag)) }
+        if let text = variables[definition.environmentName] { return (text, .environment(definition.environmentName)) }
+        return entry(definition).map { ($0.value, .file(path: filePath)) }
     }
 
-    /// How the operator wrote it, so that it can be found and mended.
+    private func entry(_ definition: SettingDefinition) -> SettingsEntry? { entries.first { $0.key == definition.key } }
+
+    private func subject(_ entry: SettingsEntry) -> String { "\(entry.written) in \(filePath), line \(entry.line)" }
+
+    /// Names a setting as the operator wrote it, so that it can be found and corrected.
     func subject(_ definition: SettingDefinition, _ origin: SettingOrigin) -> String {
         switch origin {
         case .flag(let flag): flag
         case .environment(let variable): variable
         case .file(let path):
-            "\(definition.fileKey) in \(path)" + (lines[definition.key].map { ", line \($0)" } ?? "")
+            "\(definition.fileKey) in \(path)" + (entry(definition).map { ", line \($0.line)" } ?? "")
         case .derived, .default: definition.key
         }
     }
@@ -84,54 +64,31 @@ struct SettingsSources {
         return variables[variable].map { ($0, variable) }
     }
 
-    private func text(_ provider: any ConfigProvider, _ key: AbsoluteConfigKey) -> String? {
-        // Text is asked for as text, which no provider of text refuses.
-        guard let content = try? provider.value(forKey: key, type: .string).value?.content,
-            case .string(let text) = content
-        else { return nil }
-        return text
-    }
-
-    private static func provider(_ name: String, _ pairs: [(String, String)]) -> InMemoryProvider {
-        let values = pairs.map { key, value in
-            (
-                AbsoluteConfigKey(key.split(separator: "-").map(String.init)),
-                ConfigValue(.string(value), isSecret: false)
-            )
-        }
-        return InMemoryProvider(name: name, values: Dictionary(values) { _, last in last })
-    }
-
-    /// Variables of the command line, of `syncline lock`'s children, of the build and of the tests, not of a node.
+    /// These variables belong to the command line, the children of `syncline lock`, the build and the tests.
     private static let foreign = [
         "SYNCLINE_CONFIG", "SYNCLINE_ENDPOINTS", "SYNCLINE_HTTP", "SYNCLINE_TOKEN", "SYNCLINE_SESSION", "SYNCLINE_LOCK",
         "SYNCLINE_STRICT", "SYNCLINE_TESTING", "SYNCLINE_BINARY", "SYNCLINE_REWRITE", "SYNCLINE_EXHAUSTIVE",
     ]
 
-    private static func unknownVariables(_ variables: [String: String], table: [SettingDefinition]) -> [SettingProblem]
-    {
-        let known =
-            table.map(\.environmentName) + table.filter(\.isSecret).map { $0.environmentName + "_FILE" } + foreign
+    private func unknownVariables(_ table: [SettingDefinition]) -> [SettingProblem] {
+        let files = table.filter(\.isSecret).map { $0.environmentName + "_FILE" }
+        let known = table.map(\.environmentName) + files + Self.foreign
         return variables.keys.sorted().filter { $0.hasPrefix("SYNCLINE_") }.compactMap { name in
-            guard !known.contains(name), !isServiceLink(name, variables[name] ?? "") else { return nil }
+            guard !known.contains(name), !Self.isServiceLink(name, variables[name] ?? "") else { return nil }
             if name.hasSuffix("_FILE"), known.contains(String(name.dropLast(5))) {
-                return SettingProblem(
-                    subject: name,
-                    cause: "only secrets can be read from a file, and this is none",
-                    remedy: "set \(name.dropLast(5)) itself"
-                )
+                return SettingProblem(name, "only secrets can be read from a file", "set \(name.dropLast(5)) itself")
             }
             let suggestion = Suggestion.nearest(to: name, in: known).map { "did you mean \($0)? " } ?? ""
             return SettingProblem(
-                subject: name,
-                cause: "no setting has this variable",
-                remedy: "\(suggestion)unset it, or see syncline config docs"
+                name,
+                "no setting has this variable",
+                "\(suggestion)unset it, or see syncline config docs"
             )
         }
     }
 
     /// Kubernetes sets variables such as SYNCLINE_SERVICE_HOST and SYNCLINE_PORT_7700_TCP_ADDR for a service named
-    /// `syncline`; they are no slips of the operator.
+    /// `syncline`; the operator has not mistyped them.
     private static func isServiceLink(_ name: String, _ value: String) -> Bool {
         if name.hasSuffix("_SERVICE_HOST") || name.contains("_SERVICE_PORT") { return true }
         if name.hasSuffix("_PORT") { return value.contains("://") }
@@ -140,19 +97,15 @@ struct SettingsSources {
         return Int(words[port + 1]) != nil && ["TCP", "UDP", "SCTP"].contains(words[port + 2])
     }
 
-    private static func unknownKeys(
-        _ entries: [SettingsEntry],
-        path: String,
-        table: [SettingDefinition]
-    ) -> [SettingProblem] {
+    private func unknownKeys(_ table: [SettingDefinition]) -> [SettingProblem] {
         entries.compactMap { entry in
             guard !table.contains(where: { $0.key == entry.key }) else { return nil }
             let nearest = Suggestion.nearest(to: entry.key, in: table.map(\.key))
             let suggestion = nearest.map { "did you mean \($0.replacing("-", with: "."))? " } ?? ""
             return SettingProblem(
-                subject: "\(entry.written) in \(path), line \(entry.line)",
-                cause: "no setting has this key",
-                remedy: "\(suggestion)remove it, or see syncline config docs"
+                subject(entry),
+                "no setting has this key",
+                "\(suggestion)remove it, or see syncline config docs"
             )
         }
     }

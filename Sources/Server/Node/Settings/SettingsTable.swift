@@ -3,266 +3,160 @@
 extension SettingDefinition {
     /// Every setting of a node. Flags, variables, file keys, help, documentation and checks all come from here.
     package static let all: [SettingDefinition] =
-        identity + network + raft + storage + limits + cache + memory + logging
+        identity + network + raft + storage + limits + cache + backingStore + logging
 
     private static let identity: [SettingDefinition] = [
-        .init("node-id", .nodeName, default: "node-0", "This node's name: unique in the cluster and never changed."),
-        .init(
-            "peers",
-            .peers,
-            default: nil,
-            "Every node of the cluster, this one included, with its peer address; empty means a cluster of one."
-        ),
-        .init(
-            "cluster-id",
-            .hexadecimal(bytes: 16),
-            default: nil,
-            "Identity checked whenever two nodes connect; by default random, made up once and kept on disk."
-        ),
-        .init("shards", .integer(1...1024), default: "16", "Raft groups; chosen when the cluster is first started."),
-        .init("replicas", .integer(1...9), default: "3", "Copies of each shard; at most the number of nodes."),
-        .init(
-            "virtual-nodes",
-            .integer(1...10_000),
-            default: "150",
-            "Points of each node on the consistent-hash ring; chosen when the cluster is first started."
-        ),
+        Self("node-id", .nodeName, default: "node-0")
+            .common("This is the node's name. It must be unique in the cluster and must never change."),
+        Self("peers", .peers)
+            .common("This lists the peer address of every node, including this one. Without it the node runs alone."),
+        Self("cluster-id", .hexadecimal(bytes: 16))
+            .advanced("Nodes compare this id when they connect. By default it is drawn once and kept on disk."),
+        Self("shards", .integer(1...1024), default: "16")
+            .common("The cluster runs this many Raft groups.")
+            .fixedAtFirstStart,
+        Self("replicas", .integer(1...9), default: "3")
+            .common("Each shard has this many copies, at most one on each node.")
+            .fixedAtFirstStart,
+        Self("virtual-nodes", .integer(1...10_000), default: "150")
+            .advanced("Each node has this many points on the consistent-hash ring.")
+            .fixedAtFirstStart,
     ]
 
     private static let network: [SettingDefinition] = [
-        .init("host", .text(maximumBytes: 255), default: "127.0.0.1", "Address that all three ports listen on."),
-        .init("client-port", .integer(1...65535), default: "7700", "Port of the Redis protocol."),
-        .init("http-port", .integer(1...65535), default: "7701", "Port of HTTP: API, health, metrics."),
-        .init(
-            "peer-port",
-            .integer(1...65535),
-            default: "7702",
-            "Port for the other nodes; by default the port of this node's entry in `peers`."
-        ),
-        .init(
-            "insecure",
-            .boolean,
-            default: "false",
-            "Listen beyond loopback although clients and peers are not yet authenticated or encrypted."
-        ),
-        .init(
-            "loops",
-            .integer(0...64),
-            default: "1",
-            "Event loops; 0 means one for each core. One needs no hop between threads and is fastest until it is busy."
-        ),
-        .init(
-            "request-timeout-ms",
-            .integer(10...600_000),
-            default: "5000",
-            "How long a request may look for an answer."
-        ),
+        Self("host", .text(maximumBytes: 255), default: "127.0.0.1")
+            .common("All three ports listen on this address."),
+        Self("client-port", .integer(1...65535), default: "7700")
+            .common("Clients of the Redis protocol connect to this port."),
+        Self("http-port", .integer(1...65535), default: "7701")
+            .common("This port serves the HTTP API, health checks and metrics."),
+        Self("peer-port", .integer(1...65535), default: "7702")
+            .common("Other nodes connect to this port. It defaults to the port of this node's entry in `peers`."),
+        Self("insecure", .boolean, default: "false")
+            .common("The node may listen beyond loopback, although nothing is authenticated or encrypted."),
+        Self("loops", .integer(0...64), default: "1")
+            .advanced(
+                "The node runs this many event loops, or one for each core if this is 0. A single loop avoids "
+                    + "hops between threads and is fastest until it is saturated."
+            ),
+        Self("request-timeout-ms", .integer(10...600_000), default: "5000")
+            .advanced("The node tries for this long to get an answer to a request."),
     ]
 
     private static let raft: [SettingDefinition] = [
-        .init("heartbeat-ms", .integer(5...10_000), default: "50", "Time between a leader's heartbeats."),
-        .init(
-            "election-min-ms",
-            .integer(20...60_000),
-            default: "150",
-            "Shortest election timeout; at least twice `heartbeat-ms`."
-        ),
-        .init(
-            "election-max-ms",
-            .integer(25...120_000),
-            default: "300",
-            "Longest election timeout; a silent node whose connection stands is given up to eight."
-        ),
-        .init(
-            "lease-reads",
-            .boolean,
-            default: "false",
-            "Answer reads under the leader's lease, without a round to a quorum; trusts clocks to drift less than 10 %."
-        ),
+        Self("heartbeat-ms", .integer(5...10_000), default: "50")
+            .advanced("A leader sends heartbeats at this interval."),
+        Self("election-min-ms", .integer(20...60_000), default: "150")
+            .advanced("This is the shortest election timeout. It must be at least twice `heartbeat-ms`."),
+        Self("election-max-ms", .integer(25...120_000), default: "300")
+            .advanced("This is the longest election timeout. A silent but connected node gets up to eight of them."),
+        Self("lease-reads", .boolean, default: "false")
+            .advanced(
+                "A leader answers reads under its lease, without asking a quorum. This relies on clocks that "
+                    + "drift by less than 10 %."
+            ),
     ]
 
     private static let storage: [SettingDefinition] = [
-        .init("data-dir", .text(maximumBytes: 4096), default: "syncline-data", "Folder of the log and snapshots."),
-        .init(
-            "accept-data-loss",
-            .boolean,
-            default: "false",
-            "For one start of a node whose newest data is lost: its peers let it in again, with what it has."
-        ),
-        .init(
-            "wal-segment-bytes",
-            .bytes((1 << 20)...(1 << 30)),
-            default: "64MiB",
-            "Size of a preallocated log segment."
-        ),
-        .init(
-            "snapshot-log-bytes",
-            .bytes((64 << 10)...(16 << 30)),
-            default: "16MiB",
-            "Bytes of a shard's log after which it takes a snapshot and drops what the snapshot covers."
-        ),
+        Self("data-dir", .text(maximumBytes: 4096), default: "syncline-data")
+            .common("The node keeps its log and snapshots in this directory."),
+        Self("accept-data-loss", .boolean, default: "false")
+            .advanced("Set this for one start of a node that lost its newest data. Its peers then admit it as it is."),
+        Self("wal-segment-bytes", .bytes((1 << 20)...(1 << 30)), default: "64MiB")
+            .advanced("The log is preallocated in segments of this size."),
+        Self("snapshot-log-bytes", .bytes((64 << 10)...(16 << 30)), default: "16MiB")
+            .advanced("After this much log, a shard takes a snapshot and drops the entries that it covers."),
     ]
 
     private static let limits: [SettingDefinition] = [
-        .init(
-            "session-ttl-ms",
-            .integer(1_000...3_600_000),
-            default: "10000",
-            "Time to live of a session whose client names none."
-        ),
-        .init(
-            "max-clients",
-            .integer(1...1_000_000),
-            default: "10000",
-            "Client connections; one more is refused. A low limit of open files allows fewer, as a warning then says."
-        ),
-        .init(
-            "pipeline-depth",
-            .integer(1...1_000_000),
-            default: "1024",
-            "Unanswered requests of one connection; beyond it the node stops reading from that connection."
-        ),
-        .init(
-            "idle-timeout-ms",
-            .integer(0...86_400_000),
-            default: "0",
-            "Closes a client connection silent for so long while nothing of it is pending; 0 means never."
-        ),
-        .init(
-            "max-sessions",
-            .integer(1...10_000_000),
-            default: "100000",
-            "Sessions of one namespace; chosen when the cluster is first started."
-        ),
-        .init(
-            "max-locks",
-            .integer(1...100_000_000),
-            default: "1000000",
-            "Locks, semaphores and elections of one namespace; chosen when the cluster is first started."
-        ),
-        .init(
-            "max-waiters",
-            .integer(1...1_000_000),
-            default: "10000",
-            "Requests waiting for one lock, semaphore or election; chosen when the cluster is first started."
-        ),
-        .init(
-            "max-message-bytes",
-            .integer(1_024...16_777_216),
-            default: "1048576",
-            "Size of a queue message's body; chosen when the cluster is first started."
-        ),
+        Self("session-ttl-ms", .integer(1_000...3_600_000), default: "10000")
+            .common("A session has this time to live unless its client asks for another."),
+        Self("max-clients", .integer(1...1_000_000), default: "10000")
+            .common(
+                "The node refuses client connections beyond this number. If the limit of open files allows fewer, "
+                    + "it logs a warning."
+            ),
+        Self("pipeline-depth", .integer(1...1_000_000), default: "1024")
+            .advanced("The node stops reading from a connection that has more unanswered requests than this."),
+        Self("idle-timeout-ms", .integer(0...86_400_000), default: "0")
+            .advanced(
+                "The node closes a client connection that is silent for this long with nothing pending. With 0 it "
+                    + "never does."
+            ),
+        Self("max-sessions", .integer(1...10_000_000), default: "100000")
+            .advanced("A namespace may have this many sessions.")
+            .fixedAtFirstStart,
+        Self("max-locks", .integer(1...100_000_000), default: "1000000")
+            .advanced("A namespace may have this many locks, semaphores and elections.")
+            .fixedAtFirstStart,
+        Self("max-waiters", .integer(1...1_000_000), default: "10000")
+            .advanced("This many requests may wait for one lock, semaphore or election.")
+            .fixedAtFirstStart,
+        Self("max-message-bytes", .integer(1_024...16_777_216), default: "1048576")
+            .common("The body of a queue message may have this many bytes.")
+            .fixedAtFirstStart,
     ]
 
     private static let cache: [SettingDefinition] = [
-        .init(
-            "cache-bytes",
-            .bytes((1 << 20)...(1 << 40)),
-            default: "256MiB",
-            "Memory for the lines that this node holds; the least useful are let go of above it."
-        ),
-        .init(
-            "cache-eviction",
-            .choice(["lru", "s3-fifo"]),
-            default: "lru",
-            "Which lines are let go of first: the least recently used, or by S3-FIFO."
-        ),
-        .init(
-            "cache-durability",
-            .choice(["replicated", "through", "local", "volatile"]),
-            default: "replicated",
-            "When a write is acknowledged if its key's namespace and the writer say nothing else."
-        ),
-        .init(
-            "cache-namespaces",
-            .text(maximumBytes: 4096),
-            default: nil,
-            "Durability by prefix of the key, as `session:=volatile,price:=replicated`; the longest prefix counts."
-        ),
-        .init(
-            "cache-flush-ms",
-            .integer(100...3_600_000),
-            default: "1000",
-            "Age at which what was written in mode local or volatile is written back."
-        ),
-        .init(
-            "cache-store-bytes",
-            .bytes((1 << 20)...(1 << 40)),
-            default: "1GiB",
-            "What the shards that this node leads may hold as memory of the cache, together; more is refused. With "
-                + "`memory` redis: what they keep beside Redis."
-        ),
+        Self("cache-bytes", .bytes((1 << 20)...(1 << 40)), default: "256MiB")
+            .common("This node's cache lines may take this much memory. Above it, the node evicts lines."),
+        Self("cache-eviction", .choice(["lru", "s3-fifo"]), default: "lru")
+            .advanced("The node evicts either the least recently used lines or those that S3-FIFO chooses."),
+        Self("cache-durability", .choice(["replicated", "through", "local", "volatile"]), default: "replicated")
+            .common("This mode decides when a write is acknowledged, unless its namespace or writer names another."),
+        Self("cache-namespaces", .text(maximumBytes: 4096))
+            .advanced(
+                "This sets the durability by key prefix, as in `session:=volatile,price:=replicated`. The longest "
+                    + "matching prefix applies."
+            ),
+        Self("cache-flush-ms", .integer(100...3_600_000), default: "1000")
+            .advanced("A value that was written in mode `local` or `volatile` is written back at this age."),
+        Self("cache-store-bytes", .bytes((1 << 20)...(1 << 40)), default: "1GiB")
+            .common(
+                "The shards may hold this much as the cache's backing store, each an equal share, and refuse "
+                    + "more. With `--memory redis` it limits what they keep beside Redis."
+            ),
     ]
 
-    private static let memory: [SettingDefinition] = [
-        .init(
-            "memory",
-            .choice(["cluster", "redis"]),
-            default: "cluster",
-            "Where the cache's values are kept: in the cluster's own replicated store, or in a Redis that the cluster "
-                + "writes back to; chosen when the cluster is first started."
-        ),
-        .init(
-            "redis-url",
-            .text(maximumBytes: 4096),
-            default: nil,
-            secret: true,
-            "Redis as `redis://[user:password@]host[:port]`, with TLS `rediss://`; a Redis Cluster as "
-                + "`redis+cluster://host[:port],…` or `rediss+cluster://`."
-        ),
-        .init(
-            "redis-password",
-            .text(maximumBytes: 4096),
-            default: nil,
-            secret: true,
-            "Password for Redis, when `redis-url` has none."
-        ),
-        .init(
-            "redis-timeout-ms",
-            .integer(10...60_000),
-            default: "1000",
-            "How long Redis may take to answer a command, or to accept a connection."
-        ),
-        .init(
-            "redis-tls-ca",
-            .text(maximumBytes: 4096),
-            default: nil,
-            "PEM file of the authority that signed Redis' certificate; by default those that the system trusts."
-        ),
-        .init(
-            "redis-tls-cert",
-            .text(maximumBytes: 4096),
-            default: nil,
-            "PEM file of this node's certificate for Redis."
-        ),
-        .init("redis-tls-key", .text(maximumBytes: 4096), default: nil, "PEM file of the key to `redis-tls-cert`."),
-        .init(
-            "redis-tls-verify",
-            .boolean,
-            default: "true",
-            "Check Redis' certificate; without, anybody may pretend to be Redis."
-        ),
-        .init(
-            "cache-dirty-bytes",
-            .bytes((1 << 20)...(1 << 40)),
-            default: "256MiB",
-            "What may wait to be written back to Redis, of all shards together; above its shard's part a write is "
-                + "refused as busy."
-        ),
+    private static let backingStore: [SettingDefinition] = [
+        Self("memory", .choice(["cluster", "redis"]), default: "cluster")
+            .common("The cache's backing store is the cluster's replicated store, or a Redis that it writes back to.")
+            .fixedAtFirstStart,
+        Self("redis-url", .text(maximumBytes: 4096), secret: true)
+            .common(
+                "Redis is at `redis://[user:password@]host[:port]`, or a Redis Cluster is at "
+                    + "`redis+cluster://host[:port],…`. Use `rediss://` or `rediss+cluster://` for TLS."
+            ),
+        Self("redis-password", .text(maximumBytes: 4096), secret: true)
+            .common("The node logs in to Redis with this password if `redis-url` has none."),
+        Self("redis-timeout-ms", .integer(10...60_000), default: "1000")
+            .advanced("Redis may take this long to answer a command or to accept a connection."),
+        Self("redis-tls-ca", .text(maximumBytes: 4096))
+            .advanced(
+                "This PEM file holds the authority that signed Redis' certificate. By default the node trusts the "
+                    + "system's authorities."
+            ),
+        Self("redis-tls-cert", .text(maximumBytes: 4096))
+            .advanced("This PEM file holds the certificate that the node presents to Redis."),
+        Self("redis-tls-key", .text(maximumBytes: 4096))
+            .advanced("This PEM file holds the private key for `redis-tls-cert`."),
+        Self("redis-tls-verify", .boolean, default: "true")
+            .advanced("The node verifies Redis' certificate. Without this, anybody can pretend to be Redis."),
+        Self("cache-dirty-bytes", .bytes((1 << 20)...(1 << 40)), default: "256MiB")
+            .advanced(
+                "This much may wait to be written back to Redis, over all shards. A shard that has used up its "
+                    + "share refuses writes as busy."
+            ),
     ]
 
     private static let logging: [SettingDefinition] = [
-        .init(
+        Self(
             "log-level",
             .choice(["trace", "debug", "info", "notice", "warning", "error", "critical"]),
-            default: "info",
-            "The least severe level that is logged."
-        ),
-        .init(
-            "log-format",
-            .choice(["auto", "text", "json"]),
-            default: "auto",
-            "How log lines are written to standard output; `auto` is text on a terminal and JSON elsewhere."
-        ),
+            default: "info"
+        )
+        .common("The node logs messages of this level and above."),
+        Self("log-format", .choice(["auto", "text", "json"]), default: "auto")
+            .common("The node logs to standard output in this format. `auto` is text on a terminal, otherwise JSON."),
     ]
 }
