@@ -3,6 +3,7 @@ import Glibc
 import Primitives
 import RaftCore
 import Testing
+import Wire
 
 @testable import Storage
 
@@ -48,8 +49,7 @@ import Testing
         let preparer = SegmentPreparer(
             directory: opened.logPath,
             settings: settings,
-            files: opened.files,
-            board: LogStatusBoard()
+            files: opened.files
         )
         preparer.start()
         defer { preparer.stop() }
@@ -74,14 +74,12 @@ import Testing
         var calls = FileSystemCalls.unsynced
         calls.fallocate = { fault.trips ? fault.error : Glibc.posix_fallocate($0, off_t($1), off_t($2)) }
         let opened = try directory.open(calls: calls)
-        let board = LogStatusBoard()
         var settings = LogSettings.small()
         settings.preparesInBackground = true
         let preparer = SegmentPreparer(
             directory: opened.logPath,
             settings: settings,
-            files: opened.files,
-            board: board
+            files: opened.files
         )
         fault.fail(with: ENOSPC)
         let isRefused = Monitor(false)
@@ -91,7 +89,7 @@ import Testing
         }
         defer { preparer.stop() }
         var isEarly = false
-        board.update { _ in
+        preparer.board.update { _ in
             // While this holds the board nothing can be announced on it.
             preparer.start()
             isEarly = isRefused.wait(atMost: 200_000_000) { $0 ? true : nil } ?? false
@@ -99,9 +97,9 @@ import Testing
         #expect(!isEarly, "refused while the board says that there is space")
         appender.join()
         #expect(isRefused.read { $0 })
-        #expect(board.current.shortage != nil)
+        #expect(preparer.board.current.shortage != nil)
         fault.fail(with: nil)
-        #expect(eventually("space is found again") { board.current.shortage == nil })
+        #expect(eventually("space is found again") { preparer.board.current.shortage == nil })
         try preparer.ensureReady()
     }
 
@@ -141,7 +139,7 @@ import Testing
         #expect(first > LogIndex(1))
         try log.append(shard: ShardID(0), [.snapshot(metadata(1))])
         try log.sync()
-        #expect(try !segmentFiles.contains(SegmentFile.name(1)))
+        #expect(try !segmentFiles.contains(SegmentKind.log.fileName(1)))
         log.preparer.stop()
     }
 

@@ -82,7 +82,7 @@ final class TestDirectory: Sendable {
         ShardFolder(shard: shard, path: data + "/snapshots/\(shard.rawValue)", files: FileSystem(.system))
     }
 
-    func segment(_ number: UInt64) -> String { data + "/wal/" + SegmentFile.name(number) }
+    func segment(_ number: UInt64) -> String { data + "/wal/" + SegmentKind.log.fileName(number) }
 
     func bytes(of path: String) throws -> [UInt8] { try #require(try FileSystem(.system).readFile(path)) }
 }

@@ -129,13 +129,8 @@ package struct BodyBlock: Sendable {
 
     /// Nil when the message is not in this block.
     package func body(of id: UInt64) -> [UInt8]? {
-        var low = 0
-        var high = ids.count
-        while low < high {
-            let middle = low + (high - low) / 2
-            if ids[middle] < id { low = middle + 1 } else { high = middle }
-        }
-        return low < ids.count && ids[low] == id ? Array(self[low]) : nil
+        guard let position = ids.firstIndex(bisecting: { $0 >= id }), ids[position] == id else { return nil }
+        return Array(self[position])
     }
 
     /// The body at this position of `ids`.
@@ -143,4 +138,16 @@ package struct BodyBlock: Sendable {
 
     /// Memory that it holds, in bytes: for a cache's limit.
     package var cost: Int { bytes.count + 16 * ids.count + 128 }
+}
+
+extension Array {
+    /// Finds by bisection the first element for which `isReached` holds. It must hold for all later ones too.
+    func firstIndex(bisecting isReached: (Element) -> Bool) -> Int? {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = low + (high - low) / 2
+            if isReached(self[middle]) { high = middle } else { low = middle + 1 }
+        }
+        return low < count ? low : nil
+    }
 }

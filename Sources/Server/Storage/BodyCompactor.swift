@@ -112,15 +112,8 @@ final class BodyCompactor {
 
     private func placeOld(freshBytes: Int) throws(StorageError) {
         isOldPlaced = true
-        var segments: [CompactionPlan.Segment] = []
-        for (segment, live) in zip(previous, live) {
-            segments.append(
-                CompactionPlan.Segment(
-                    fileBytes: Int(segment.info.fileBytes),
-                    messages: Int(segment.info.messages),
-                    live: live
-                )
-            )
+        let segments = zip(previous, live).map {
+            CompactionPlan.Segment(fileBytes: Int($0.info.fileBytes), messages: Int($0.info.messages), live: $1)
         }
         let actions = CompactionPlan.actions(segments, freshBytes: freshBytes, mergeBytes: settings.mergeBytes)
         var rewritten = BodyBlockBuilder(blockBytes: settings.blockBytes)

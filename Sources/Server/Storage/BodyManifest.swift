@@ -13,11 +13,8 @@ package struct BodySegmentName: Hashable, Sendable {
 
     static let suffix = ".bodies"
 
-    var fileName: String { "\(Self.hex(node))-\(Self.hex(life))-\(number)\(Self.suffix)" }
-
-    private static func hex(_ value: UInt64) -> String {
-        let digits = String(value, radix: 16)
-        return String(repeating: "0", count: 16 - digits.utf8.count) + digits
+    var fileName: String {
+        "\(padded(node, to: 16, radix: 16))-\(padded(life, to: 16, radix: 16))-\(number)\(Self.suffix)"
     }
 }
 
@@ -59,8 +56,6 @@ package struct BodyManifest: Sendable {
     package let segments: [BodySegment]
 
     package static let empty = BodyManifest(segments: [])
-
-    init(segments: [BodySegment]) { self.segments = segments }
 
     package var infos: [BodySegmentInfo] { segments.map(\.info) }
     package var fileBytes: UInt64 { segments.reduce(0) { $0 + $1.info.fileBytes } }

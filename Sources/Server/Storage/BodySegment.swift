@@ -36,6 +36,7 @@ package final class BodySegment: Sendable {
         path: String,
         files: BodyFiles
     ) throws(StorageError) -> BodySegment {
+        func damage(_ reason: String) -> StorageError { .damagedSnapshot(path: source, shard: shard, reason: reason) }
         let size: Int
         let header: [UInt8]
         var footer: [UInt8] = []
@@ -55,27 +56,19 @@ package final class BodySegment: Sendable {
             }
         } catch {
             guard error.code == ENOENT else { throw .io(error) }
-            throw .damagedSnapshot(path: source, shard: shard, reason: "this body segment is missing")
+            throw damage("this body segment is missing")
         }
-        guard UInt64(size) == info.fileBytes else {
-            throw .damagedSnapshot(path: source, shard: shard, reason: "\(size) bytes are not its length")
-        }
-        guard header == BodySegmentFormat.header(shard, info.name) else {
-            throw .damagedSnapshot(path: source, shard: shard, reason: "its header")
-        }
-        guard let place, !footer.isEmpty else {
-            throw .damagedSnapshot(path: source, shard: shard, reason: "its last bytes")
-        }
+        guard UInt64(size) == info.fileBytes else { throw damage("its length of \(size) bytes is wrong") }
+        guard header == BodySegmentFormat.header(shard, info.name) else { throw damage("its header is not valid") }
+        guard let place, !footer.isEmpty else { throw damage("its last bytes are not valid") }
         let index: BodyIndex
         do throws(DecodingError) {
             index = try BodyIndex(footer: footer, at: Int(place.offset))
         } catch {
-            throw .damagedSnapshot(path: source, shard: shard, reason: "its footer: \(error)")
+            throw damage("its footer is not valid: \(error)")
         }
         let segment = BodySegment(shard, info, path: path, index: index, files: files)
-        guard segment.matchesInfo else {
-            throw .damagedSnapshot(path: source, shard: shard, reason: "it is another segment than the manifest names")
-        }
+        guard segment.matchesInfo else { throw damage("it is not the segment that the manifest names") }
         return segment
     }
 
@@ -88,33 +81,26 @@ package final class BodySegment: Sendable {
     // MARK: Reading
 
     /// - Throws: `.damaged` when the bytes on disk are not those that were written.
-    func readBlock(_ position: Int) throws(StorageError) -> BodyBlock {
-        let bytes = try read(position)
-        do throws(DecodingError) {
-            return try BodyBlock(bytes, index.blocks[position])
-        } catch {
-            throw damage(position, error)
-        }
-    }
+    func readBlock(_ position: Int) throws(StorageError) -> BodyBlock { try read(position, BodyBlock.init) }
 
-    /// A block's bytes, their checksum checked.
+    /// Returns a block's bytes after checking their checksum.
     func readRaw(_ position: Int) throws(StorageError) -> [UInt8] {
-        let bytes = try read(position)
-        do throws(DecodingError) {
-            try BodyBlock.check(bytes, index.blocks[position])
-        } catch {
-            throw damage(position, error)
+        try read(position) { bytes, block throws(DecodingError) in
+            try BodyBlock.check(bytes, block)
+            return bytes
         }
-        return bytes
     }
 
-    private func read(_ position: Int) throws(StorageError) -> [UInt8] {
+    private func read<Value>(_ position: Int, _ decode: ([UInt8], BodyBlockEntry) throws(DecodingError) -> Value)
+        throws(StorageError) -> Value
+    {
         let block = index.blocks[position]
-        return try io { () throws(FileFailure) in try openFile().file.read(block.length, at: block.offset) }
-    }
-
-    private func damage(_ position: Int, _ error: DecodingError) -> StorageError {
-        .damaged(path: path, offset: index.blocks[position].offset, reason: "a block of message bodies: \(error)")
+        let bytes = try io { () throws(FileFailure) in try openFile().file.read(block.length, at: block.offset) }
+        do throws(DecodingError) {
+            return try decode(bytes, block)
+        } catch {
+            throw .damaged(path: path, offset: block.offset, reason: "a block of message bodies is not valid: \(error)")
+        }
     }
 
     // MARK: Files

@@ -42,13 +42,8 @@ enum BodySegmentFormat {
     /// Where the footer is, as the file's last bytes say; nil when they are not a trailer.
     static func footer(of trailer: [UInt8]) -> (offset: UInt64, length: UInt32)? {
         guard trailer.count == trailerBytes, trailer[16...].elementsEqual(tailMagic) else { return nil }
-        do throws(DecodingError) {
-            var reader = ByteReader(trailer)
-            let found = (try reader.u64(), try reader.u32())
-            return try reader.u32() == Checksum.crc32c(trailer, from: 0, to: 12) ? found : nil
-        } catch {
-            return nil
-        }
+        guard var reader = try? ByteReader(sealed: trailer, end: 16) else { return nil }
+        return try? (reader.u64(), reader.u32())
     }
 
     fileprivate static func trailer(footerOffset: Int, footerBytes: Int) -> [UInt8] {
@@ -125,12 +120,7 @@ struct BodyIndex: Equatable, Sendable {
 
     /// Reads a footer that begins at `offset` in a file.
     init(footer: [UInt8], at offset: Int) throws(DecodingError) {
-        guard footer.count >= 4 else { throw .truncated }
-        var trailer = ByteReader(footer, from: footer.count - 4, to: footer.count)
-        guard try trailer.u32() == Checksum.crc32c(footer, from: 0, to: footer.count - 4) else {
-            throw .invalidValue(what: "footer checksum")
-        }
-        var reader = ByteReader(footer, from: 0, to: footer.count - 4)
+        var reader = try ByteReader(sealed: footer, end: footer.count)
         let count = Int(try reader.u32())
         guard count > 0, count <= reader.remaining / BodyBlockEntry.encodedBytes else { throw .truncated }
         blocks.reserveCapacity(count)
@@ -161,23 +151,13 @@ struct BodyIndex: Equatable, Sendable {
 
     /// The block whose range holds the id.
     func block(containing id: UInt64) -> Int? {
-        var low = 0
-        var high = blocks.count
-        while low < high {
-            let middle = low + (high - low) / 2
-            if blocks[middle].lastID < id { low = middle + 1 } else { high = middle }
-        }
-        return low < blocks.count && blocks[low].firstID <= id ? low : nil
+        blocks.firstIndex(bisecting: { $0.lastID >= id }).flatMap { blocks[$0].firstID <= id ? $0 : nil }
     }
 
     /// The block that holds this byte of the file.
     func block(atByte offset: Int) -> Int? {
-        var low = 0
-        var high = blocks.count
-        while low < high {
-            let middle = low + (high - low) / 2
-            if blocks[middle].offset + blocks[middle].length <= offset { low = middle + 1 } else { high = middle }
+        blocks.firstIndex(bisecting: { $0.offset + $0.length > offset }).flatMap {
+            blocks[$0].offset <= offset ? $0 : nil
         }
-        return low < blocks.count && blocks[low].offset <= offset ? low : nil
     }
 }

@@ -13,11 +13,7 @@ package final class BodyStore: Sendable {
     /// Takes the segments of a newer snapshot, which must be complete on disk, before the log lets go of the bodies
     /// that are in them now. Segments that it drops stay where they are until `removeOlder`. No I/O.
     package func adopt(_ manifest: BodyManifest) {
-        let old = current.withLock { current in
-            let old = current
-            current = manifest
-            return old
-        }
+        let old = current.withLock { exchange(&$0, with: manifest) }
         // Segments that end here close their files, and not under the lock.
         _ = consume old
     }
@@ -26,14 +22,9 @@ package final class BodyStore: Sendable {
     package func block(containing id: UInt64) -> BodyBlockRef? {
         current.withLock { current in
             let segments = current.segments
-            var low = 0
-            var high = segments.count
-            while low < high {
-                let middle = low + (high - low) / 2
-                if segments[middle].info.lastID < id { low = middle + 1 } else { high = middle }
-            }
-            guard low < segments.count, let block = segments[low].index.block(containing: id) else { return nil }
-            return BodyBlockRef(segment: segments[low], position: block)
+            guard let found = segments.firstIndex(bisecting: { $0.info.lastID >= id }) else { return nil }
+            let segment = segments[found]
+            return segment.index.block(containing: id).map { BodyBlockRef(segment: segment, position: $0) }
         }
     }
 

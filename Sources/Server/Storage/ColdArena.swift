@@ -30,7 +30,6 @@ package final class ColdArena: ColdBlockOwner {
     private static let patience = 1_024
 
     private let file: File
-    private let calls: FileSystemCalls
     private let extentBytes: Int
     private let extentLimit: Int
     // The address range of the file; set once and unmapped in `deinit`, when no block is left.
@@ -61,7 +60,6 @@ package final class ColdArena: ColdBlockOwner {
             throw .io(FileFailure(operation: "reserve addresses for", path: path, code: errno))
         }
         start = range
-        self.calls = calls
         self.extentBytes = extentBytes
         self.extentLimit = extentLimit
         state = Mutex(State(slabs: ColdSlabs(extentBytes: extentBytes)))

@@ -57,12 +57,12 @@ package final class DataDirectory: Sendable {
         let identityPath = path + "/identity"
         let agreement = agreement ?? Agreement(names: [nodeName], copies: 1)
         var identity: NodeIdentity
-        if let bytes = try io({ () throws(FileFailure) in try files.readFile(identityPath) }) {
-            identity = try NodeIdentity(decoding: bytes, path: identityPath)
+        if let stored = try NodeIdentity.format.read(identityPath, files, NodeIdentity.init(decoding:)) {
+            identity = stored
             try identity.expect(nodeName, clusterID, shardCount, agreement, path: identityPath)
         } else {
             identity = NodeIdentity(
-                clusterID: clusterID ?? randomBytes(16),
+                clusterID: clusterID ?? (0..<16).map { _ in .random(in: .min ... .max) },
                 nodeName: nodeName,
                 shardCount: shardCount,
                 incarnation: 0,
@@ -74,7 +74,7 @@ package final class DataDirectory: Sendable {
         identity.incarnation &+= 1
         // Nobody has opened a directory once for every second since 1970, so this is above what any peer has met.
         if acceptsLoss { identity.incarnation = max(identity.incarnation, UInt64(max(0, time(nil)))) }
-        identity.life = randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
+        identity.life = .random(in: .min ... .max)
         let bytes = identity.encoded()
         try io { () throws(FileFailure) in
             do throws(FileFailure) {
@@ -155,33 +155,13 @@ extension NodeIdentity {
         _ givenAgreement: Agreement,
         path: String
     ) throws(StorageError) {
-        guard nodeName == givenName else {
-            throw .wrongIdentity(path: path, what: "node", onDisk: nodeName, given: givenName)
+        func expect<Value: Equatable>(_ what: String, _ onDisk: Value, _ given: Value) throws(StorageError) {
+            if onDisk != given { throw .wrongIdentity(path: path, what: what, onDisk: "\(onDisk)", given: "\(given)") }
         }
-        if let givenCluster, givenCluster != clusterID {
-            throw .wrongIdentity(
-                path: path,
-                what: "cluster",
-                onDisk: Self.hex(clusterID),
-                given: Self.hex(givenCluster)
-            )
-        }
-        guard shardCount == givenShards else {
-            throw .wrongIdentity(
-                path: path,
-                what: "a cluster with shard count",
-                onDisk: "\(shardCount)",
-                given: "\(givenShards)"
-            )
-        }
-        guard agreement == givenAgreement else {
-            throw .wrongIdentity(
-                path: path,
-                what: "a cluster of",
-                onDisk: "\(agreement)",
-                given: "\(givenAgreement)"
-            )
-        }
+        try expect("node", nodeName, givenName)
+        try expect("cluster", clusterText, Self.hex(givenCluster ?? clusterID))
+        try expect("a cluster with shard count", shardCount, givenShards)
+        try expect("a cluster of", agreement, givenAgreement)
     }
 }
 

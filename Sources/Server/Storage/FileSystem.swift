@@ -95,7 +95,7 @@ struct File: ~Copyable, Sendable {
 
     func size() throws(FileFailure) -> Int {
         var status = stat()
-        guard fstat(descriptor, &status) == 0 else { throw FileFailure(operation: "stat", path: path, code: errno) }
+        try check("stat", fstat(descriptor, &status))
         return Int(status.st_size)
     }
 
@@ -131,18 +131,14 @@ struct File: ~Copyable, Sendable {
     }
 
     /// No retry, not even after EINTR: a sync that failed once may "succeed" the second time with the pages lost.
-    func syncData() throws(FileFailure) {
-        guard calls.fdatasync(descriptor) == 0 else {
-            throw FileFailure(operation: "fdatasync", path: path, code: errno)
-        }
-    }
+    func syncData() throws(FileFailure) { try check("fdatasync", calls.fdatasync(descriptor)) }
 
-    func sync() throws(FileFailure) {
-        guard calls.fsync(descriptor) == 0 else { throw FileFailure(operation: "fsync", path: path, code: errno) }
+    func sync() throws(FileFailure) { try check("fsync", calls.fsync(descriptor)) }
+
+    private func check(_ operation: String, _ status: Int32) throws(FileFailure) {
+        guard status == 0 else { throw FileFailure(operation: operation, path: path, code: errno) }
     }
 }
-
-extension FileFailure: Error {}
 
 private func retrying(_ operation: String, _ path: String, _ call: () -> Int32) throws(FileFailure) -> Int32 {
     while true {
@@ -163,13 +159,10 @@ struct FileSystem: Sendable {
 
     /// The first `limit` bytes, or all; nil when there is no such file.
     func readStart(of path: String, _ limit: Int?) throws(FileFailure) -> [UInt8]? {
-        do throws(FileFailure) {
+        try ifPresent { () throws(FileFailure) in
             let file = try File(path, O_RDONLY, calls: calls)
             let size = try file.size()
             return try file.read(min(size, limit ?? size), at: 0)
-        } catch {
-            if error.code == ENOENT { return nil }
-            throw error
         }
     }
 
@@ -279,8 +272,18 @@ func io<Result: ~Copyable>(_ body: () throws(FileFailure) -> Result) throws(Stor
     do throws(FileFailure) { return try body() } catch { throw .io(error) }
 }
 
-/// Random bytes from the kernel, for identities and salts.
-func randomBytes(_ count: Int) -> [UInt8] {
-    var generator = SystemRandomNumberGenerator()
-    return (0..<count).map { _ in UInt8.random(in: .min ... .max, using: &generator) }
+/// Runs a step on a file or directory that may not exist, and returns nil if it does not.
+func ifPresent<Result>(_ body: () throws(FileFailure) -> Result?) throws(FileFailure) -> Result? {
+    do throws(FileFailure) {
+        return try body()
+    } catch {
+        if error.code == ENOENT { return nil }
+        throw error
+    }
+}
+
+/// Writes a number with leading zeros, so that file names sort by it.
+func padded(_ number: some BinaryInteger, to width: Int, radix: Int = 10) -> String {
+    let digits = String(number, radix: radix)
+    return String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
 }

@@ -30,20 +30,20 @@ extension Journal {
     ) throws(StorageError) -> (journal: Journal, recovery: JournalRecovery) {
         let files = directory.files
         let names = try io { () throws(FileFailure) in try files.list(directory.journalPath) }
-        let numbers = names.compactMap(JournalFile.number(ofName:)).sorted()
+        let numbers = SegmentKind.journal.numbers(among: names)
         var recovery = JournalRecovery()
         for number in numbers {
             let tail = try read(number, isLast: number == numbers.last, directory, &recovery)
             guard number == numbers.last, let segment = recovery.segments.last else { continue }
             try io { () throws(FileFailure) in
-                let file = try File(JournalFile.path(number, in: directory), O_RDWR, calls: files.calls)
+                let file = try File(SegmentKind.journal.path(number, in: directory), O_RDWR, calls: files.calls)
                 try tail.makeDurable(in: file)
                 try file.truncate(to: segment.bytes)
                 try file.sync()
             }
         }
         // Half made as a process ended; they hold nothing.
-        for name in names where name.hasSuffix(JournalFile.temporary) {
+        for name in names where name.hasSuffix(temporary) {
             try io { () throws(FileFailure) in try files.removeDurably(directory.journalPath + "/" + name) }
         }
         let journal = Journal(directory, settings, recovery.segments, lastNumber: numbers.last ?? 0)
@@ -56,30 +56,16 @@ extension Journal {
         _ directory: DataDirectory,
         _ recovery: inout JournalRecovery
     ) throws(StorageError) -> UnsureTail {
-        let path = JournalFile.path(number, in: directory)
+        let path = SegmentKind.journal.path(number, in: directory)
         let bytes = try io { () throws(FileFailure) in try directory.files.readFile(path) } ?? []
         var reader = try LogSegmentReader(bytes, .journal, of: path, number, directory)
         var segment = JournalSegment(number: number, bodies: [], bytes: 0)
         while let body = reader.nextBody() { segment.bodies.append(body) }
         segment.bytes = reader.offset
         recovery.segments.append(segment)
-        let tail = reader.tail()
-        switch tail {
-        case .clean: break
-        case .torn(let count) where isLast:
+        let tail = try reader.tail(of: path, isLast: isLast)
+        if case .torn(let count) = tail {
             recovery.tornTail = TornTail(path: path, offset: reader.offset, bytes: count)
-        case .torn:
-            throw .damaged(
-                path: path,
-                offset: reader.offset,
-                reason: "record \(reader.nextSequence) is not valid, but a later segment exists"
-            )
-        case .damaged(let later):
-            throw .damaged(
-                path: path,
-                offset: reader.offset,
-                reason: "record \(reader.nextSequence) is not valid, but \(later), written after it was durable, is"
-            )
         }
         return UnsureTail(bytes, reader, tail)
     }

@@ -25,6 +25,9 @@ package struct JournalSettings: Sendable {
 /// A batch is written and synced before the next, so a torn write can be told from damage as in the log. Not for
 /// concurrent use; `JournalThread` gives it a thread of its own.
 package final class Journal {
+    /// A new file has this suffix until its header is durable.
+    static let temporary = ".new"
+
     private let directory: DataDirectory
     let settings: JournalSettings
     private var active: ActiveSegment?
@@ -107,22 +110,11 @@ package final class Journal {
     /// A new file gets its name when its header is durable: one that has its name has a header.
     private func begin() throws(StorageError) -> ActiveSegment {
         let number = lastNumber + 1
-        let header = SegmentHeader(
-            kind: .journal,
-            number: number,
-            firstSequence: 1,
-            node: directory.identity.node,
-            clusterID: directory.identity.clusterID,
-            salt: randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
-        )
-        let path = JournalFile.path(number, in: directory)
+        let header = SegmentKind.journal.newHeader(number, firstSequence: 1, directory.identity)
+        let path = SegmentKind.journal.path(number, in: directory)
         do throws(FileFailure) {
             let bytes = header.encoded()
-            var file = try File(
-                path + JournalFile.temporary,
-                O_RDWR | O_CREAT | O_TRUNC,
-                calls: directory.files.calls
-            )
+            var file = try File(path + Self.temporary, O_RDWR | O_CREAT | O_TRUNC, calls: directory.files.calls)
             file.keepBlocks()
             try file.write(bytes, at: 0)
             try file.syncData()
@@ -134,7 +126,7 @@ package final class Journal {
             counts[number] = 0
             return made
         } catch {
-            _ = directory.files.calls.unlink(path + JournalFile.temporary)
+            _ = directory.files.calls.unlink(path + Self.temporary)
             if error.shortage != nil { throw .short(error) }
             throw fail(error)
         }
@@ -148,7 +140,7 @@ package final class Journal {
         guard count == records else { return false }
         if active?.number == number { active = nil }
         try io { () throws(FileFailure) in
-            try directory.files.removeDurably(JournalFile.path(number, in: directory))
+            try directory.files.removeDurably(SegmentKind.journal.path(number, in: directory))
         }
         counts[number] = nil
         sizes[number] = nil
@@ -159,24 +151,5 @@ package final class Journal {
         let error = StorageError.fatal(cause)
         failure = error
         return error
-    }
-}
-
-/// Names of the journal's files.
-enum JournalFile {
-    private static let suffix = ".journal"
-    private static let digits = 16
-    static let temporary = ".new"
-
-    static func path(_ number: UInt64, in directory: DataDirectory) -> String {
-        let text = "\(number)"
-        let zeros = String(repeating: "0", count: max(0, digits - text.utf8.count))
-        return directory.journalPath + "/" + zeros + text + suffix
-    }
-
-    /// Nil for a file that is not a segment.
-    static func number(ofName name: String) -> UInt64? {
-        guard name.utf8.count == digits + suffix.utf8.count, name.hasSuffix(suffix) else { return nil }
-        return UInt64(name.dropLast(suffix.utf8.count))
     }
 }

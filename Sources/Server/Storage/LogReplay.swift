@@ -53,30 +53,21 @@ struct LogReplay: Sendable {
         return nil
     }
 
-    /// The shards in order, or why they make no log.
-    func finish() -> Result<[RecoveredShard], Problem> {
+    /// Returns the shards in order, or throws `.damaged` for the log at `path` if one of them has a gap.
+    func finish(path: String) throws(StorageError) -> [RecoveredShard] {
         var recovered: [RecoveredShard] = []
         for (id, shard) in shards {
             if let first = shard.entries.first, first.index > shard.floor.next {
-                return .failure(
-                    Problem(
-                        shard: id,
-                        reason: "shard \(id) has a snapshot up to \(shard.floor) and entries only from \(first.index)"
-                    )
-                )
+                let reason = "shard \(id) has a snapshot up to \(shard.floor) and entries only from \(first.index)"
+                throw .damaged(path: path, offset: 0, reason: reason)
             }
             if shard.keepAbove != nil, shard.entries.last?.index ?? .zero < shard.snapshot?.index ?? .zero {
-                return .failure(Problem(shard: id, reason: "shard \(id) has no entries up to its snapshot"))
+                throw .damaged(path: path, offset: 0, reason: "shard \(id) has no entries up to its snapshot")
             }
             let log = RecoveredLog(hardState: shard.hardState, snapshot: shard.snapshot, entries: shard.entries)
             recovered.append(RecoveredShard(shard: id, log: log))
         }
-        return .success(recovered)
-    }
-
-    struct Problem: Error, Equatable, Sendable {
-        var shard: ShardID
-        var reason: String
+        return recovered
     }
 
     @discardableResult
@@ -114,7 +105,7 @@ extension LogReplay.Shard {
             return nil
         }
         guard first <= oldLast.next else {
-            return "entries go on at \(first) after \(oldLast)"
+            return "the entries continue at \(first) after \(oldLast)"
         }
         if first <= oldFirst {
             entries = Array(live)

@@ -27,16 +27,10 @@ package final class LogWriterThread: Sendable {
     /// or will never be known to be.
     package typealias Completion = @Sendable (_ batch: UInt64, _ result: Result<Void, StorageError>) -> Void
 
-    struct Batch: Sendable {
-        var number: UInt64
-        var bytes: Int
-        var writes: [ShardPersist]
-    }
+    typealias Batch = BatchQueue<ShardPersist>.Batch
 
     struct Mailbox: Sendable {
-        var batches: [Batch] = []
-        var bytes = 0
-        var lastNumber: UInt64 = 0
+        var batches = BatchQueue<ShardPersist>()
         /// A group is being written, by the thread or by a caller.
         var isWriting = false
         var isStopping = false
@@ -48,7 +42,7 @@ package final class LogWriterThread: Sendable {
     private let maxGroupBytes: Int
     private let log: Mutex<WriteAheadLog>
     let mailbox = Monitor(Mailbox())
-    private let thread: Monitor<PosixThread?> = Monitor(nil)
+    private let thread = WorkerThread()
     private let completion: Completion
     package let board: LogStatusBoard
 
@@ -59,20 +53,14 @@ package final class LogWriterThread: Sendable {
         maxGroupBytes = log.settings.segmentBytes / 4
         self.log = Mutex(log)
         self.completion = completion
-        let started = PosixThread { [self] in run() }
-        thread.update { $0 = started }
+        thread.start { [self] in run() }
     }
 
     /// Hands over a batch and returns its number; numbers rise by one. From any thread.
     @discardableResult
     package func submit(_ writes: [ShardPersist]) -> UInt64 {
         let bytes = writes.reduce(0) { $0 + WriteAheadLog.estimate($1.operations) }
-        return mailbox.update { mailbox in
-            mailbox.lastNumber += 1
-            mailbox.bytes += bytes
-            mailbox.batches.append(Batch(number: mailbox.lastNumber, bytes: bytes, writes: writes))
-            return mailbox.lastNumber
-        }
+        return mailbox.update { $0.batches.append(writes, bytes: bytes) }
     }
 
     /// Writes and syncs on the calling thread, if that can be done at once; nil when it cannot: earlier batches are
@@ -103,15 +91,12 @@ package final class LogWriterThread: Sendable {
 
     /// Bytes handed over and not yet taken to disk. What bounds them is the caller: Raft's window of uncommitted
     /// bytes, or refusing work while this is high.
-    package var queuedBytes: Int { mailbox.read { $0.bytes } }
+    package var queuedBytes: Int { mailbox.read { $0.batches.bytes } }
 
     /// Writes what was submitted, closes the log and ends the thread. On a full disk what is left is reported as such.
     package func shutdown() {
         mailbox.update { $0.isStopping = true }
-        thread.update { thread in
-            thread?.join()
-            thread = nil
-        }
+        thread.join()
     }
 
     private func run() {
@@ -121,7 +106,7 @@ package final class LogWriterThread: Sendable {
             let result: Result<Void, StorageError> = failure.map { .failure($0) } ?? write(group)
             if case .failure(let error) = result { failure = error }
             mailbox.update { mailbox in
-                mailbox.bytes -= group.reduce(0) { $0 + $1.bytes }
+                mailbox.batches.finished(group)
                 mailbox.isWriting = false
             }
             if let last = group.last { completion(last.number, result) }
@@ -136,19 +121,7 @@ package final class LogWriterThread: Sendable {
             guard !mailbox.isWriting else { return nil }
             guard !mailbox.batches.isEmpty else { return mailbox.isStopping ? .some(nil) : nil }
             mailbox.isWriting = true
-            var count = 0
-            var bytes = 0
-            for batch in mailbox.batches {
-                if count > 0, bytes + batch.bytes > maxGroupBytes { break }
-                bytes += batch.bytes
-                count += 1
-            }
-            if count == mailbox.batches.count {
-                defer { mailbox.batches = [] }
-                return mailbox.batches
-            }
-            defer { mailbox.batches.removeFirst(count) }
-            return Array(mailbox.batches[..<count])
+            return mailbox.batches.takeGroup(limit: maxGroupBytes)
         }
         return taken ?? nil
     }
@@ -158,7 +131,7 @@ package final class LogWriterThread: Sendable {
         while true {
             let result = log.withLock { log -> Result<Void, StorageError> in
                 do throws(StorageError) { try log.ensureRoom(bytes) } catch { return .failure(error) }
-                return Self.write(group.lazy.flatMap(\.writes), to: log)
+                return Self.write(group.lazy.flatMap(\.items), to: log)
             }
             guard case .failure(.short) = result else { return result }
             let isStopping: Bool? = mailbox.wait(atMost: Self.retryNanoseconds) { $0.isStopping ? true : nil }
@@ -170,12 +143,9 @@ package final class LogWriterThread: Sendable {
         _ writes: some Sequence<ShardPersist>,
         to log: WriteAheadLog
     ) -> Result<Void, StorageError> {
-        do throws(StorageError) {
+        Result { () throws(StorageError) in
             for write in writes { try log.append(shard: write.shard, write.operations) }
             try log.sync()
-            return .success(())
-        } catch {
-            return .failure(error)
         }
     }
 }

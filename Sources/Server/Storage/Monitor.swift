@@ -3,7 +3,7 @@ import Glibc
 
 /// A value under a mutex with a condition variable: what `Synchronization.Mutex` lacks for a mailbox.
 ///
-/// `@unchecked Sendable`: `state` is touched only with `mutex` held, in the two methods below.
+/// `@unchecked Sendable`: `state` is touched only with `mutex` held, in the methods below.
 final class Monitor<State: Sendable>: @unchecked Sendable {
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>
     private let changed: UnsafeMutablePointer<pthread_cond_t>
@@ -46,11 +46,7 @@ final class Monitor<State: Sendable>: @unchecked Sendable {
         return body(&state)
     }
 
-    func read<Result>(_ body: (State) -> Result) -> Result {
-        pthread_mutex_lock(mutex)
-        defer { pthread_mutex_unlock(mutex) }
-        return body(state)
-    }
+    func read<Result>(_ body: (State) -> Result) -> Result { exchange { body($0) } }
 
     /// Waits until `body` returns a value; nil when `nanoseconds` have passed first.
     func wait<Result>(atMost nanoseconds: UInt64? = nil, _ body: (inout State) -> Result?) -> Result? {

@@ -25,11 +25,8 @@ struct PacedFile: ~Copyable {
             buffer.append(contentsOf: bytes)
             return
         }
-        var start = 0
-        while start < bytes.count {
-            let end = min(start + pieceBytes, bytes.count)
-            try write(bytes, start..<end)
-            start = end
+        for start in stride(from: 0, to: bytes.count, by: pieceBytes) {
+            try write(bytes, start..<min(start + pieceBytes, bytes.count))
         }
     }
 

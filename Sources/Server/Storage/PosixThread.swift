@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
 import Primitives
+import Synchronization
 
 /// A thread of its own for work that blocks in system calls; Swift's task threads must not.
 struct PosixThread: Sendable {
@@ -28,4 +29,13 @@ struct PosixThread: Sendable {
     }
 
     func join() { pthread_join(id, nil) }
+}
+
+/// Holds a thread that starts after its owner is initialised, and that is joined at most once.
+struct WorkerThread: ~Copyable, Sendable {
+    private let thread = Mutex<PosixThread?>(nil)
+
+    func start(_ run: @escaping @Sendable () -> Void) { thread.withLock { $0 = PosixThread(run) } }
+
+    func join() { thread.withLock { $0.take()?.join() } }
 }

@@ -13,26 +13,37 @@ struct LogPosition: ~Copyable {
     var nextSequence: UInt64
 }
 
-/// Names of segment files, and the step that makes a prepared file part of the log.
-enum SegmentFile {
-    private static let suffix = ".log"
+/// The log and the journal name and begin their segment files in the same way.
+extension SegmentKind {
     private static let digits = 16
+    private var suffix: String { self == .log ? ".log" : ".journal" }
 
-    static func path(_ number: UInt64, in directory: DataDirectory) -> String {
-        directory.logPath + "/" + name(number)
+    func fileName(_ number: UInt64) -> String { padded(number, to: Self.digits) + suffix }
+
+    func path(_ number: UInt64, in directory: DataDirectory) -> String {
+        (self == .log ? directory.logPath : directory.journalPath) + "/" + fileName(number)
     }
 
-    static func name(_ number: UInt64) -> String {
-        let text = "\(number)"
-        return String(repeating: "0", count: max(0, digits - text.utf8.count)) + text + suffix
+    /// Returns the numbers of the segments among these files, in ascending order.
+    func numbers(among names: [String]) -> [UInt64] {
+        names.filter { $0.utf8.count == Self.digits + suffix.utf8.count && $0.hasSuffix(suffix) }
+            .compactMap { UInt64($0.dropLast(suffix.utf8.count)) }.sorted()
     }
 
-    /// Nil for a file that is not a segment.
-    static func number(ofName name: String) -> UInt64? {
-        guard name.utf8.count == digits + suffix.utf8.count, name.hasSuffix(suffix) else { return nil }
-        return UInt64(name.dropLast(suffix.utf8.count))
+    func newHeader(_ number: UInt64, firstSequence: UInt64, _ identity: NodeIdentity) -> SegmentHeader {
+        SegmentHeader(
+            kind: self,
+            number: number,
+            firstSequence: firstSequence,
+            node: identity.node,
+            clusterID: identity.clusterID,
+            salt: .random(in: .min ... .max)
+        )
     }
+}
 
+/// The step that makes a prepared file part of the log.
+enum SegmentFile {
     /// Writes the header and checkpoint, and only when they are durable gives the file its name: a segment that has
     /// its name is complete up to its first batch, and everything in the segments before it is durable.
     static func activate(
@@ -42,14 +53,7 @@ enum SegmentFile {
         checkpoint: LogRecord,
         in directory: DataDirectory
     ) throws(FileFailure) -> LogPosition {
-        let identity = directory.identity
-        let header = SegmentHeader(
-            number: number,
-            firstSequence: firstSequence,
-            node: identity.node,
-            clusterID: identity.clusterID,
-            salt: randomBytes(8).reduce(0) { $0 << 8 | UInt64($1) }
-        )
+        let header = SegmentKind.log.newHeader(number, firstSequence: firstSequence, directory.identity)
         var writer = ByteWriter(capacity: 4096)
         writer.raw(header.encoded())
         do throws(WireError) {
@@ -60,7 +64,7 @@ enum SegmentFile {
         var file = try File(prepared.path, O_RDWR, calls: directory.files.calls)
         try file.write(writer.bytes, at: 0)
         try file.syncData()
-        try file.renameDurably(to: path(number, in: directory))
+        try file.renameDurably(to: SegmentKind.log.path(number, in: directory))
         return LogPosition(
             file: file,
             header: header,
@@ -82,12 +86,8 @@ extension LogSegmentReader {
     ) throws(StorageError) {
         do throws(WireError) {
             try self.init(bytes, kind: kind)
-        } catch .newerFormat(let what, let version, let supported) {
-            throw .newerFormat(
-                path: path,
-                detail: "\(what) format \(version), this server reads up to \(supported)"
-            )
         } catch {
+            if case .newerFormat = error { throw .newerFormat(path: path, detail: "\(error)") }
             throw .damaged(path: path, offset: 0, reason: "\(error)")
         }
         let identity = directory.identity
@@ -95,7 +95,19 @@ extension LogSegmentReader {
             throw .damaged(path: path, offset: 0, reason: "this segment was written by another node or cluster")
         }
         guard header.number == number else {
-            throw .damaged(path: path, offset: 0, reason: "this is segment \(header.number) under a false name")
+            throw .damaged(path: path, offset: 0, reason: "this is segment \(header.number) under the wrong name")
         }
+    }
+
+    /// Returns what follows the last valid record. A crash can only have torn the last batch of the last segment.
+    func tail(of path: String, isLast: Bool) throws(StorageError) -> SegmentTail {
+        let tail = tail()
+        let evidence: String
+        switch tail {
+        case .damaged(let later): evidence = "record \(later), which was written after it was durable, is valid"
+        case .torn where !isLast: evidence = "a later segment exists"
+        case .clean, .torn: return tail
+        }
+        throw .damaged(path: path, offset: offset, reason: "record \(nextSequence) is not valid, but \(evidence)")
     }
 }

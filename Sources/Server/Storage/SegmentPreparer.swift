@@ -23,10 +23,10 @@ final class SegmentPreparer: Sendable {
     private let directory: String
     private let bytes: Int
     private let files: FileSystem
-    private let board: LogStatusBoard
+    let board = LogStatusBoard()
     private let state = Monitor(State())
     private let isBackground: Bool
-    private let thread: Monitor<PosixThread?> = Monitor(nil)
+    private let thread = WorkerThread()
 
     private static let retryNanoseconds: UInt64 = 500_000_000
     private static let chunkBytes = 1 << 20
@@ -36,11 +36,10 @@ final class SegmentPreparer: Sendable {
     private var workPath: String { directory + "/next.tmp" }
     private var largePath: String { directory + "/large.tmp" }
 
-    init(directory: String, settings: LogSettings, files: FileSystem, board: LogStatusBoard) {
+    init(directory: String, settings: LogSettings, files: FileSystem) {
         self.directory = directory
         bytes = settings.segmentBytes
         self.files = files
-        self.board = board
         isBackground = settings.preparesInBackground
     }
 
@@ -50,18 +49,13 @@ final class SegmentPreparer: Sendable {
         // Should one of these fail, the next segment is made in a new file.
         _ = files.calls.unlink(largePath)
         _ = files.calls.rename(readyPath, workPath)
-        guard isBackground else { return }
-        let started = PosixThread { [self] in run() }
-        thread.update { $0 = started }
+        if isBackground { thread.start { [self] in run() } }
     }
 
     /// Ends the thread; what waits for removal is removed first.
     func stop() {
         state.update { $0.isStopping = true }
-        thread.update { thread in
-            thread?.join()
-            thread = nil
-        }
+        thread.join()
     }
 
     /// Gives up the prepared segment, waiting for it when it is being made. Call `request` once it is renamed.
@@ -71,7 +65,7 @@ final class SegmentPreparer: Sendable {
     func take(minimum: Int) throws(StorageError) -> (path: String, bytes: Int) {
         if minimum > bytes {
             // Beside, not instead of, the one that is being prepared.
-            try attempt { () throws(FileFailure) in try make(largePath, minimum, urgent: true) }
+            do throws(FileFailure) { try make(largePath, minimum, urgent: true) } catch { throw .short(error) }
             return (largePath, minimum)
         }
         try ensureReady()
@@ -81,7 +75,7 @@ final class SegmentPreparer: Sendable {
 
     /// Returns when a segment is ready.
     func ensureReady() throws(StorageError) {
-        if !isBackground { prepareInline() }
+        poll()
         let outcome: FileFailure?? = state.wait { state in
             state.isUrgent = true
             switch state.slot {
@@ -103,7 +97,7 @@ final class SegmentPreparer: Sendable {
         state.update { state in
             if case .taken = state.slot { state.slot = .empty }
         }
-        if !isBackground { prepareInline() }
+        poll()
     }
 
     /// Removes the prepared segment, for its room. Call `request` when another may take it.
@@ -112,11 +106,6 @@ final class SegmentPreparer: Sendable {
             if case .ready = state.slot { state.slot = .taken }
             if case .taken = state.slot { _ = files.calls.unlink(readyPath) }
         }
-    }
-
-    /// Called after each sync: without a thread a failed preparation is tried again here.
-    func poll() {
-        if !isBackground { prepareInline() }
     }
 
     func remove(_ paths: [String]) {
@@ -159,7 +148,9 @@ final class SegmentPreparer: Sendable {
         }
     }
 
-    private func prepareInline() {
+    /// Without a thread, the next segment is prepared here. The log calls this after each sync, to retry a failure.
+    func poll() {
+        guard !isBackground else { return }
         let isNeeded = state.read { state in
             switch state.slot {
             case .empty, .failed: true
@@ -185,10 +176,6 @@ final class SegmentPreparer: Sendable {
             board.update { $0.unprepared = error }
             state.update { $0.slot = .failed(error) }
         }
-    }
-
-    private func attempt(_ body: () throws(FileFailure) -> Void) throws(StorageError) {
-        do throws(FileFailure) { try body() } catch { throw .short(error) }
     }
 
     /// Whatever the file held becomes zeros.

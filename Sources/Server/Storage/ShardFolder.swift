@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import Glibc
 import Primitives
 import RaftCore
 
@@ -18,9 +17,8 @@ struct ShardFolder: Sendable {
     /// The index is padded, so that names sort by it. The checksum is there because two snapshots of one index, one
     /// taken and one received, may have their bodies in different segments.
     func name(_ metadata: SnapshotMetadata) -> String {
-        let index = Self.padded("\(metadata.index)", to: Self.indexDigits)
-        let checksum = Self.padded(String(metadata.checksum, radix: 16), to: 8)
-        return "\(index)-\(metadata.term)-\(checksum)\(Self.snapshotSuffix)"
+        let index = padded(metadata.index.rawValue, to: Self.indexDigits)
+        return "\(index)-\(metadata.term)-\(padded(metadata.checksum, to: 8, radix: 16))\(Self.snapshotSuffix)"
     }
 
     private static let indexDigits = 20
@@ -29,10 +27,6 @@ struct ShardFolder: Sendable {
     static func index(ofName name: String) -> LogIndex? {
         guard name.hasSuffix(snapshotSuffix) else { return nil }
         return UInt64(name.prefix(indexDigits)).map { LogIndex($0) }
-    }
-
-    private static func padded(_ text: String, to count: Int) -> String {
-        String(repeating: "0", count: max(0, count - text.utf8.count)) + text
     }
 
     func bodies(_ name: BodySegmentName) -> String { path + "/" + name.fileName }
@@ -45,12 +39,7 @@ struct ShardFolder: Sendable {
 
     /// Empty when there is no folder yet.
     func names() throws(FileFailure) -> [String] {
-        do throws(FileFailure) {
-            return try files.list(path)
-        } catch {
-            if error.code == ENOENT { return [] }
-            throw error
-        }
+        try ifPresent { () throws(FileFailure) in try files.list(path) } ?? []
     }
 
     /// Removes these files durably, in order.

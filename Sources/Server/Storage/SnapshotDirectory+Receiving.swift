@@ -128,13 +128,13 @@ extension SnapshotDirectory {
                 do throws(DecodingError) {
                     _ = try BodyBlock(bytes, block)
                 } catch {
-                    throw StorageError.badChunk(shard: folder.shard, reason: "a block of message bodies: \(error)")
+                    throw StorageError.badChunk(shard: folder.shard, reason: "a body block is not valid: \(error)")
                 }
             }
             try io { () throws(FileFailure) in try sync(file, folder) }
             return segment
         } catch .damagedSnapshot(_, let shard, let reason) {
-            throw .badChunk(shard: shard, reason: "a body segment: \(reason)")
+            throw .badChunk(shard: shard, reason: "a body segment is damaged: \(reason)")
         }
     }
 

@@ -90,14 +90,11 @@ private struct Garbage {
 
     /// Nil when it cannot be read.
     private static func segments(namedBy name: String, _ folder: ShardFolder) throws(FileFailure) -> [String]? {
-        do throws(FileFailure) {
+        try ifPresent { () throws(FileFailure) -> [String]? in
             let file = try File(folder.path + "/" + name, O_RDONLY, calls: folder.files.calls)
             let header = try file.read(SnapshotFile.headerBytes, at: 0)
             guard let metadata = SnapshotFile.metadata(header, shard: folder.shard) else { return nil }
             return try SnapshotFile.readManifest(file, metadata)?.infos.map(\.name.fileName)
-        } catch {
-            if error.code == ENOENT { return nil }
-            throw error
         }
     }
 }

@@ -123,15 +123,10 @@ extension SnapshotDirectory {
         let temporary = path + ".tmp"
         try io { () throws(FileFailure) in
             do throws(FileFailure) {
-                try SnapshotFile.write(
-                    temporary,
-                    folder.shard,
-                    metadata,
-                    manifest: manifest,
-                    state: state,
-                    settings: settings,
-                    calls: folder.files.calls
-                )
+                var file = try PacedFile(temporary, settings, calls: folder.files.calls)
+                let header = SnapshotFile.header(folder.shard, metadata)
+                for part in [header, manifest, state, SnapshotFile.table(manifest, state)] { try file.append(part) }
+                try file.finish()
                 try folder.files.rename(temporary, to: path)
             } catch {
                 _ = folder.files.calls.unlink(temporary)

@@ -73,9 +73,9 @@ package final class SnapshotDirectory: Sendable {
                 outcome =
                     found == metadata
                     ? try SnapshotFile.read(file, metadata, isComplete: true)
-                    : .failure(SnapshotFile.Fault(reason: "it is another snapshot than the log names"))
+                    : .failure(SnapshotFile.Fault(reason: "it is not the snapshot that the log names"))
             } else {
-                outcome = .failure(SnapshotFile.Fault(reason: "its header"))
+                outcome = .failure(SnapshotFile.Fault(reason: "its header is not valid"))
             }
         } catch {
             guard error.code == ENOENT else { throw .io(error) }

@@ -47,18 +47,12 @@ enum SnapshotFile {
 
     /// Nil when the bytes are not a header of this shard that this version can read.
     static func metadata(_ bytes: [UInt8], shard: ShardID) -> SnapshotMetadata? {
-        guard bytes.count >= headerBytes else { return nil }
-        do throws(DecodingError) {
-            var trailer = ByteReader(bytes, from: headerBytes - 4, to: headerBytes)
-            guard try trailer.u32() == Checksum.crc32c(bytes, from: 0, to: headerBytes - 4) else { return nil }
-            var reader = ByteReader(bytes, from: 0, to: headerBytes - 4)
-            guard try reader.raw(magic.count) == magic, try reader.u32() == version,
-                try reader.u16() == shard.rawValue
-            else { return nil }
-            return try SnapshotMetadata(decoding: &reader)
-        } catch {
+        guard bytes.starts(with: magic), var reader = try? ByteReader(sealed: bytes, end: headerBytes) else {
             return nil
         }
+        try? reader.skip(magic.count)
+        guard (try? reader.u32()) == version, (try? reader.u16()) == shard.rawValue else { return nil }
+        return try? SnapshotMetadata(decoding: &reader)
     }
 
     // MARK: Checksums
@@ -134,37 +128,20 @@ enum SnapshotFile {
         let size = try file.size()
         guard let expected = fileBytes(metadata), isComplete ? size == expected : size <= expected,
             size >= headerBytes + Int(metadata.stateBytes)
-        else { return .failure(Fault(reason: "\(size) bytes are not its length")) }
+        else { return .failure(Fault(reason: "its length of \(size) bytes is wrong")) }
         guard let (infos, manifest) = try readManifest(file, metadata) else {
-            return .failure(Fault(reason: "its list of body segments"))
+            return .failure(Fault(reason: "its list of body segments is not valid"))
         }
         let stateStart = headerBytes + manifest.count
         let stateEnd = headerBytes + Int(metadata.stateBytes)
         let state = try file.read(stateEnd - stateStart, at: stateStart)
-        guard checksum(manifest, state) == metadata.checksum else { return .failure(Fault(reason: "its checksum")) }
+        guard checksum(manifest, state) == metadata.checksum else {
+            return .failure(Fault(reason: "its checksum is wrong"))
+        }
         if isComplete, try file.read(expected - stateEnd, at: stateEnd) != table(manifest, state) {
-            return .failure(Fault(reason: "its chunks' checksums"))
+            return .failure(Fault(reason: "its chunks' checksums are wrong"))
         }
         return .success(Content(infos: infos, state: state))
     }
 
-    // MARK: Writing
-
-    /// Makes the file under a name that is not its own yet; durable on return, except that name.
-    static func write(
-        _ path: String,
-        _ shard: ShardID,
-        _ metadata: SnapshotMetadata,
-        manifest: [UInt8],
-        state: [UInt8],
-        settings: SnapshotSettings,
-        calls: FileSystemCalls
-    ) throws(FileFailure) {
-        var file = try PacedFile(path, settings, calls: calls)
-        try file.append(header(shard, metadata))
-        try file.append(manifest)
-        try file.append(state)
-        try file.append(table(manifest, state))
-        try file.finish()
-    }
 }

@@ -26,7 +26,7 @@ final class SnapshotReader: Sendable {
         let header = try io { () throws(FileFailure) in try file.read(SnapshotFile.headerBytes, at: 0) }
         guard SnapshotFile.metadata(header, shard: shard) == metadata,
             let (infos, _) = try io({ () throws(FileFailure) in try SnapshotFile.readManifest(file, metadata) })
-        else { throw .damagedSnapshot(path: path, shard: shard, reason: "its header or list of body segments") }
+        else { throw .damagedSnapshot(path: path, shard: shard, reason: "its header or manifest is not valid") }
         self.shard = shard
         self.metadata = metadata
         self.path = path
@@ -71,7 +71,7 @@ final class SnapshotReader: Sendable {
             )
         }
         guard covering.count == end - start, SnapshotFile.table(covering) == table else {
-            throw .damagedSnapshot(path: path, shard: shard, reason: "a chunk's checksum")
+            throw .damagedSnapshot(path: path, shard: shard, reason: "a chunk's checksum is wrong")
         }
         return Array(covering[(range.lowerBound - start)..<(range.upperBound - start)])
     }

@@ -76,6 +76,12 @@ struct SnapshotReception: Sendable {
         _ folder: ShardFolder,
         _ bodies: BodyFiles
     ) throws(StorageError) {
+        func write(_ range: Range<Int>, to path: String, at offset: Int) throws(StorageError) {
+            try io { () throws(FileFailure) in
+                let file = try File(path, O_WRONLY | O_CREAT, calls: folder.files.calls)
+                try file.write(bytes, range, at: offset)
+            }
+        }
         let end = offset + UInt64(bytes.count)
         if wanted == metadata.stateBytes, parts == nil { try layOut(folder, bodies) }
         while offset <= wanted, wanted < end {
@@ -83,13 +89,7 @@ struct SnapshotReception: Sendable {
             let count: Int
             if stateHeld < metadata.stateBytes {
                 count = Int(min(end, metadata.stateBytes) - wanted)
-                try write(
-                    bytes,
-                    start..<(start + count),
-                    folder.partial,
-                    SnapshotFile.headerBytes + Int(stateHeld),
-                    folder
-                )
+                try write(start..<(start + count), to: folder.partial, at: SnapshotFile.headerBytes + Int(stateHeld))
                 stateHeld += UInt64(count)
                 wanted = stateHeld
                 if stateHeld == metadata.stateBytes { try layOut(folder, bodies) }
@@ -98,23 +98,10 @@ struct SnapshotReception: Sendable {
                     let part = parts?[position]
                 else { return }
                 count = Int(min(end, part.start + part.info.fileBytes) - wanted)
-                try write(bytes, start..<(start + count), folder.part(part.info.name), Int(part.held), folder)
+                try write(start..<(start + count), to: folder.part(part.info.name), at: Int(part.held))
                 parts?[position].held += UInt64(count)
                 findWanted()
             }
-        }
-    }
-
-    private func write(
-        _ bytes: [UInt8],
-        _ range: Range<Int>,
-        _ path: String,
-        _ offset: Int,
-        _ folder: ShardFolder
-    ) throws(StorageError) {
-        try io { () throws(FileFailure) in
-            let file = try File(path, O_WRONLY | O_CREAT, calls: folder.files.calls)
-            try file.write(bytes, range, at: offset)
         }
     }
 
@@ -139,16 +126,13 @@ struct SnapshotReception: Sendable {
 
     private func partBytes(_ info: BodySegmentInfo, _ folder: ShardFolder) throws(StorageError) -> UInt64 {
         try io { () throws(FileFailure) in
-            do throws(FileFailure) {
+            try ifPresent { () throws(FileFailure) -> UInt64? in
                 let file = try File(folder.part(info.name), O_RDWR, calls: folder.files.calls)
                 let size = UInt64(try file.size())
                 if size <= info.fileBytes { return size }
                 try file.truncate(to: 0)
                 return 0
-            } catch {
-                guard error.code == ENOENT else { throw error }
-                return 0
-            }
+            } ?? 0
         }
     }
 

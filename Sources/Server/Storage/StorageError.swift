@@ -1,19 +1,13 @@
-import Glibc
 // SPDX-License-Identifier: Apache-2.0
+import Glibc
 package import Primitives
 
 /// A system call that failed.
-package struct FileFailure: Equatable, Sendable, CustomStringConvertible {
+package struct FileFailure: Error, Equatable, Sendable, CustomStringConvertible {
     package var operation: String
     package var path: String
     /// `errno`
     package var code: Int32
-
-    package init(operation: String, path: String, code: Int32) {
-        self.operation = operation
-        self.path = path
-        self.code = code
-    }
 
     /// Set when the call failed for want of something that comes back, which says nothing about the disk's health.
     package var shortage: Shortage? {
@@ -25,7 +19,7 @@ package struct FileFailure: Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    package var description: String { "\(operation) \(path): \(Self.text(of: code))" }
+    package var description: String { "\(operation) \(path) failed: \(Self.text(of: code))" }
 
     static func text(of code: Int32) -> String {
         withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
@@ -70,7 +64,7 @@ extension StorageError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .io(let failure):
-            "\(failure). Check that the path exists, that this user may write it, and the disk's health."
+            "\(failure). Check that the path exists, that this user may write to it and that the disk is healthy."
         case .fatal(let failure):
             "\(failure). The log cannot be trusted past this point, so the process ends; check the disk, then restart."
         case .short(let failure):
@@ -78,7 +72,7 @@ extension StorageError: CustomStringConvertible {
             case .space: "\(failure). New work is refused until space is freed on that disk."
             case .descriptors: "\(failure). New work is refused until files or connections are closed; raise the limit."
             case .memory, .memoryLimit: "\(failure). New work is refused until memory is freed on that machine."
-            case .files: "\(failure). New work is refused until that disk takes files again; check its health."
+            case .files: "\(failure). New work is refused until that disk accepts files again; check its health."
             }
         case .locked(let path, let pid):
             "\(path) is in use by \(pid.map { "process \($0)" } ?? "another process"). "
@@ -89,23 +83,23 @@ extension StorageError: CustomStringConvertible {
         case .newerFormat(let path, let detail):
             "\(path): \(detail). Start the newer version that wrote it."
         case .damagedIdentity(let path, let reason):
-            "\(path) is damaged (\(reason)). Restore it from a copy of this disk, or replace this node by a new one."
+            "\(path) is damaged (\(reason)). Restore it from a copy of this disk, or replace this node with a new one."
         case .damaged(let path, let offset, let reason):
             "\(path) is damaged at byte \(offset): \(reason). Nothing was changed. Restore the directory from a copy "
-                + "of this disk, or replace this node by a new one: what it had promised may be lost here."
+                + "of this disk, or replace this node with a new one: what it had promised may be lost here."
         case .logMissing(let path):
-            "\(path) holds no log although this node has written one. Restore it, or replace this node by a new one: "
+            "\(path) holds no log although this node has written one. Restore it, or replace this node with a new one: "
                 + "starting empty could break promises it made."
         case .damagedSnapshot(let path, let shard, let reason):
             "\(path), the snapshot of shard \(shard), is damaged (\(reason)), and the log does not reach back to an "
-                + "older one. Restore it from a copy of this disk, or replace this node by a new one."
+                + "older one. Restore it from a copy of this disk, or replace this node with a new one."
         case .badChunk(let shard, let reason):
             "a snapshot chunk of shard \(shard) was refused: \(reason). The sender starts over."
         case .missingBody(let shard, let id):
             "the body of message \(id) of shard \(shard) is in no segment and not in the log. No snapshot was taken, "
-                + "so the log goes on growing. Replace this node by a new one, and keep a copy of its disk to report."
+                + "so the log keeps growing. Replace this node with a new one, and keep a copy of its disk to report."
         case .recordTooLarge(let bytes):
-            "a record of \(bytes) bytes is above what the format can hold. Lower the batch or message limits."
+            "a record of \(bytes) bytes is more than the format can hold. Lower the batch or message limits."
         case .closed:
             "the log is closed."
         }

@@ -27,29 +27,20 @@ extension WriteAheadLog {
         _ directory: DataDirectory,
         settings: LogSettings = LogSettings()
     ) throws(StorageError) -> (log: WriteAheadLog, recovery: LogRecovery) {
-        let board = LogStatusBoard()
-        let preparer = SegmentPreparer(
-            directory: directory.logPath,
-            settings: settings,
-            files: directory.files,
-            board: board
-        )
+        let preparer = SegmentPreparer(directory: directory.logPath, settings: settings, files: directory.files)
         var scan = try LogScan.run(directory, LogReplay())
-        guard let last = scan.last else {
-            return try create(directory, settings, board, preparer)
+        let position: LogPosition
+        if let last = scan.last {
+            try directory.noteLog()
+            position = try last.reopen(directory)
+            preparer.start()
+            scan.recovery.tornTail = last.tornTail
+        } else {
+            position = try create(directory, preparer)
+            scan.tracker.beginSegment(1)
+            scan.recovery = LogRecovery(shards: [], tornTail: nil, segments: 1, records: 1)
         }
-        try directory.noteLog()
-        let position = try last.reopen(directory)
-        preparer.start()
-        scan.recovery.tornTail = last.tornTail
-        let log = WriteAheadLog(
-            directory: directory,
-            settings: settings,
-            board: board,
-            preparer: preparer,
-            position: position,
-            tracker: scan.tracker
-        )
+        let log = WriteAheadLog(directory, settings, preparer, position, scan.tracker)
         preparer.request()
         return (log, scan.recovery)
     }
@@ -62,12 +53,9 @@ extension WriteAheadLog {
         return scan.recovery.shards.first { $0.shard == shard }
     }
 
-    private static func create(
-        _ directory: DataDirectory,
-        _ settings: LogSettings,
-        _ board: LogStatusBoard,
-        _ preparer: SegmentPreparer
-    ) throws(StorageError) -> (log: WriteAheadLog, recovery: LogRecovery) {
+    private static func create(_ directory: DataDirectory, _ preparer: SegmentPreparer) throws(StorageError)
+        -> LogPosition
+    {
         guard !directory.identity.hasLog else { throw .logMissing(path: directory.logPath) }
         preparer.start()
         var isBegun = false
@@ -80,18 +68,7 @@ extension WriteAheadLog {
         }
         try directory.noteLog()
         isBegun = true
-        var tracker = LogTracker()
-        tracker.beginSegment(1)
-        let log = WriteAheadLog(
-            directory: directory,
-            settings: settings,
-            board: board,
-            preparer: preparer,
-            position: position,
-            tracker: tracker
-        )
-        preparer.request()
-        return (log, LogRecovery(shards: [], tornTail: nil, segments: 1, records: 1))
+        return position
     }
 }
 
@@ -122,21 +99,17 @@ struct LogScan {
         var scan = LogScan(replay)
         let numbers = try segmentNumbers(directory)
         for number in numbers { try scan.read(number, isLast: number == numbers.last, directory) }
-        switch scan.replay.finish() {
-        case .success(let shards): scan.recovery.shards = shards
-        case .failure(let problem):
-            throw .damaged(path: directory.logPath, offset: 0, reason: problem.reason)
-        }
+        scan.recovery.shards = try scan.replay.finish(path: directory.logPath)
         return scan
     }
 
     /// In order, without a gap.
     private static func segmentNumbers(_ directory: DataDirectory) throws(StorageError) -> [UInt64] {
         let names = try io { () throws(FileFailure) in try directory.files.list(directory.logPath) }
-        let numbers = names.compactMap(SegmentFile.number(ofName:)).sorted()
+        let numbers = SegmentKind.log.numbers(among: names)
         for (earlier, later) in zip(numbers, numbers.dropFirst()) where later != earlier + 1 {
             throw .damaged(
-                path: SegmentFile.path(earlier + 1, in: directory),
+                path: SegmentKind.log.path(earlier + 1, in: directory),
                 offset: 0,
                 reason: "this segment is missing between \(earlier) and \(later)"
             )
@@ -145,9 +118,14 @@ struct LogScan {
     }
 
     private mutating func read(_ number: UInt64, isLast: Bool, _ directory: DataDirectory) throws(StorageError) {
-        let path = SegmentFile.path(number, in: directory)
+        let path = SegmentKind.log.path(number, in: directory)
         let bytes = try io { () throws(FileFailure) in try directory.files.readFile(path) } ?? []
-        var reader = try open(bytes, path, number, directory)
+        var reader = try LogSegmentReader(bytes, .log, of: path, number, directory)
+        let first = reader.header.firstSequence
+        if let last, first != last.nextSequence {
+            let reason = "it ends before record \(last.nextSequence); the next segment begins at \(first)"
+            throw .damaged(path: last.path, offset: last.offset, reason: reason)
+        }
         tracker.beginSegment(number)
         recovery.segments += 1
         while let record = try next(&reader, path) {
@@ -155,23 +133,9 @@ struct LogScan {
             tracker.note(record)
             recovery.records += 1
         }
-        let tail = reader.tail()
-        if case .damaged(let later) = tail {
-            throw .damaged(
-                path: path,
-                offset: reader.offset,
-                reason: "record \(reader.nextSequence) is not valid, but \(later), written after it was durable, is"
-            )
-        }
-        guard reader.nextSequence > reader.header.firstSequence else {
+        let tail = try reader.tail(of: path, isLast: isLast)
+        guard reader.nextSequence > first else {
             throw .damaged(path: path, offset: reader.offset, reason: "the segment's first record is not valid")
-        }
-        if !isLast, tail != .clean {
-            throw .damaged(
-                path: path,
-                offset: reader.offset,
-                reason: "record \(reader.nextSequence) is not valid, but a later segment exists"
-            )
         }
         last = End(
             path: path,
@@ -181,24 +145,6 @@ struct LogScan {
             nextSequence: reader.nextSequence,
             tail: UnsureTail(bytes, reader, tail)
         )
-    }
-
-    private func open(
-        _ bytes: [UInt8],
-        _ path: String,
-        _ number: UInt64,
-        _ directory: DataDirectory
-    ) throws(StorageError) -> LogSegmentReader {
-        let reader = try LogSegmentReader(bytes, .log, of: path, number, directory)
-        if let last, reader.header.firstSequence != last.nextSequence {
-            throw .damaged(
-                path: last.path,
-                offset: last.offset,
-                reason: "it ends before record \(last.nextSequence); the next segment begins at "
-                    + "\(reader.header.firstSequence)"
-            )
-        }
-        return reader
     }
 
     private func next(_ reader: inout LogSegmentReader, _ path: String) throws(StorageError) -> LogRecord? {

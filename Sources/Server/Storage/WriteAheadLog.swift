@@ -39,16 +39,15 @@ package final class WriteAheadLog {
     private var failure: StorageError?
 
     init(
-        directory: DataDirectory,
-        settings: LogSettings,
-        board: LogStatusBoard,
-        preparer: SegmentPreparer,
-        position: consuming LogPosition,
-        tracker: LogTracker
+        _ directory: DataDirectory,
+        _ settings: LogSettings,
+        _ preparer: SegmentPreparer,
+        _ position: consuming LogPosition,
+        _ tracker: LogTracker
     ) {
         self.directory = directory
         self.settings = settings
-        self.board = board
+        board = preparer.board
         self.preparer = preparer
         self.tracker = tracker
         capacity = position.capacity
@@ -251,7 +250,7 @@ package final class WriteAheadLog {
     private func release() {
         mayRelease = false
         let dead = tracker.releaseDead()
-        if !dead.isEmpty { preparer.remove(dead.map { SegmentFile.path($0, in: directory) }) }
+        if !dead.isEmpty { preparer.remove(dead.map { SegmentKind.log.path($0, in: directory) }) }
         publish()
     }
 
