@@ -152,7 +152,7 @@ let outer: [Target] = [
         nio + ["BackingStore", "CacheCore", "Primitives", "RESP", "ClientTestSupport", logging]
     ),
     tests("GatewayTests", cores + nio + ["Gateway", "RESP", nioHTTP, nioEmbedded, logging], data: "Scripts"),
-    tests("NodeTests", cores + ["Node", "Gateway", "BackingStore", "Storage", "Wire"]),
+    tests("NodeTests", cores + ["Node", "Gateway", "BackingStore", "Storage", "Transport", "Wire"]),
     tests(
         "CommandLineTests",
         nio + ["SynclineCommands", "ClientTestSupport", "Node", "SynclineClient", "RESP", histogram, arguments]

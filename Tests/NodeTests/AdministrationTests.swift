@@ -3,6 +3,7 @@ import Gateway
 import PlacementCore
 import Primitives
 import Testing
+import Transport
 import Wire
 
 @testable import Node

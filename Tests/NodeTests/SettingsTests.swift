@@ -4,6 +4,7 @@ import FoundationEssentials
 import Gateway
 import Primitives
 import Testing
+import Transport
 
 @testable import Node
 

@@ -155,8 +155,6 @@ final class TestNode: Sendable {
 
     func isConnected(_ peer: NodeID) async throws -> Bool { try await onLoop { $0.isConnected(peer) } }
 
-    func setOwn(_ hello: Hello) async throws { try await onLoop { try $0.setOwn(hello) } }
-
     func shutdown() async throws {
         let transport = transport
         try await loop.flatSubmit { transport.value.shutdown() }.get()
@@ -223,7 +221,7 @@ struct Pair {
 }
 
 func address(_ name: String, _ port: Int) -> PeerAddress {
-    PeerAddress(id: NodeID(name: name), name: name, host: "127.0.0.1", port: port)
+    PeerAddress(name: name, host: "127.0.0.1", port: port)
 }
 
 /// A numbered message that is sent as it comes.

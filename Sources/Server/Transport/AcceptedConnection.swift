@@ -33,10 +33,7 @@ final class AcceptedConnection: ChannelInboundHandler {
         self.transport = transport
     }
 
-    var isHandshaking: Bool {
-        if case .handshaking = state { return true }
-        return false
-    }
+    private var peer: NodeID? { if case .open(let peer) = state { peer } else { nil } }
 
     var remoteAddress: String { channel.remoteAddress?.description ?? "unknown" }
 
@@ -112,7 +109,7 @@ final class AcceptedConnection: ChannelInboundHandler {
     func tick(_ now: Instant, isLate: Bool) {
         if isLate { clock.forgive(now) }
         if case .closed = state { return }
-        switch clock.duty(now, isHandshaking: isHandshaking, transport.configuration) {
+        switch clock.duty(now, isHandshaking: peer == nil, transport.configuration) {
         case .none: break
         case .ping: if channel.isWritable { write(PeerFrame.ping) }
         case .close(let reason): close(reason)
@@ -120,15 +117,11 @@ final class AcceptedConnection: ChannelInboundHandler {
     }
 
     func close(_ reason: LinkFailure) {
-        let before = state
-        if case .closed = before { return }
+        if case .closed = state { return }
+        let peer = peer
         state = .closed
         received = []
         channel.close(promise: nil)
-        if case .open(let peer) = before {
-            transport.ended(self, from: peer, reason)
-        } else {
-            transport.ended(self, from: nil, reason)
-        }
+        transport.ended(self, from: peer, reason)
     }
 }

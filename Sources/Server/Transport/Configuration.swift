@@ -2,16 +2,16 @@
 package import Primitives
 import Wire
 
-/// Where a peer listens for its fellows.
+/// Where a peer listens for the other nodes.
 package struct PeerAddress: Sendable, Equatable {
-    package var id: NodeID
-    package var name: String
+    package let id: NodeID
+    package let name: String
     /// A name or an address; resolved anew at each attempt to connect.
     package var host: String
     package var port: Int
 
-    package init(id: NodeID, name: String, host: String, port: Int) {
-        self.id = id
+    package init(name: String, host: String, port: Int) {
+        id = NodeID(name: name)
         self.name = name
         self.host = host
         self.port = port

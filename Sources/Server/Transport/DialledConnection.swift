@@ -167,13 +167,8 @@ final class DialledConnection: ChannelInboundHandler {
 
     func tick(_ now: Instant, isLate: Bool) {
         if isLate { clock.forgive(now) }
-        let isHandshaking: Bool
-        switch state {
-        case .handshaking: isHandshaking = true
-        case .up: isHandshaking = false
-        case .closed: return
-        }
-        switch clock.duty(now, isHandshaking: isHandshaking, transport.configuration) {
+        if case .closed = state { return }
+        switch clock.duty(now, isHandshaking: peer == nil, transport.configuration) {
         case .none: break
         case .ping:
             // While bytes wait, they say as much as a ping would.
@@ -185,17 +180,13 @@ final class DialledConnection: ChannelInboundHandler {
     }
 
     func close(_ reason: LinkFailure) {
-        let before = state
-        if case .closed = before { return }
+        if case .closed = state { return }
+        let wasUp = peer != nil
         state = .closed
         transport.metrics.pendingBytes.add(-queue.bytes)
         transport.metrics.dropped["not_connected"].increment(by: queue.removeAll())
         channel.close(promise: nil)
-        if case .up = before {
-            link.dialledEnded(self, wasUp: true, reason)
-        } else {
-            link.dialledEnded(self, wasUp: false, reason)
-        }
+        link.dialledEnded(self, wasUp: wasUp, reason)
     }
 }
 

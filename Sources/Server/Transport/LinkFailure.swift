@@ -27,19 +27,19 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .connectFailed(let error): "cannot connect: \(error)"
-        case .handshakeTimeout: "no handshake in time"
-        case .silent(let milliseconds): "nothing heard for \(milliseconds) ms"
-        case .closedByPeer: "closed by the peer"
+        case .connectFailed(let error): "the connection failed: \(error)"
+        case .handshakeTimeout: "the handshake did not finish in time"
+        case .silent(let milliseconds): "the peer was silent for \(milliseconds) ms"
+        case .closedByPeer: "the peer closed the connection"
         case .socket(let error): error
-        case .refused(let refusal): "refused: \(Self.ownSide(refusal))"
-        case .refusedByPeer(let refusal): "refused by the peer: \(refusal)"
+        case .refused(let refusal): "this node refused the peer: \(Self.ownSide(refusal))"
+        case .refusedByPeer(let refusal): "this node was refused by the peer: \(refusal)"
         case .clusterAsked: "the peer has asked which cluster this is"
-        case .violation(let error): "protocol violation: \(error)"
-        case .unexpectedMessages: "protocol violation: messages on a link that carries none this way"
-        case .replaced: "replaced by a newer link"
-        case .tooManyHandshakes(let limit): "refused: \(limit) connections have not finished their handshake"
-        case .shutdown: "this node shuts down"
+        case .violation(let error): "the peer violated the protocol: \(error)"
+        case .unexpectedMessages: "the peer violated the protocol: it sent messages against the link's direction"
+        case .replaced: "the link was replaced by a newer link"
+        case .tooManyHandshakes(let limit): "this node refused the peer: \(limit) handshakes are still unfinished"
+        case .shutdown: "this node is shutting down"
         }
     }
 
@@ -64,12 +64,12 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
     private static func ownSide(_ refusal: HandshakeRefusal) -> String {
         switch refusal {
         case .wrongCluster: "the peer belongs to another cluster"
-        case .wrongVersion(let min, let max): "no common protocol version; this node speaks \(min) to \(max)"
+        case .wrongVersion(let min, let max): "there is no common protocol version; this node speaks \(min) to \(max)"
         case .unknownNode(let name): "node \(name) is not the peer expected here"
         case .sameNode(let name): "the peer is called \(name), as this node is"
         case .shardCountDiffers(let count): "the peer's number of shards is not \(count)"
-        case .agreementDiffers: "the peer's members, copies or quotas are others"
-        case .staleData(let last): "the peer's data is older than in start number \(last), when it was last met"
+        case .agreementDiffers: "the peer has different members, copies or quotas"
+        case .staleData(let last): "the peer's data is older than when it was last met, in incarnation \(last)"
         }
     }
 }

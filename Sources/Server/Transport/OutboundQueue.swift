@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+import NIOCore
 import Primitives
 import RaftCore
 import Replica
 
-/// Frames that wait until the socket takes them, in two lanes.
+/// Frames that wait until the socket takes them, at two priorities.
 ///
 /// With large values, a snapshot or a long catch-up in the socket's way, heartbeats, votes and renewals would come too
-/// late, start elections and end leases and sessions. They overtake; Raft is safe under any reordering. Within a lane
-/// the order is kept.
+/// late, start elections and end leases and sessions. They overtake; Raft is safe under any reordering. Within a
+/// priority the order is kept.
 struct OutboundQueue {
     struct Frame {
         var bytes: [UInt8]
         var messages: Int
     }
 
-    private var urgent = FrameLane()
-    private var bulk = FrameLane()
+    private var urgent = CircularBuffer<Frame>()
+    private var bulk = CircularBuffer<Frame>()
     private(set) var bytes = 0
 
     var isEmpty: Bool { urgent.isEmpty && bulk.isEmpty }
@@ -36,28 +37,6 @@ struct OutboundQueue {
         var messages = 0
         while let frame = popFirst() { messages += frame.messages }
         return messages
-    }
-}
-
-/// First in, first out; its bound is the byte limit of the link.
-private struct FrameLane {
-    private var frames: [OutboundQueue.Frame?] = []
-    private var head = 0
-
-    var isEmpty: Bool { head == frames.count }
-
-    mutating func append(_ frame: OutboundQueue.Frame) { frames.append(frame) }
-
-    mutating func popFirst() -> OutboundQueue.Frame? {
-        guard head < frames.count else { return nil }
-        let frame = frames[head]
-        frames[head] = nil
-        head += 1
-        if head == frames.count || head > 1024 {
-            frames.removeFirst(head)
-            head = 0
-        }
-        return frame
     }
 }
 

@@ -155,20 +155,12 @@ final class PeerLink {
         lastFailure = text
         transport.logger.log(
             level: reason.needsOperator ? .warning : .info,
-            "no link to peer",
+            "there is no link to a peer",
             metadata: [
                 LogKeys.peer: "\(address.name)", LogKeys.address: "\(address.host):\(address.port)",
                 LogKeys.reason: "\(text)",
             ]
         )
-    }
-
-    /// Starts over, because what this node says about itself has changed.
-    func renew() {
-        accepted?.close(.replaced)
-        dialled?.close(.replaced)
-        backoff.reset()
-        dial()
     }
 
     /// Also called while a connection is being made: it is closed when it comes.

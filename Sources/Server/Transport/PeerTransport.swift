@@ -27,7 +27,7 @@ package final class PeerTransport {
     /// Told of each peer that was met in a new life, before anything is sent to it or taken from it.
     private let onMet: (PeerLife) -> Void
     private(set) var policy: HandshakePolicy
-    private(set) var encodedHello: [UInt8]
+    let encodedHello: [UInt8]
     var random: SeededRandom
     private var links: [PeerLink] = []
     private var linkOf: [NodeID: PeerLink] = [:]
@@ -105,19 +105,6 @@ package final class PeerTransport {
             .nonisolated()
     }
 
-    /// Says something else about this node from here on, such as the cluster that it has joined: every connection is
-    /// closed and made anew.
-    package func setOwn(_ hello: Hello) throws(WireError) {
-        eventLoop.preconditionInEventLoop()
-        invariant(hello.node == policy.own.node, "a transport stays with its node")
-        var writer = ByteWriter()
-        try Handshake.encode(hello, into: &writer)
-        policy.own = hello
-        encodedHello = writer.bytes
-        guard listener != nil, !isStopped else { return }
-        for link in links { link.renew() }
-    }
-
     /// Sends what fits one turn of the caller; as few writes as possible, so hand over whole batches.
     ///
     /// False when at least one message was dropped: no link, or `maxOutboundBytes` are pending. True promises nothing.
@@ -134,8 +121,6 @@ package final class PeerTransport {
 
     /// True when the links in both directions are up.
     package func isConnected(_ peer: NodeID) -> Bool { linkOf[peer]?.isConnected ?? false }
-
-    package var connectedPeers: [NodeID] { links.filter(\.isConnected).map(\.address.id) }
 
     /// Bytes that wait for this peer.
     package func pendingBytes(_ peer: NodeID) -> Int { linkOf[peer]?.dialled?.pendingBytes ?? 0 }
@@ -211,7 +196,7 @@ extension PeerTransport {
 
     func met(_ hello: Hello) {
         guard policy.meet(hello) else { return }
-        onMet(PeerLife(node: hello.node, incarnation: hello.incarnation, life: hello.life))
+        onMet(PeerLife(hello))
     }
 
     func ended(_ connection: AcceptedConnection, from peer: NodeID?, _ reason: LinkFailure) {
@@ -224,7 +209,7 @@ extension PeerTransport {
         metrics.rejected.increment()
         if let held = rejections.pass(.current) {
             logger.warning(
-                "peer connection rejected",
+                "a peer connection was rejected",
                 metadata: [
                     LogKeys.address: "\(address)", LogKeys.reason: "\(reason)",
                     LogKeys.peer: "\(peer.flatMap { linkOf[$0]?.address.name } ?? "unknown")",
@@ -238,7 +223,7 @@ extension PeerTransport {
     func connected(_ link: PeerLink, _ info: PeerInfo) {
         metrics.connectedPeers.add(1)
         logger.info(
-            "peer connected",
+            "a peer connected",
             metadata: [LogKeys.peer: "\(link.address.name)", LogKeys.incarnation: "\(info.incarnation)"]
         )
         delegate?.peerConnected(link.address.id, info: info)
@@ -249,7 +234,7 @@ extension PeerTransport {
         metrics.disconnects.increment()
         if reason != .shutdown {
             logger.warning(
-                "peer disconnected",
+                "a peer disconnected",
                 metadata: [LogKeys.peer: "\(link.address.name)", LogKeys.reason: "\(reason)"]
             )
         }
@@ -257,10 +242,7 @@ extension PeerTransport {
     }
 
     func tooLarge(_ peer: PeerAddress, _ error: WireError) {
-        logger.error(
-            "message dropped",
-            metadata: [LogKeys.peer: "\(peer.name)", LogKeys.reason: "\(error)"]
-        )
+        logger.error("a message was dropped", metadata: [LogKeys.peer: "\(peer.name)", LogKeys.reason: "\(error)"])
     }
 
     func makeClientBootstrap() -> ClientBootstrap {

@@ -13,13 +13,9 @@ package struct PeerInfo: Sendable, Equatable {
     /// The newest of the peer protocol that both nodes speak.
     package var version: UInt16
 
-    package init(name: String, incarnation: UInt64, clientAddress: String, httpAddress: String, version: UInt16) {
-        self.name = name
-        self.incarnation = incarnation
-        self.clientAddress = clientAddress
-        self.httpAddress = httpAddress
-        self.version = version
-    }
+}
+
+extension PeerInfo {
 
     init(_ hello: Hello) {
         self.init(

@@ -48,6 +48,8 @@ package struct PeerLife: Equatable, Sendable {
         self.life = life
     }
 
+    package init(_ hello: Hello) { self.init(node: hello.node, incarnation: hello.incarnation, life: hello.life) }
+
     /// The peer's data is older than what it had when it was met: an older copy, or begun anew.
     package func isOlder(than last: PeerLife) -> Bool {
         incarnation < last.incarnation || (incarnation == last.incarnation && life != last.life)

@@ -67,17 +67,17 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
     package var description: String {
         switch self {
         case .wrongCluster: "it belongs to another cluster: check the peer list and the data directory"
-        case .wrongVersion(let min, let max): "no common protocol version; it speaks \(min) to \(max)"
+        case .wrongVersion(let min, let max): "there is no common protocol version; it speaks \(min) to \(max)"
         case .unknownNode(let name): "node \(name) is not in its list of peers"
         case .sameNode(let name): "both nodes are called \(name): give each its own name"
         case .shardCountDiffers(let count): "it has \(count) shards: all nodes need the same number"
         case .agreementDiffers:
-            "it has other members, copies or quotas: --peers, --replicas, --max-sessions, --max-locks and "
-                + "--max-waiters must be the same on all nodes"
+            "it has a different cluster configuration: --peers, --replicas, --virtual-nodes, --memory, --max-sessions, "
+                + "--max-locks, --max-waiters and --max-message-bytes must be the same on all nodes"
         case .staleData(let last):
-            "it has met this node with newer data (start number \(last)): put that data directory back. If it is lost "
-                + "for good, start this node once with --accept-data-loss: what only it and a node that is down now "
-                + "had confirmed is gone then"
+            "it has met this node with newer data (incarnation \(last)): put that data directory back. If it is lost "
+                + "for good, start this node once with --accept-data-loss, which loses whatever was confirmed only by "
+                + "this node and by one that is down now"
         }
     }
 }
@@ -167,30 +167,19 @@ extension Hello {
 
     fileprivate init(decoding reader: inout ByteReader) throws(DecodingError) {
         guard try reader.raw(Handshake.magic.count) == Handshake.magic else { throw .invalidValue(what: "magic") }
-        let minVersion = try reader.u16()
-        let maxVersion = try reader.u16()
+        minVersion = try reader.u16()
+        maxVersion = try reader.u16()
         guard minVersion <= maxVersion else { throw .invalidValue(what: "versions") }
-        let clusterID = try reader.raw(Handshake.clusterIDBytes)
-        let node = try reader.nodeID()
-        let name = try reader.text(limit: Handshake.maxNameBytes, "node name")
-        guard !name.isEmpty, node == NodeID(name: name) else { throw .invalidValue(what: "node id") }
-        let incarnation = try reader.u64()
-        let life = try reader.u64()
-        let agreement = try reader.u64()
-        let clientAddress = try reader.text(limit: Handshake.maxNameBytes, "client address")
-        let httpAddress = try reader.text(limit: Handshake.maxNameBytes, "http address")
-        self.init(
-            minVersion: minVersion,
-            maxVersion: maxVersion,
-            clusterID: clusterID,
-            nodeName: name,
-            incarnation: incarnation,
-            life: life,
-            agreement: agreement,
-            clientAddress: clientAddress,
-            httpAddress: httpAddress,
-            shardCount: try reader.u32()
-        )
+        clusterID = try reader.raw(Handshake.clusterIDBytes)
+        node = try reader.nodeID()
+        nodeName = try reader.text(limit: Handshake.maxNameBytes, "node name")
+        guard !nodeName.isEmpty, node == NodeID(name: nodeName) else { throw .invalidValue(what: "node id") }
+        incarnation = try reader.u64()
+        life = try reader.u64()
+        agreement = try reader.u64()
+        clientAddress = try reader.text(limit: Handshake.maxNameBytes, "client address")
+        httpAddress = try reader.text(limit: Handshake.maxNameBytes, "http address")
+        shardCount = try reader.u32()
     }
 }
 

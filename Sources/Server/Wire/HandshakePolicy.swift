@@ -22,7 +22,7 @@ package struct HandshakePolicy: Sendable {
 
     /// Remembers a peer whose hello has passed. True when that is news, to be kept on disk.
     package mutating func meet(_ hello: Hello) -> Bool {
-        let life = PeerLife(node: hello.node, incarnation: hello.incarnation, life: hello.life)
+        let life = PeerLife(hello)
         guard !met.contains(life) else { return false }
         met.removeAll { $0.node == life.node }
         met.append(life)
@@ -42,7 +42,7 @@ package struct HandshakePolicy: Sendable {
         guard knownNodes.contains(hello.node) else { throw .unknownNode(name: hello.nodeName) }
         guard hello.shardCount == own.shardCount else { throw .shardCountDiffers(own.shardCount) }
         guard hello.agreement == own.agreement else { throw .agreementDiffers }
-        let life = PeerLife(node: hello.node, incarnation: hello.incarnation, life: hello.life)
+        let life = PeerLife(hello)
         if let last = met.first(where: { $0.node == hello.node }), life.isOlder(than: last) {
             throw .staleData(lastMet: last.incarnation)
         }

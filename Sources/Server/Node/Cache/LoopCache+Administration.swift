@@ -5,6 +5,7 @@ import NIOCore
 import Primitives
 import Replica
 import Synchronization
+import Transport
 
 /// `LINE`, statistics, and what concerns many keys.
 extension LoopCache {

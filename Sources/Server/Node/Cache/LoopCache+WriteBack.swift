@@ -5,6 +5,7 @@ import NIOCore
 import Primitives
 import Replica
 import Synchronization
+import Transport
 
 /// `CACHE.FLUSH` and `CACHE.EVICT`.
 extension LoopCache {

@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import Primitives
+import Transport
 import Wire
 
 /// How a node with an empty data directory learns the cluster id of a cluster with a fixed start.
@@ -41,7 +42,7 @@ struct ClusterDiscovery {
         }
     }
 
-    private func ask(_ member: ClusterMap.Member) async throws -> [UInt8]? {
+    private func ask(_ member: PeerAddress) async throws -> [UInt8]? {
         var writer = ByteWriter()
         try Handshake.encode(hello, into: &writer)
         let bytes = writer.bytes

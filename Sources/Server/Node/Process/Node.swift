@@ -1,5 +1,5 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import CacheCore
 import Dispatch
 import Gateway
@@ -296,9 +296,7 @@ struct Node: Sendable {
             let transport = try PeerTransport(
                 eventLoop: first.loop,
                 own: hello,
-                peers: context.map.members.map {
-                    Transport.PeerAddress(id: $0.id, name: $0.name, host: $0.host, port: $0.port)
-                },
+                peers: context.map.members,
                 met: peers.lives,
                 onMet: { life in
                     do throws(StorageError) {

@@ -20,19 +20,17 @@ final class PeerRelay: PeerTransportDelegate, Sendable {
 
     func peerConnected(_ peer: NodeID, info: PeerInfo) {
         addresses.note(peer, client: info.clientAddress, http: info.httpAddress)
-        log.info("peer connected", metadata: ["peer": "\(info.name)", "incarnation": "\(info.incarnation)"])
         loops[0].peerConnected(peer, version: info.version)
         for loop in loops.dropFirst() { loop.post(.peerConnected(peer, version: info.version)) }
     }
 
     func peerDisconnected(_ peer: NodeID, reason: LinkFailure) {
         addresses.lost(peer)
-        log.notice("peer disconnected", metadata: ["peer": "\(peer)", "reason": "\(reason)"])
         loops[0].peerDisconnected(peer)
         for loop in loops.dropFirst() { loop.post(.peerDisconnected(peer)) }
     }
 
     func peerRejected(_ peer: NodeID?, address: String, reason: LinkFailure) {
-        log.warning("peer refused", metadata: ["address": "\(address)", "reason": "\(reason)"])
+        log.warning("a peer was refused", metadata: ["address": "\(address)", "reason": "\(reason)"])
     }
 }

@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One entry of the `peers` setting.
-package struct PeerAddress: Sendable, Hashable {
-    package var name: String
-    package var host: String
-    package var port: Int
+package import Transport
 
-    package init(name: String, host: String, port: Int) {
-        self.name = name
-        self.host = host
-        self.port = port
-    }
+/// A peer address is one entry of the `peers` setting.
+extension PeerAddress {
 
     /// `name=host:port`, an IPv6 address in brackets.
     package var text: String { "\(name)=\(HostPort.text(host, port))" }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Gateway
+import Transport
 
 /// A setting's text, read as its kind says.
 enum SettingValue: Sendable, Equatable {

@@ -2,6 +2,7 @@
 package import CacheCore
 import Glibc
 package import Primitives
+package import Transport
 
 /// A node's checked settings. `SettingsTable.swift` has the range, the default and the meaning of each.
 package struct Settings: Sendable {

@@ -2,6 +2,7 @@
 import BackingStore
 import Gateway
 import Primitives
+import Transport
 
 /// Finds values that are valid one by one but wrong together.
 struct SettingsContradictions {

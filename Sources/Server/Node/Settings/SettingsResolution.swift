@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import FoundationEssentials
 import Primitives
+import Transport
 
 /// Every setting's value by key, with where it came from.
 struct SettingsResolution {
