@@ -125,7 +125,7 @@ let simulator = program("Sources/Proof/syncline-sim", ["Simulator", "Primitives"
 let outer: [Target] = [
     module("Sources/Client/RESP", [nioCore], common),
     module("Sources/Client/SynclineClient", nio + ["RESP"], common),
-    module("Sources/Server/Telemetry", ["Primitives", logging]),
+    module("Sources/Server/Telemetry", ["Primitives", "QueueCore", "CacheCore", logging]),
     module("Sources/Server/Transport", nio + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", logging]),
     module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", nioSSL, logging]),
     module("Sources/Server/Gateway", cores + nio + ["RESP", "Telemetry", nioHTTP, logging]),
@@ -145,7 +145,7 @@ let outer: [Target] = [
     module("Tests/Support/ClientTestSupport", nio + ["RESP"], common),
     tests("RESPTests", ["RESP", nioCore]),
     tests("SynclineClientTests", nio + ["SynclineClient", "RESP", "ClientTestSupport"]),
-    tests("TelemetryTests", ["Telemetry", "Primitives", logging]),
+    tests("TelemetryTests", ["Telemetry", "Primitives", "CacheCore", logging]),
     tests("TransportTests", cores + nio + ["Transport", "FaultProxy", "Wire", "Telemetry", logging]),
     tests(
         "BackingStoreTests",

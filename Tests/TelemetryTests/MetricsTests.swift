@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import CacheCore
 import Foundation
 import Primitives
 import Telemetry
@@ -8,26 +9,17 @@ import Testing
 struct MetricsTests {
     @Test("the exposition is the format 0.0.4, byte for byte")
     func exposition() {
-        let registry = MetricsRegistry()
-        let requests = registry.counters(
-            "syncline_requests_total",
-            help: "Back\\slash and\nline.",
-            label: "code",
-            values: ["OK"]
-        )
+        let requests = LabelledCounters("requests_total", "Back\\slash and\nline.", label: "code", values: ["OK"])
         requests["OK"].increment(by: 3)
         requests["never heard of"].increment()
-        registry.gauge("syncline_open", help: "Open.", labels: [MetricLabel("name", "a\"b\\c\nd")]).set(-2)
-        let histogram = registry.histogram(
-            "syncline_batch",
-            help: "Batch.",
-            buckets: HistogramBuckets(smallest: 1, count: 3, divisor: 1)
-        )
+        let open = Gauge("open", "Open.", labels: [MetricLabel("name", "a\"b\\c\nd")])
+        open.set(-2)
+        let histogram = Histogram("batch", "Batch.", HistogramBuckets(smallest: 1, count: 3, divisor: 1))
         for value: UInt64 in [0, 1, 2, 3, 4, 1000] { histogram.observe(value) }
         histogram.observe(5, count: 1)
         histogram.observe(7, count: 0)
-        registry.pullGauge("syncline_load", help: "Load.") { 0.5 }
-        registry.pullGauge("syncline_absent", help: "Nothing to say.") { nil }
+        let pulled = [PulledMetric("load", "Load.") { 0.5 }, PulledMetric("absent", "Nothing to say.") { nil }]
+        let registry = MetricsRegistry((requests, open, histogram, pulled))
         #expect(
             registry.prometheusText() == #"""
                 # HELP syncline_requests_total Back\\slash and\nline.
@@ -74,7 +66,7 @@ struct MetricsTests {
         metrics.wal.sync.observe(.milliseconds(3))
         metrics.gateway.requestTime.observe(.microseconds(1))
         metrics.transport.dropped["not_connected"].increment()
-        let text = metrics.registry.prometheusText()
+        let text = MetricsRegistry(metrics).prometheusText()
         #expect(PrometheusLint.problems(in: text) == [])
         #expect(text.contains("syncline_build_info{version=\"0.1.0\"} 1\n"))
         #expect(text.contains("syncline_wal_fsync_seconds_bucket{le=\"0.0032\"} 1\n"))
@@ -110,10 +102,25 @@ struct MetricsTests {
         #expect(problems.contains { $0.contains(fault) }, "\(problems)")
     }
 
+    @Test("a counter that follows a core's statistics never falls, and a gauge does")
+    func figures() {
+        let metrics = SynclineMetrics()
+        var last = CacheStatistics()
+        for value: UInt64 in [5, 2, 3] {
+            var next = last
+            (next.hits, next.bytes, next.transitions[7]) = (value, value, value)
+            for figure in metrics.cache.figures { figure.publish(next, after: last) }
+            last = next
+        }
+        let text = MetricsRegistry(metrics).prometheusText()
+        #expect(text.contains("\nsyncline_cache_hits_total 6\n") && text.contains("\nsyncline_cache_bytes 3\n"))
+        #expect(text.contains("\nsyncline_cache_transitions_total{from=\"S\",to=\"M\"} 6\n"))
+    }
+
     @Test("updates from many threads are all counted")
     func concurrency() {
-        let counter = Counter()
-        let histogram = Histogram(.sizes)
+        let counter = Counter("updates_total", "Updates.")
+        let histogram = Histogram("sizes", "Sizes.", .sizes)
         DispatchQueue.concurrentPerform(iterations: 8) { _ in
             for value in 0..<1000 {
                 counter.increment()

@@ -23,12 +23,12 @@ struct LayerTests {
 
         "Wire": replicated + ["CChecksum"],
         "Storage": system + ["Primitives", "RaftCore", "Wire", "CChecksum"],
-        "Telemetry": system + ["Primitives", "Logging"],
+        "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Logging"],
         "BackingStore": network + ["Primitives", "CacheCore", "RESP", "NIOSSL", "Logging"],
         "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "Logging"],
         "Gateway": network + replicated + ["RESP", "Telemetry", "NIOHTTP1", "Logging"],
         "Node": process + cores + [
-            "Wire", "Storage", "Telemetry", "BackingStore", "Transport", "Gateway", "Configuration",
+            "Wire", "Storage", "Telemetry", "BackingStore", "Transport", "Gateway",
         ],
 
         "SynclineCommands": process + replicated + commandLine,

@@ -27,8 +27,8 @@ struct LinkTests {
         }
         #expect(pair.b.recorder.messages == batch)
         #expect(pair.b.recorder.deliveries == 1)
-        #expect(pair.a.metrics.framesOut.value == 1 && pair.b.metrics.framesIn.value == 1)
-        #expect(pair.a.metrics.messagesOut.value == 500 && pair.b.metrics.messagesIn.value == 500)
+        #expect(pair.a.metrics.frames.sent.value == 1 && pair.b.metrics.frames.received.value == 1)
+        #expect(pair.a.metrics.messages.sent.value == 500 && pair.b.metrics.messages.received.value == 500)
         #expect(pair.a.metrics.connectedPeers.value == 1)
         try await eventually("nothing is pending") { pair.a.metrics.pendingBytes.value == 0 }
         #expect(try await pair.a.send([digest(1)], to: NodeID(name: "nobody")) == false)
@@ -102,9 +102,9 @@ struct LinkTests {
         var configuration = testConfiguration(ping: .milliseconds(60))
         configuration.missedPings = 30
         let pair = try await Pair(configuration: configuration)
-        let before = pair.a.metrics.bytesIn.value
+        let before = pair.a.metrics.bytes.received.value
         try await eventually("six pings have come") {
-            pair.a.metrics.bytesIn.value >= before + 6 * 2 * UInt64(PeerFrame.ping.count)
+            pair.a.metrics.bytes.received.value >= before + 6 * 2 * UInt64(PeerFrame.ping.count)
         }
         #expect(pair.a.recorder.disconnections.isEmpty && pair.b.recorder.disconnections.isEmpty)
         #expect(pair.a.recorder.deliveries == 0)

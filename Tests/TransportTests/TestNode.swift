@@ -114,7 +114,7 @@ final class Recorder: PeerTransportDelegate, Sendable {
 final class TestNode: Sendable {
     let id: NodeID
     let recorder = Recorder()
-    let metrics = TransportMetrics(MetricsRegistry())
+    let metrics = TransportMetrics()
     let port: Int
     private let loop: any EventLoop
     private let transport: NIOLoopBound<PeerTransport>

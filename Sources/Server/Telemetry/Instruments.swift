@@ -6,10 +6,15 @@ import Synchronization
 // whole, not the values in step with each other.
 
 /// A number that only rises while the process lives.
-package final class Counter: Sendable {
+package final class Counter: Metric {
+    package let description: MetricDescription
     private let total = Atomic<UInt64>(0)
 
-    package init() {}
+    package init(_ name: String, _ help: String, labels: [MetricLabel] = []) {
+        description = MetricDescription(.counter, name, help, labels)
+    }
+
+    package func samples() -> String { description.sample(String(value)) }
 
     package func increment(by amount: Int = 1) {
         guard amount > 0 else { return }
@@ -20,16 +25,35 @@ package final class Counter: Sendable {
 }
 
 /// A number that rises and falls.
-package final class Gauge: Sendable {
+package final class Gauge: Metric {
+    package let description: MetricDescription
     private let current = Atomic<Int>(0)
 
-    package init() {}
+    package init(_ name: String, _ help: String, labels: [MetricLabel] = []) {
+        description = MetricDescription(.gauge, name, help, labels)
+    }
+
+    package func samples() -> String { description.sample(String(value)) }
 
     package func set(_ value: Int) { current.store(value, ordering: .relaxed) }
 
     package func add(_ amount: Int) { current.wrappingAdd(amount, ordering: .relaxed) }
 
     package var value: Int { current.load(ordering: .relaxed) }
+}
+
+/// A number that is kept elsewhere and read on the scraper's thread. If it is nil, the series is left out.
+package struct PulledMetric: Metric {
+    package let description: MetricDescription
+    private let read: @Sendable () -> Double?
+
+    /// A name that ends in `_total` makes it a counter, which must never fall.
+    package init(_ name: String, _ help: String, labels: [MetricLabel] = [], read: @escaping @Sendable () -> Double?) {
+        description = MetricDescription(name.hasSuffix("_total") ? .counter : .gauge, name, help, labels)
+        self.read = read
+    }
+
+    package func samples() -> String { read().map { description.sample(PrometheusText.number($0)) } ?? "" }
 }
 
 /// Upper bounds of a histogram's buckets: `smallest`, then each twice the one before it.
@@ -66,25 +90,21 @@ package struct HistogramBuckets: Sendable {
 }
 
 /// Counts of observations by size, in fixed exponential buckets.
-package final class Histogram: Sendable {
+package final class Histogram: Metric {
+    package let description: MetricDescription
     package let buckets: HistogramBuckets
     // One object per bucket, because an array cannot hold atomics; the last is the one without a bound.
     private let counts: [Counter]
     private let total = Atomic<UInt64>(0)
 
-    package init(_ buckets: HistogramBuckets) {
+    package init(_ name: String, _ help: String, _ buckets: HistogramBuckets = .seconds) {
+        description = MetricDescription(.histogram, name, help)
         self.buckets = buckets
-        self.counts = (0...buckets.count).map { _ in Counter() }
+        self.counts = (0...buckets.count).map { _ in Counter(name, help) }
     }
 
     /// `value` is in whole steps of the bucket's unit, such as nanoseconds.
-    package func observe(_ value: UInt64) {
-        counts[buckets.index(of: value)].increment()
-        total.wrappingAdd(value, ordering: .relaxed)
-    }
-
-    /// So many observations of the same value.
-    package func observe(_ value: UInt64, count: Int) {
+    package func observe(_ value: UInt64, count: Int = 1) {
         guard count > 0 else { return }
         counts[buckets.index(of: value)].increment(by: count)
         total.wrappingAdd(value &* UInt64(count), ordering: .relaxed)
@@ -92,10 +112,21 @@ package final class Histogram: Sendable {
 
     package func observe(_ duration: Interval) { observe(duration.nanoseconds) }
 
-    /// Observations per bucket, not yet added up.
-    package var perBucket: [UInt64] { counts.map(\.value) }
+    package func samples() -> String {
+        var text = ""
+        // Each bucket is read once, so that `_count` always equals the last of them.
+        var running: UInt64 = 0
+        for (index, bucket) in counts.enumerated() {
+            running &+= bucket.value
+            let bound = index < buckets.count ? Double(buckets.bound(index)) / buckets.divisor : .infinity
+            let label = MetricLabel("le", PrometheusText.number(bound))
+            text += description.sample(String(running), suffix: "_bucket", adding: [label])
+        }
+        text += description.sample(PrometheusText.number(sum), suffix: "_sum")
+        return text + description.sample(String(running), suffix: "_count")
+    }
 
-    package var count: UInt64 { perBucket.reduce(0, &+) }
+    package var count: UInt64 { counts.reduce(0) { $0 &+ $1.value } }
 
     /// The sum of all observations in the exposed unit.
     package var sum: Double { Double(total.load(ordering: .relaxed)) / buckets.divisor }
@@ -104,21 +135,36 @@ package final class Histogram: Sendable {
 /// One counter for each of a fixed set of label values; anything else counts under `other`, so that no client can
 /// make the set grow.
 package final class LabelledCounters: Sendable {
-    package static let other = "other"
-    package let values: [String]
-    private let counters: [String: Counter]
-    private let rest: Counter
+    private let counters: [Counter]
+    private let positions: [String: Int]
 
-    package init(values: [String]) {
-        let rest = Counter()
-        var counters: [String: Counter] = [:]
-        for value in values where value != Self.other { counters[value] = Counter() }
-        counters[Self.other] = rest
-        self.values = values.filter { $0 != Self.other } + [Self.other]
-        self.counters = counters
-        self.rest = rest
+    package init(_ name: String, _ help: String, label: String, values: [String]) {
+        counters = (values + ["other"]).map { Counter(name, help, labels: [MetricLabel(label, $0)]) }
+        positions = Dictionary(uniqueKeysWithValues: zip(values, 0...))
     }
 
-    /// Read-only after `init`, so reading needs no lock.
-    package subscript(value: String) -> Counter { counters[value] ?? rest }
+    package subscript(value: String) -> Counter { counters[positions[value] ?? positions.count] }
+}
+
+/// A metric that follows one field of the statistics that a core keeps.
+package struct Figure<Source>: Metric {
+    package let description: MetricDescription
+    private let published: Gauge
+    private let read: @Sendable (Source) -> UInt64
+
+    /// A name that ends in `_total` makes it a counter.
+    init(_ name: String, _ help: String, labels: [MetricLabel] = [], read: @escaping @Sendable (Source) -> UInt64) {
+        description = MetricDescription(name.hasSuffix("_total") ? .counter : .gauge, name, help, labels)
+        published = Gauge(name, help, labels: labels)
+        self.read = read
+    }
+
+    package func samples() -> String { published.samples() }
+
+    /// A counter rises by the difference, so that it never falls and several sources add up.
+    package func publish(_ new: Source, after old: Source) {
+        let value = read(new)
+        guard description.kind == .counter else { return published.set(Int(clamping: value)) }
+        published.add(Int(clamping: value - min(value, read(old))))
+    }
 }

@@ -10,19 +10,9 @@ package enum LogFormat: String, Sendable, CaseIterable {
 
 /// Sends swift-log's events to standard output. Once per process, before the first logger is made.
 package func bootstrapLogging(format: LogFormat, level: Logger.Level, node: String) {
-    LoggingSystem.bootstrap(
-        { label, provider in
-            LineLogHandler(
-                label: label,
-                node: node,
-                format: format,
-                level: level,
-                sink: .standardOutput,
-                metadataProvider: provider
-            )
-        },
-        metadataProvider: nil
-    )
+    LoggingSystem.bootstrap { label in
+        LineLogHandler(label: label, node: node, format: format, level: level, sink: .standardOutput)
+    }
 }
 
 /// Writes each event as one line, in either format.
@@ -81,24 +71,12 @@ package struct LineLogHandler: LogHandler {
     private func jsonLine(_ level: Logger.Level, _ message: String, _ fields: Fields) -> [UInt8] {
         var line: [UInt8] = []
         line.reserveCapacity(256)
-        func append(_ key: String, first: Bool = false, _ value: String) {
-            line.append(UInt8(ascii: first ? "{" : ","))
-            LogText.appendJSON(key, to: &line)
-            line.append(UInt8(ascii: ":"))
-            LogText.appendJSON(value, to: &line)
-        }
-        append(LogKeys.time, first: true, LogText.timestampNow())
-        append(LogKeys.level, level.rawValue)
-        append(LogKeys.message, message)
-        append(LogKeys.logger, label)
-        append(LogKeys.node, node)
-        for (key, value) in fields {
-            line.append(UInt8(ascii: ","))
-            LogText.appendJSON(key, to: &line)
-            line.append(UInt8(ascii: ":"))
-            Self.appendJSON(value, to: &line)
-        }
-        line.append(contentsOf: "}\n".utf8)
+        let constant: Fields = [
+            (LogKeys.time, .string(LogText.timestampNow())), (LogKeys.level, .string(level.rawValue)),
+            (LogKeys.message, .string(message)), (LogKeys.logger, .string(label)), (LogKeys.node, .string(node)),
+        ]
+        Self.appendObject(constant + fields, to: &line)
+        line.append(UInt8(ascii: "\n"))
         return line
     }
 
@@ -113,16 +91,19 @@ package struct LineLogHandler: LogHandler {
                 appendJSON(value, to: &line)
             }
             line.append(UInt8(ascii: "]"))
-        case .dictionary(let values):
-            line.append(UInt8(ascii: "{"))
-            for (index, pair) in values.sorted(by: { $0.key < $1.key }).enumerated() {
-                if index > 0 { line.append(UInt8(ascii: ",")) }
-                LogText.appendJSON(pair.key, to: &line)
-                line.append(UInt8(ascii: ":"))
-                appendJSON(pair.value, to: &line)
-            }
-            line.append(UInt8(ascii: "}"))
+        case .dictionary(let values): appendObject(values.sorted { $0.key < $1.key }, to: &line)
         }
+    }
+
+    private static func appendObject(_ fields: Fields, to line: inout [UInt8]) {
+        line.append(UInt8(ascii: "{"))
+        for (index, field) in fields.enumerated() {
+            if index > 0 { line.append(UInt8(ascii: ",")) }
+            LogText.appendJSON(field.key, to: &line)
+            line.append(UInt8(ascii: ":"))
+            appendJSON(field.value, to: &line)
+        }
+        line.append(UInt8(ascii: "}"))
     }
 
     private func textLine(_ level: Logger.Level, _ message: String, _ fields: Fields) -> [UInt8] {

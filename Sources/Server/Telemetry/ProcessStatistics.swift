@@ -4,19 +4,16 @@ import Glibc
 /// What the kernel says about this process (proc(5)); nil where `/proc` is not there.
 package enum ProcessStatistics {
     /// Memory held in RAM, in bytes.
-    package static func residentBytes() -> Int? {
-        guard let text = readFile("/proc/self/statm") else { return nil }
-        let fields = text.split(separator: " ")
-        guard fields.count > 1, let pages = Int(fields[1]) else { return nil }
-        return pages.multipliedReportingOverflow(by: pageBytes).partialValue
-    }
+    package static func residentBytes() -> Int? { memory()?.resident }
 
     /// The part of it that no file stands behind, so that only the process can let go of it.
-    package static func anonymousBytes() -> Int? {
+    package static func anonymousBytes() -> Int? { memory().map { max(0, $0.resident - $0.shared) } }
+
+    private static func memory() -> (resident: Int, shared: Int)? {
         guard let text = readFile("/proc/self/statm") else { return nil }
         let fields = text.split(separator: " ")
         guard fields.count > 2, let resident = Int(fields[1]), let shared = Int(fields[2]) else { return nil }
-        return max(0, resident - shared) * pageBytes
+        return (resident * pageBytes, shared * pageBytes)
     }
 
     private static let pageBytes = Int(sysconf(Int32(_SC_PAGESIZE)))
@@ -60,20 +57,17 @@ package enum ProcessStatistics {
         return bootTime + ticks / Double(sysconf(Int32(_SC_CLK_TCK)))
     }
 
-    static func register(in registry: MetricsRegistry) {
-        registry.pullGauge("syncline_process_resident_memory_bytes", help: "Memory held in RAM.") {
+    static let metrics = [
+        PulledMetric("process_resident_memory_bytes", "The process holds this much memory in RAM.") {
             residentBytes().map(Double.init)
-        }
-        registry.pullGauge("syncline_process_open_fds", help: "Open file descriptors.") {
-            openDescriptors().map(Double.init)
-        }
-        registry.pullGauge("syncline_process_max_fds", help: "Most file descriptors that may be open.") {
-            maximumDescriptors().map(Double.init)
-        }
-        registry.pullCounter("syncline_process_cpu_seconds_total", help: "User and system time used.") { cpuSeconds() }
-        let start = startTimeSeconds()
-        registry.pullGauge("syncline_process_start_time_seconds", help: "Start of the process, since 1970.") { start }
-    }
+        },
+        PulledMetric("process_open_fds", "This many file descriptors are open.") { openDescriptors().map(Double.init) },
+        PulledMetric("process_max_fds", "This many descriptors may be open.") { maximumDescriptors().map(Double.init) },
+        PulledMetric("process_cpu_seconds_total", "The process used this much user and system time.") { cpuSeconds() },
+        PulledMetric("process_start_time_seconds", "The process started at this Unix time.") { start },
+    ]
+
+    private static let start = startTimeSeconds()
 
     /// Files of `/proc` have no size: read until the end, at most 1 MiB.
     static func readFile(_ path: String) -> String? {

@@ -1,53 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
+package import QueueCore
 
-/// Queues of the shards that this node leads. Counts are of what happened while it led.
+/// The queues of the shards that this node leads. The counters cover what happened while it led them.
 package struct QueueMetrics: Sendable {
-    package let published: Counter
-    package let duplicates: Counter
-    package let rejected: Counter
-    package let delivered: Counter
-    package let acked: Counter
-    package let nacked: Counter
-    package let returned: Counter
-    package let leasesExpired: Counter
-    package let deadLettered: Counter
-    package let redriven: Counter
-    package let expired: Counter
-    package let purged: Counter
-    package let dropped: Counter
-    package let queues: Gauge
-    package let messages: Gauge
-    package let consumers: Gauge
-    package let waiters: Gauge
-    /// Blocks of bodies that were read from disk.
-    package let blockReads: Counter
-    package let segmentBytes: Gauge
-
-    package init(_ registry: MetricsRegistry) {
-        func count(_ name: String, _ help: String) -> Counter {
-            registry.counter("syncline_queue_\(name)_total", help: help)
-        }
-        published = count("published_messages", "Messages stored by confirmed publishes.")
-        duplicates = count("duplicate_messages", "Messages of publishes that had been stored before.")
-        rejected = count("rejected_messages", "Refusals of messages because their queue was full.")
-        delivered = count("deliveries", "Messages handed to consumers, redeliveries included.")
-        acked = count("acked_messages", "Messages acknowledged.")
-        nacked = count("nacked_deliveries", "Deliveries that their consumer gave up as failed.")
-        returned = count("returned_deliveries", "Deliveries given back unread, or lost with their consumer.")
-        leasesExpired = count("expired_leases", "Deliveries whose lease ran out.")
-        deadLettered = count("dead_letters", "Messages that became dead letters.")
-        redriven = count("redriven_messages", "Dead letters moved back to a queue.")
-        expired = count("expired_messages", "Messages whose lifetime ran out.")
-        purged = count("purged_messages", "Messages purged, cancelled or deleted with their queue.")
-        dropped = count("dropped_messages", "Messages dropped to make room.")
-        queues = registry.gauge("syncline_queues", help: "Queue lines of the shards led here.")
-        messages = registry.gauge("syncline_queue_messages", help: "Messages in all states of the shards led here.")
-        consumers = registry.gauge("syncline_queue_consumers", help: "Consumer sessions of the shards led here.")
-        waiters = registry.gauge("syncline_queue_waiting_receives", help: "Receives that wait in shards led here.")
-        blockReads = count("body_block_reads", "Blocks of message bodies read from disk.")
-        segmentBytes = registry.gauge(
-            "syncline_queue_body_bytes",
-            help: "Size of the segments that hold message bodies on this node, in bytes."
-        )
-    }
+    package let totals: [Figure<QueueTotals>] = [
+        Figure("queue_published_messages_total", "Confirmed publishes stored this many messages.") { $0.published },
+        Figure("queue_duplicate_messages_total", "This many messages had already been stored.") { $0.duplicates },
+        Figure("queue_rejected_messages_total", "A full queue refused a message this many times.") { $0.rejected },
+        Figure("queue_deliveries_total", "Consumers got this many deliveries, including repeats.") { $0.delivered },
+        Figure("queue_acked_messages_total", "This many messages were acknowledged.") { $0.acked },
+        Figure("queue_nacked_deliveries_total", "Consumers reported this many deliveries as failed.") { $0.nacked },
+        Figure("queue_returned_deliveries_total", "This many deliveries came back unread or from a lost consumer.") {
+            $0.returned
+        },
+        Figure("queue_expired_leases_total", "The leases of this many deliveries ran out.") { $0.leasesExpired },
+        Figure("queue_dead_letters_total", "This many messages became dead letters.") { $0.deadLettered },
+        Figure("queue_redriven_messages_total", "This many dead letters were moved back to a queue.") { $0.redriven },
+        Figure("queue_expired_messages_total", "This many messages reached the end of their lifetime.") { $0.expired },
+        Figure("queue_purged_messages_total", "This many messages were purged, cancelled or deleted with their queue.")
+        { $0.purged },
+        Figure("queue_dropped_messages_total", "This many messages were dropped to make room.") { $0.dropped },
+    ]
+    package let queues = Gauge("queues", "The shards led here hold this many queue lanes.")
+    package let messages = Gauge("queue_messages", "The shards led here hold this many messages, in any state.")
+    package let consumers = Gauge("queue_consumers", "The shards led here have this many consumer sessions.")
+    package let waiters = Gauge("queue_waiting_receives", "This many receives wait in the shards led here.")
+    package let blockReads = Counter("queue_body_block_reads_total", "This many blocks of bodies were read from disk.")
+    package let segmentBytes = Gauge("queue_body_bytes", "This node's segments of message bodies take this many bytes.")
 }

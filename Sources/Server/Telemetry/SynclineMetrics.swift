@@ -1,295 +1,141 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Every metric of the server, by the part that updates it. Made once per process; safe from any thread.
+/// Every metric of the server, grouped by the part that updates it. Any thread may use it.
 package struct SynclineMetrics: Sendable {
-    package let registry: MetricsRegistry
-    package let raft: RaftMetrics
-    package let wal: WriteAheadLogMetrics
-    package let transport: TransportMetrics
-    package let gateway: GatewayMetrics
-    package let locks: LockMetrics
-    package let queues: QueueMetrics
-    package let cache: CacheMetrics
+    private let build = PulledMetric(
+        "build_info",
+        "This is always 1, and its label names the version.",
+        labels: [MetricLabel("version", SynclineVersion.current)]
+    ) { 1 }
+    package let raft = RaftMetrics()
+    package let wal = WriteAheadLogMetrics()
+    package let transport = TransportMetrics()
+    package let gateway = GatewayMetrics()
+    package let locks = LockMetrics()
+    package let queues = QueueMetrics()
+    package let cache = CacheMetrics()
+    private let process = ProcessStatistics.metrics
 
-    package init(registry: MetricsRegistry = MetricsRegistry()) {
-        self.registry = registry
-        registry.gauge(
-            "syncline_build_info",
-            help: "Always 1; the label names the version.",
-            labels: [MetricLabel("version", SynclineVersion.current)]
-        ).set(1)
-        raft = RaftMetrics(registry)
-        wal = WriteAheadLogMetrics(registry)
-        transport = TransportMetrics(registry)
-        gateway = GatewayMetrics(registry)
-        locks = LockMetrics(registry)
-        queues = QueueMetrics(registry)
-        cache = CacheMetrics(registry)
-        ProcessStatistics.register(in: registry)
-    }
+    package init() {}
 }
+
+/// Some names were released although nothing updates them. They stay, and say so.
+private let unrecorded = "This metric is not recorded and stays at 0."
 
 /// Elections, replication and snapshots, over all shards of this node.
 package struct RaftMetrics: Sendable {
-    package let electionsStarted: Counter
-    package let electionsWon: Counter
-    package let stepDowns: Counter
-    /// The highest term of any shard of this node.
-    package let term: Gauge
-    package let shards: Gauge
-    /// Shards that this node leads.
-    package let leaders: Gauge
-    /// Shards of this node without a known leader.
-    package let leaderless: Gauge
-    package let proposals: Counter
-    package let proposalsRefused: Counter
-    package let committed: Counter
-    /// Entries applied in one turn of a shard.
-    package let applyBatch: Histogram
-    /// From proposal to commit, at the leader.
-    package let commitTime: Histogram
-    package let readRounds: Counter
-    package let snapshotsTaken: Counter
-    package let snapshotsInstalled: Counter
-    package let snapshotBytesSent: Counter
-    package let transfers: Counter
-    package let halted: Gauge
-
-    package init(_ registry: MetricsRegistry) {
-        electionsStarted = registry.counter(
-            "syncline_raft_elections_started_total",
-            help: "Elections that a shard of this node stood for."
-        )
-        electionsWon = registry.counter("syncline_raft_elections_won_total", help: "Elections won by this node.")
-        stepDowns = registry.counter(
-            "syncline_raft_step_downs_total",
-            help: "Times that a shard of this node stopped leading."
-        )
-        term = registry.gauge("syncline_raft_term", help: "Highest Raft term of any shard of this node.")
-        shards = registry.gauge("syncline_raft_shards", help: "Shards with a replica on this node.")
-        leaders = registry.gauge("syncline_raft_leader_shards", help: "Shards that this node leads.")
-        leaderless = registry.gauge(
-            "syncline_raft_leaderless_shards",
-            help: "Shards of this node without a known leader."
-        )
-        proposals = registry.counter("syncline_raft_proposals_total", help: "Commands proposed to shards led here.")
-        proposalsRefused = registry.counter(
-            "syncline_raft_proposals_refused_total",
-            help: "Proposals refused as busy or for want of leadership."
-        )
-        committed = registry.counter(
-            "syncline_raft_committed_entries_total",
-            help: "Log entries committed and applied."
-        )
-        applyBatch = registry.histogram(
-            "syncline_raft_apply_batch_entries",
-            help: "Entries applied in one turn of a shard.",
-            buckets: .sizes
-        )
-        commitTime = registry.histogram(
-            "syncline_raft_commit_seconds",
-            help: "Time from proposal to commit at the leader."
-        )
-        readRounds = registry.counter("syncline_raft_reads_total", help: "Reads whose leadership was confirmed.")
-        snapshotsTaken = registry.counter("syncline_raft_snapshots_taken_total", help: "Snapshots written here.")
-        snapshotsInstalled = registry.counter(
-            "syncline_raft_snapshots_installed_total",
-            help: "Snapshots received from a leader and installed."
-        )
-        snapshotBytesSent = registry.counter(
-            "syncline_raft_snapshot_sent_bytes_total",
-            help: "Bytes of snapshot chunks sent to followers."
-        )
-        transfers = registry.counter(
-            "syncline_raft_transfers_total",
-            help: "Leadership transfers begun by this node."
-        )
-        halted = registry.gauge(
-            "syncline_raft_halted_shards",
-            help: "Replicas stopped because their state cannot be trusted."
-        )
-    }
+    package let electionsStarted = Counter("raft_elections_started_total", "This node stood in this many elections.")
+    package let electionsWon = Counter("raft_elections_won_total", "This node won this many elections.")
+    package let stepDowns = Counter("raft_step_downs_total", "This node stopped leading a shard this many times.")
+    package let term = Gauge("raft_term", "This is the highest Raft term of any shard on this node.")
+    package let shards = Gauge("raft_shards", "This many shards have a replica on this node.")
+    package let leaders = Gauge("raft_leader_shards", "This node leads this many shards.")
+    package let leaderless = Gauge("raft_leaderless_shards", "This many shards on this node have no known leader.")
+    package let proposals = Counter("raft_proposals_total", "This node proposed this many commands as a leader.")
+    package let proposalsRefused =
+        Counter("raft_proposals_refused_total", "This many proposals were refused by a busy node or a non-leader.")
+    package let committed = Counter("raft_committed_entries_total", "This many entries were committed and applied.")
+    package let applyBatch = Histogram("raft_apply_batch_entries", unrecorded, .sizes)
+    package let commitTime = Histogram("raft_commit_seconds", unrecorded)
+    package let readRounds = Counter("raft_reads_total", "This node confirmed its leadership for this many reads.")
+    package let snapshotsTaken = Counter("raft_snapshots_taken_total", "This node wrote this many snapshots.")
+    package let snapshotsInstalled =
+        Counter("raft_snapshots_installed_total", "This node installed this many snapshots from a leader.")
+    package let snapshotBytesSent =
+        Counter("raft_snapshot_sent_bytes_total", "This node sent this many bytes of snapshots to followers.")
+    package let transfers = Counter("raft_transfers_total", "This node began this many leadership transfers.")
+    package let halted = Gauge("raft_halted_shards", "This many replicas stopped because their state is not trusted.")
 }
 
 /// The node's one write-ahead log.
 package struct WriteAheadLogMetrics: Sendable {
-    package let sync: Histogram
-    package let bytes: Counter
-    package let batches: Counter
-    package let records: Counter
-    /// Records made durable by one fdatasync.
-    package let batchRecords: Histogram
-    package let segments: Gauge
-    package let segmentBytes: Gauge
-    /// Records waiting for the writer.
-    package let queued: Gauge
-
-    package init(_ registry: MetricsRegistry) {
-        sync = registry.histogram("syncline_wal_fsync_seconds", help: "Time taken by one fdatasync of the log.")
-        bytes = registry.counter("syncline_wal_written_bytes_total", help: "Bytes written to the log.")
-        batches = registry.counter("syncline_wal_batches_total", help: "Group commits, each one write and fdatasync.")
-        records = registry.counter("syncline_wal_records_total", help: "Records written to the log.")
-        batchRecords = registry.histogram(
-            "syncline_wal_batch_records",
-            help: "Records made durable by one fdatasync.",
-            buckets: .sizes
-        )
-        segments = registry.gauge("syncline_wal_segments", help: "Segment files of the log.")
-        segmentBytes = registry.gauge("syncline_wal_segment_bytes", help: "Size of all segment files.")
-        queued = registry.gauge("syncline_wal_queued_records", help: "Records waiting for the log's writer.")
-    }
+    package let sync = Histogram("wal_fsync_seconds", "One write and fdatasync of the log took this long.")
+    package let bytes = Counter("wal_written_bytes_total", "This many bytes were written to the log.")
+    package let batches = Counter("wal_batches_total", "The log made this many group commits of one fdatasync each.")
+    package let records = Counter("wal_records_total", "This many records were written to the log.")
+    package let batchRecords = Histogram("wal_batch_records", unrecorded, .sizes)
+    package let segments = Gauge("wal_segments", "The log has this many segment files.")
+    package let segmentBytes = Gauge("wal_segment_bytes", "The log's segment files take this many bytes.")
+    package let queued = Gauge("wal_queued_records", unrecorded)
 }
 
-/// Links between the nodes.
+/// The links between the nodes.
 package struct TransportMetrics: Sendable {
-    package let bytesIn: Counter
-    package let bytesOut: Counter
-    package let framesIn: Counter
-    package let framesOut: Counter
-    package let messagesIn: Counter
-    package let messagesOut: Counter
-    package let connectedPeers: Gauge
-    package let pendingBytes: Gauge
-    /// Messages not sent, by cause: see `TransportMetrics.dropCauses`.
-    package let dropped: LabelledCounters
-    /// Links refused or closed for a violation.
-    package let rejected: Counter
-    package let connectAttempts: Counter
-    package let disconnects: Counter
+    package let bytes = traffic("bytes")
+    package let frames = traffic("frames")
+    package let messages = traffic("messages")
+    package let connectedPeers = Gauge("transport_connected_peers", "This many peers are linked in both directions.")
+    package let pendingBytes = Gauge("transport_pending_bytes", "This many bytes for peers wait for their socket.")
+    package let dropped = LabelledCounters(
+        "transport_dropped_messages_total",
+        "This many messages to peers were not sent.",
+        label: "cause",
+        values: ["not_connected", "too_much_pending", "too_large"]
+    )
+    package let rejected =
+        Counter("transport_rejected_links_total", "This many peer links were refused, or closed for a violation.")
+    package let connectAttempts = Counter("transport_connect_attempts_total", "Peers were dialled this many times.")
+    package let disconnects = Counter("transport_disconnects_total", "This node lost a peer this many times.")
 
-    package static let dropCauses = ["not_connected", "too_much_pending", "too_large"]
+    package init() {}
 
-    package init(_ registry: MetricsRegistry) {
-        let input = [MetricLabel("direction", "in")]
-        let output = [MetricLabel("direction", "out")]
-        let bytes = "syncline_transport_bytes_total"
-        bytesIn = registry.counter(bytes, help: "Bytes exchanged with peers.", labels: input)
-        bytesOut = registry.counter(bytes, help: "Bytes exchanged with peers.", labels: output)
-        let frames = "syncline_transport_frames_total"
-        framesIn = registry.counter(frames, help: "Frames exchanged with peers.", labels: input)
-        framesOut = registry.counter(frames, help: "Frames exchanged with peers.", labels: output)
-        let messages = "syncline_transport_messages_total"
-        messagesIn = registry.counter(messages, help: "Messages exchanged with peers.", labels: input)
-        messagesOut = registry.counter(messages, help: "Messages exchanged with peers.", labels: output)
-        connectedPeers = registry.gauge(
-            "syncline_transport_connected_peers",
-            help: "Peers with a working link in both directions."
-        )
-        pendingBytes = registry.gauge(
-            "syncline_transport_pending_bytes",
-            help: "Bytes accepted for peers and not yet handed to the system."
-        )
-        dropped = registry.counters(
-            "syncline_transport_dropped_messages_total",
-            help: "Messages to peers that were not sent.",
-            label: "cause",
-            values: Self.dropCauses
-        )
-        rejected = registry.counter(
-            "syncline_transport_rejected_links_total",
-            help: "Peer links refused or closed for a violation."
-        )
-        connectAttempts = registry.counter("syncline_transport_connect_attempts_total", help: "Peers dialled.")
-        disconnects = registry.counter("syncline_transport_disconnects_total", help: "Peers lost.")
+    private static func traffic(_ unit: String) -> (received: Counter, sent: Counter) {
+        let (name, help) = ("transport_\(unit)_total", "This node exchanged this many \(unit) with its peers.")
+        let counters = ["in", "out"].map { Counter(name, help, labels: [MetricLabel("direction", $0)]) }
+        return (counters[0], counters[1])
     }
 }
 
 /// The front ends.
 package struct GatewayMetrics: Sendable {
-    package let respConnections: Gauge
-    package let httpConnections: Gauge
-    package let accepted: Counter
-    package let refusedConnections: Counter
-    package let commands: LabelledCounters
-    package let httpRequests: LabelledCounters
-    package let errors: LabelledCounters
-    /// From the request's last byte to the answer's first, waits for locks left out.
-    package let requestTime: Histogram
+    package let respConnections = connections("resp")
+    package let httpConnections = connections("http")
+    package let accepted = Counter("gateway_accepted_connections_total", "This many client connections were accepted.")
+    package let refusedConnections = Counter("gateway_refused_connections_total", unrecorded)
+    package let commands = LabelledCounters(
+        "gateway_commands_total",
+        "This node answered this many commands of each family.",
+        label: "family",
+        values: ["connection", "session", "lock", "semaphore", "election", "queue", "cache", "cluster", "server"]
+    )
+    package let httpRequests = LabelledCounters(
+        "gateway_http_requests_total",
+        unrecorded,
+        label: "route",
+        values: ["sessions", "locks", "queues", "cluster", "health", "metrics"]
+    )
+    package let errors = LabelledCounters(
+        "gateway_errors_total",
+        "This many requests were answered with each error code.",
+        label: "code",
+        values: [
+            "BACKENDDOWN", "BUSY", "DEADLOCK", "ERR", "EXISTS", "FENCED", "FULL", "LIMIT", "NOAUTH", "NOCONSUMER",
+            "NOCREDIT", "NOPROTO", "NOQUEUE", "NOSESSION", "NOTHELD", "OOM", "PAUSED", "REENTRY", "STALE", "TOOLARGE",
+            "UNAVAILABLE", "UNKNOWN", "WRONGTYPE",
+        ]
+    )
+    /// It runs from the request's last byte to the answer's first.
+    package let requestTime = Histogram("gateway_request_seconds", "A request took this long, not counting lock waits.")
 
-    package static let commandFamilies = [
-        "connection", "session", "lock", "semaphore", "election", "queue", "cache", "cluster", "server",
-    ]
-    package static let httpRoutes = ["sessions", "locks", "queues", "cluster", "health", "metrics"]
-    package static let errorCodes = [
-        "BACKENDDOWN", "BUSY", "DEADLOCK", "ERR", "EXISTS", "FENCED", "FULL", "LIMIT", "NOAUTH", "NOCONSUMER",
-        "NOCREDIT", "NOPROTO",
-        "NOQUEUE", "NOSESSION", "NOTHELD", "OOM", "PAUSED", "REENTRY", "STALE", "TOOLARGE", "UNAVAILABLE", "UNKNOWN",
-        "WRONGTYPE",
-    ]
-
-    package init(_ registry: MetricsRegistry) {
-        let connections = "syncline_gateway_connections"
-        let help = "Client connections that are open."
-        respConnections = registry.gauge(connections, help: help, labels: [MetricLabel("protocol", "resp")])
-        httpConnections = registry.gauge(connections, help: help, labels: [MetricLabel("protocol", "http")])
-        accepted = registry.counter("syncline_gateway_accepted_connections_total", help: "Client connections accepted.")
-        refusedConnections = registry.counter(
-            "syncline_gateway_refused_connections_total",
-            help: "Client connections refused at the limit."
-        )
-        commands = registry.counters(
-            "syncline_gateway_commands_total",
-            help: "RESP commands, by family.",
-            label: "family",
-            values: Self.commandFamilies
-        )
-        httpRequests = registry.counters(
-            "syncline_gateway_http_requests_total",
-            help: "HTTP requests, by the first part of their path.",
-            label: "route",
-            values: Self.httpRoutes
-        )
-        errors = registry.counters(
-            "syncline_gateway_errors_total",
-            help: "Requests answered with an error, by its code.",
-            label: "code",
-            values: Self.errorCodes
-        )
-        requestTime = registry.histogram(
-            "syncline_gateway_request_seconds",
-            help: "Time to answer a request, waits for locks left out."
-        )
+    private static func connections(_ name: String) -> Gauge {
+        Gauge("gateway_connections", "This many client connections are open.", labels: [MetricLabel("protocol", name)])
     }
 }
 
 /// The lock service, over the shards that this node leads.
 package struct LockMetrics: Sendable {
-    package let grants: Counter
-    package let releases: Counter
-    package let waits: Counter
-    package let waitTimeouts: Counter
-    package let deadlocks: Counter
-    package let breaks: Counter
-    package let sessionsOpened: Counter
-    package let sessionsClosed: Counter
-    package let sessionsExpired: Counter
-    package let renewals: Counter
-    package let sessions: Gauge
-    package let objects: Gauge
-    package let waiters: Gauge
-    /// From joining a waiting line to the grant.
-    package let waitTime: Histogram
-
-    package init(_ registry: MetricsRegistry) {
-        grants = registry.counter("syncline_lock_grants_total", help: "Locks, permits and elections granted.")
-        releases = registry.counter("syncline_lock_releases_total", help: "Holds released or taken back.")
-        waits = registry.counter("syncline_lock_waits_total", help: "Requests that joined a waiting line.")
-        waitTimeouts = registry.counter("syncline_lock_wait_timeouts_total", help: "Waits that ended without a grant.")
-        deadlocks = registry.counter("syncline_lock_deadlocks_total", help: "Deadlocks found and broken.")
-        breaks = registry.counter("syncline_lock_breaks_total", help: "Forced releases by an operator.")
-        sessionsOpened = registry.counter("syncline_sessions_opened_total", help: "Sessions opened.")
-        sessionsClosed = registry.counter("syncline_sessions_closed_total", help: "Sessions closed by their client.")
-        sessionsExpired = registry.counter("syncline_sessions_expired_total", help: "Sessions that expired.")
-        renewals = registry.counter("syncline_sessions_renewals_total", help: "Session renewals answered.")
-        sessions = registry.gauge("syncline_sessions", help: "Live sessions of the shards led here.")
-        objects = registry.gauge(
-            "syncline_lock_objects",
-            help: "Locks, semaphores and elections of the shards led here."
-        )
-        waiters = registry.gauge("syncline_lock_waiters", help: "Requests in waiting lines of the shards led here.")
-        waitTime = registry.histogram(
-            "syncline_lock_wait_seconds",
-            help: "Time from joining a waiting line to the grant."
-        )
-    }
+    package let grants = Counter("lock_grants_total", "This many locks, permits and elections were granted.")
+    package let releases = Counter("lock_releases_total", "This many holds were released or taken back.")
+    package let waits = Counter("lock_waits_total", "This many requests joined a wait queue.")
+    package let waitTimeouts = Counter("lock_wait_timeouts_total", unrecorded)
+    package let deadlocks = Counter("lock_deadlocks_total", "This many deadlocks were found and broken.")
+    package let breaks = Counter("lock_breaks_total", "Operators released this many locks by force.")
+    package let sessionsOpened = Counter("sessions_opened_total", "This many sessions were opened.")
+    package let sessionsClosed = Counter("sessions_closed_total", "This many sessions were closed by their clients.")
+    package let sessionsExpired = Counter("sessions_expired_total", "This many sessions expired.")
+    package let renewals = Counter("sessions_renewals_total", unrecorded)
+    package let sessions = Gauge("sessions", "The shards led here have this many live sessions.")
+    package let objects = Gauge("lock_objects", "The shards led here have this many locks, semaphores and elections.")
+    package let waiters = Gauge("lock_waiters", "This many lock requests wait in the shards led here.")
+    package let waitTime = Histogram("lock_wait_seconds", unrecorded)
 }

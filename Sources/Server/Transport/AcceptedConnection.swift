@@ -43,7 +43,7 @@ final class AcceptedConnection: ChannelInboundHandler {
         if case .closed = state { return }
         let bytes = unwrapInboundIn(data)
         clock.didRead(.current)
-        transport.metrics.bytesIn.increment(by: bytes.readableBytes)
+        transport.metrics.bytes.received.increment(by: bytes.readableBytes)
         splitter.append(bytes)
         do throws(WireError) {
             while let frame = try splitter.next() {
@@ -52,7 +52,7 @@ final class AcceptedConnection: ChannelInboundHandler {
                 case .open:
                     let messages = try PeerFrame.decode(frame.header, body: frame.body)
                     // Pings are not counted, on the sending side neither.
-                    if !messages.isEmpty { transport.metrics.framesIn.increment() }
+                    if !messages.isEmpty { transport.metrics.frames.received.increment() }
                     received.append(contentsOf: messages)
                 case .closed: return
                 }
@@ -66,7 +66,7 @@ final class AcceptedConnection: ChannelInboundHandler {
         guard case .open(let peer) = state, !received.isEmpty else { return }
         let messages = received
         received = []
-        transport.metrics.messagesIn.increment(by: messages.count)
+        transport.metrics.messages.received.increment(by: messages.count)
         transport.delegate?.peerMessages(messages, from: peer)
     }
 
@@ -102,7 +102,7 @@ final class AcceptedConnection: ChannelInboundHandler {
 
     private func write(_ bytes: [UInt8]) {
         clock.didWrite(.current)
-        transport.metrics.bytesOut.increment(by: bytes.count)
+        transport.metrics.bytes.sent.increment(by: bytes.count)
         channel.writeAndFlush(channel.allocator.buffer(bytes: bytes), promise: nil)
     }
 

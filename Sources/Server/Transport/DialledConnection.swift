@@ -53,7 +53,7 @@ final class DialledConnection: ChannelInboundHandler {
         if case .closed = state { return }
         let bytes = unwrapInboundIn(data)
         clock.didRead(.current)
-        transport.metrics.bytesIn.increment(by: bytes.readableBytes)
+        transport.metrics.bytes.received.increment(by: bytes.readableBytes)
         splitter.append(bytes)
         do throws(WireError) {
             while let frame = try splitter.next() {
@@ -154,9 +154,9 @@ final class DialledConnection: ChannelInboundHandler {
         clock.didWrite(.current)
         bytesInChannel += count
         metrics.pendingBytes.add(count)
-        metrics.bytesOut.increment(by: count)
-        metrics.messagesOut.increment(by: frame.messages)
-        if frame.messages > 0 { metrics.framesOut.increment() }
+        metrics.bytes.sent.increment(by: count)
+        metrics.messages.sent.increment(by: frame.messages)
+        if frame.messages > 0 { metrics.frames.sent.increment() }
         let written = channel.eventLoop.makePromise(of: Void.self)
         written.futureResult.assumeIsolated().whenComplete { _ in
             self.bytesInChannel -= count

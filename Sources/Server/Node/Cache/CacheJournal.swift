@@ -28,14 +28,14 @@ final class CacheJournal: Sendable {
     /// - Parameter onFailure: a write or sync failed: what is on disk is unknown, and the process ends.
     static func open(
         _ directory: DataDirectory,
-        metrics: JournalMetrics,
+        metrics: CacheMetrics,
         logger: Logger,
         onFailure: @escaping @Sendable (StorageError) -> Never
     ) throws(StorageError) -> (journal: CacheJournal, replay: JournalReplay) {
         let counts = JournalCounts()
         var settings = JournalSettings { JournalRecord.clock(.now()).encoded() }
         settings.onSync = { nanoseconds, bytes in
-            metrics.syncTime.observe(nanoseconds)
+            metrics.journalSyncTime.observe(nanoseconds)
             counts.syncs.wrappingAdd(1, ordering: .relaxed)
             counts.bytes.wrappingAdd(UInt64(bytes), ordering: .relaxed)
         }

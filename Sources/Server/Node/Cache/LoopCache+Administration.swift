@@ -77,32 +77,25 @@ extension LoopCache {
 
     // MARK: Statistics
 
+    /// Makes this loop's figures readable for the other loops.
+    func shareFigures(_ now: Instant) {
+        let homes = loop.hosted.compactMap { $0?.replica.home.statistics }
+        let figures = LoopCacheFigures(counts: counts, homes: homes, store: loop.memory?.figures(now))
+        loop.cacheFigures.withLock { $0 = figures }
+    }
+
     var statistics: CacheStatistics {
         var sum = CacheStatistics()
         for other in loop.context.loops {
-            // Other loops' counts are as old as their last publication.
-            let counts = other === loop ? counts : other.context.cacheCounts.withLock { $0[other.index] }
-            sum.hits += counts.hits
-            sum.misses += counts.misses
-            sum.writes += counts.writes
-            sum.ownedWrites += counts.ownedWrites
-            sum.staleReads += counts.staleReads
+            // The counts of other loops are as old as their last publication.
+            var figures = other.cacheFigures.withLock { $0 }
+            if other === loop { figures.counts = counts }
+            figures.add(to: &sum)
         }
         let now = NodeClock.now()
         for stripe in cache.stripes { stripe.requestor.withLock { Self.add($0, to: &sum, now) } }
         sum.limitBytes = UInt64(cache.limitBytes)
         sum.leaseLosses = cache.leaseLosses.load(ordering: .relaxed)
-        for home in loop.context.homeStatistics.withLock({ $0 }) {
-            sum.invalidationsSent += home.invalidations
-            sum.invalidationsAcknowledged += home.acknowledged
-            sum.invalidationsExpired += home.expired
-            sum.recalls += home.recalls
-            sum.expirations += home.expirations
-            sum.staleMessages += home.staleMessages
-        }
-        var memory = MemoryFigures()
-        for figures in loop.context.memoryFigures.withLock({ $0 }) { memory.add(figures) }
-        sum.memory = CacheStatistics.Memory(memory)
         sum.journal = cache.journal.statistics
         return sum
     }
@@ -197,16 +190,35 @@ extension LoopCache {
     }
 }
 
-extension CacheStatistics.Memory {
-    init(_ figures: MemoryFigures) {
-        self.init()
-        writes = figures.writes
-        writeFailures = figures.writeFailures
-        fetches = figures.fetches
-        fetchFailures = figures.fetchFailures
-        dirtyKeys = figures.dirtyEntries
-        dirtyBytes = figures.dirtyBytes
-        dirtyAge = figures.dirtyAge
-        quarantinedKeys = figures.quarantined
+/// One loop's part of the cache's statistics.
+struct LoopCacheFigures {
+    var counts = LoopCacheCounts()
+    var homes: [HomeStatistics] = []
+    var store: CacheStatistics.Memory?
+
+    fileprivate func add(to sum: inout CacheStatistics) {
+        sum.hits += counts.hits
+        sum.misses += counts.misses
+        sum.writes += counts.writes
+        sum.ownedWrites += counts.ownedWrites
+        sum.staleReads += counts.staleReads
+        for home in homes {
+            sum.invalidationsSent += home.invalidations
+            sum.invalidationsAcknowledged += home.acknowledged
+            sum.invalidationsExpired += home.expired
+            sum.recalls += home.recalls
+            sum.expirations += home.expirations
+            sum.staleMessages += home.staleMessages
+        }
+        if let store {
+            sum.memory.writes += store.writes
+            sum.memory.writeFailures += store.writeFailures
+            sum.memory.fetches += store.fetches
+            sum.memory.fetchFailures += store.fetchFailures
+            sum.memory.dirtyKeys += store.dirtyKeys
+            sum.memory.dirtyBytes += store.dirtyBytes
+            sum.memory.dirtyAge = max(sum.memory.dirtyAge, store.dirtyAge)
+            sum.memory.quarantinedKeys += store.quarantinedKeys
+        }
     }
 }

@@ -1,11 +1,10 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import CacheCore
 import Logging
 import Primitives
 import RaftCore
 import Replica
-import Synchronization
 import Telemetry
 
 /// What one loop does with Redis: for each shard that it leads there is a `ShardMemory`.
@@ -19,7 +18,7 @@ final class LoopMemory {
     let log: Logger
     private(set) var shards: [ShardMemory?]
     private var toPump: Set<ShardID> = []
-    var figures = MemoryFigures()
+    private var counts = CacheStatistics.Memory()
     var walks = WalkPlaces()
 
     init(loop: ShardLoop, memory: any CacheMemory, storeLimit: Int) {
@@ -109,32 +108,28 @@ final class LoopMemory {
     // MARK: Figures
 
     func fetched(_ result: Result<MemoryEntry?, MemoryError>, _ time: Interval) {
-        figures.fetches += 1
-        if case .failure = result { figures.fetchFailures += 1 }
-        loop.context.metrics.cache.memory.fetchTime.observe(time.nanoseconds)
+        counts.fetches += 1
+        if case .failure = result { counts.fetchFailures += 1 }
+        loop.context.metrics.cache.fetchTime.observe(time.nanoseconds)
     }
 
     func stored(_ failure: WriteBackQueue.Failure?, _ time: Interval) {
-        if failure == nil { figures.writes += 1 } else { figures.writeFailures += 1 }
-        loop.context.metrics.cache.memory.writeTime.observe(time.nanoseconds)
+        if failure == nil { counts.writes += 1 } else { counts.writeFailures += 1 }
+        loop.context.metrics.cache.storeTime.observe(time.nanoseconds)
     }
 
-    func note(_ now: Instant) {
-        figures.dirtyEntries = 0
-        figures.dirtyBytes = 0
-        figures.dirtyAge = 0
-        figures.quarantined = 0
+    func figures(_ now: Instant) -> CacheStatistics.Memory {
+        var figures = counts
         for case .some(let found) in shards {
             guard isCurrent(found), let store = state(found.shard)?.store else { continue }
-            figures.dirtyEntries += UInt64(store.dirtyCount)
+            figures.dirtyKeys += UInt64(store.dirtyCount)
             figures.dirtyBytes += UInt64(store.dirtyBytes)
-            figures.quarantined += UInt64(found.queue.quarantinedCount)
+            figures.quarantinedKeys += UInt64(found.queue.quarantinedCount)
             if let oldest = found.queue.oldest() {
                 figures.dirtyAge = max(figures.dirtyAge, now.since(oldest).milliseconds)
             }
         }
-        let figures = figures
-        loop.context.memoryFigures.withLock { $0[loop.index] = figures }
+        return figures
     }
 }
 
@@ -149,29 +144,5 @@ extension ShardLoop {
                 body(found)
             }
         )
-    }
-}
-
-/// Of one loop; counts since the start, and what is now.
-struct MemoryFigures: Sendable {
-    var writes: UInt64 = 0
-    var writeFailures: UInt64 = 0
-    var fetches: UInt64 = 0
-    var fetchFailures: UInt64 = 0
-    var dirtyEntries: UInt64 = 0
-    var dirtyBytes: UInt64 = 0
-    /// Milliseconds.
-    var dirtyAge: UInt64 = 0
-    var quarantined: UInt64 = 0
-
-    mutating func add(_ other: MemoryFigures) {
-        writes += other.writes
-        writeFailures += other.writeFailures
-        fetches += other.fetches
-        fetchFailures += other.fetchFailures
-        dirtyEntries += other.dirtyEntries
-        dirtyBytes += other.dirtyBytes
-        dirtyAge = max(dirtyAge, other.dirtyAge)
-        quarantined += other.quarantined
     }
 }

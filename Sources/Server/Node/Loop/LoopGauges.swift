@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
+import CacheCore
 import LockCore
 import Primitives
 import QueueCore
@@ -6,99 +8,64 @@ import Replica
 import Storage
 import Telemetry
 
-/// One loop's share of the node's gauges and counters, published a few times a second as differences, so that several
-/// loops add up.
+/// Publishes one loop's share of the node's metrics a few times a second, as differences, so that the loops add up.
 struct LoopGauges {
-    private struct Totals {
-        var sessions = 0
-        var objects = 0
-        var waiters = 0
-        var queues = 0
-        var messages = 0
-        var consumers = 0
-        var receives = 0
-        var bodyBytes = 0
-        var statistics = ReplicaStatistics()
-    }
-
     static let interval = Interval.milliseconds(250)
 
-    private var cache = CachePublishing()
-    private var last = Totals()
+    /// This is what the loop has contributed to each metric so far.
+    private var shares: [ObjectIdentifier: Int] = [:]
+    private var lastCache = CacheStatistics()
     private var next = Instant.zero
 
     mutating func publish(_ loop: ShardLoop) {
         let now = NodeClock.now()
         guard now >= next else { return }
         next = now + Self.interval
-        let totals = Self.totals(loop)
         let metrics = loop.context.metrics
-        metrics.locks.sessions.add(totals.sessions - last.sessions)
-        metrics.locks.objects.add(totals.objects - last.objects)
-        metrics.locks.waiters.add(totals.waiters - last.waiters)
-        metrics.queues.queues.add(totals.queues - last.queues)
-        metrics.queues.messages.add(totals.messages - last.messages)
-        metrics.queues.consumers.add(totals.consumers - last.consumers)
-        metrics.queues.waiters.add(totals.receives - last.receives)
-        metrics.queues.segmentBytes.add(totals.bodyBytes - last.bodyBytes)
-        metrics.raft.proposals.increment(by: totals.statistics.proposals - last.statistics.proposals)
-        metrics.raft.proposalsRefused.increment(by: totals.statistics.refusals - last.statistics.refusals)
-        metrics.raft.readRounds.increment(by: totals.statistics.reads - last.statistics.reads)
-        metrics.raft.committed.increment(by: totals.statistics.applied - last.statistics.applied)
-        last = totals
-        CachePublishing.note(loop)
-        if loop.index == 0 {
-            cache.publish(loop)
-            let segments = loop.context.writer.board.current.segments
-            metrics.wal.segments.set(segments)
-            metrics.wal.segmentBytes.set(segments * loop.context.segmentBytes)
+        publish(loop.hosted.compactMap { $0 }, to: metrics)
+        loop.cache?.shareFigures(now)
+        guard loop.index == 0 else { return }
+        let segments = loop.context.writer.board.current.segments
+        metrics.wal.segments.set(segments)
+        metrics.wal.segmentBytes.set(segments * loop.context.segmentBytes)
+        if let cache = loop.cache?.statistics {
+            for figure in metrics.cache.figures { figure.publish(cache, after: lastCache) }
+            lastCache = cache
+        }
+        if let state = loop.memory?.memory.state {
+            set(metrics.cache.losses, [Int(clamping: state.counts.losses)])
+            metrics.cache.connected.set(state.isConnected ? 1 : 0)
         }
     }
 
-    /// Sessions and locks are counted where they are led, statistics everywhere.
-    private static func totals(_ loop: ShardLoop) -> Totals {
-        var totals = Totals()
-        for case .some(let hosted) in loop.hosted {
-            let statistics = hosted.replica.statistics
-            totals.statistics.proposals += statistics.proposals
-            totals.statistics.refusals += statistics.refusals
-            totals.statistics.reads += statistics.reads
-            totals.statistics.applied += statistics.applied
-            totals.bodyBytes += Int(clamping: hosted.bodies.manifest.fileBytes)
-            let counted = hosted.replica.state.queues.totals
-            defer { hosted.queueTotals = counted }
+    /// Sessions, locks and queues are counted where they are led, and the work of Raft everywhere.
+    private mutating func publish(_ all: [HostedReplica], to metrics: SynclineMetrics) {
+        set(metrics.raft.proposals, all.map(\.replica.statistics.proposals))
+        set(metrics.raft.proposalsRefused, all.map(\.replica.statistics.refusals))
+        set(metrics.raft.readRounds, all.map(\.replica.statistics.reads))
+        set(metrics.raft.committed, all.map(\.replica.statistics.applied))
+        set(metrics.queues.segmentBytes, all.map { Int(clamping: $0.bodies.manifest.fileBytes) })
+        let led = all.filter(\.replica.isReadyLeader)
+        set(metrics.queues.queues, led.map(\.replica.state.queues.queueCount))
+        set(metrics.queues.messages, led.map(\.replica.state.queues.messageCount))
+        set(metrics.queues.consumers, led.map(\.replica.state.queues.consumerCount))
+        set(metrics.queues.waiters, led.map(\.replica.state.queues.waiterCount))
+        set(metrics.locks.sessions, led.map(\.replica.state.locks.sessionCount))
+        set(metrics.locks.objects, led.map(\.replica.state.locks.objectCount))
+        set(metrics.locks.waiters, led.map(\.replica.state.locks.waiterCount))
+        for hosted in all {
+            let before = exchange(&hosted.queueTotals, with: hosted.replica.state.queues.totals)
             guard hosted.replica.isReadyLeader else { continue }
-            loop.context.metrics.queues.count(from: hosted.queueTotals, to: counted)
-            totals.queues += hosted.replica.state.queues.queueCount
-            totals.messages += hosted.replica.state.queues.messageCount
-            totals.consumers += hosted.replica.state.queues.consumerCount
-            totals.receives += hosted.replica.state.queues.waiterCount
-            totals.sessions += hosted.replica.state.locks.sessionCount
-            totals.objects += hosted.replica.state.locks.objectCount
-            totals.waiters += hosted.replica.state.locks.waiterCount
+            for figure in metrics.queues.totals { figure.publish(hosted.queueTotals, after: before) }
         }
-        return totals
     }
-}
 
-extension QueueMetrics {
-    /// What has been counted since the last time. The state's counts never fall, but a snapshot may skip some.
-    fileprivate func count(from old: QueueTotals, to new: QueueTotals) {
-        func add(_ counter: Counter, _ path: KeyPath<QueueTotals, UInt64>) {
-            counter.increment(by: Int(clamping: new[keyPath: path] - min(old[keyPath: path], new[keyPath: path])))
-        }
-        add(published, \.published)
-        add(duplicates, \.duplicates)
-        add(rejected, \.rejected)
-        add(delivered, \.delivered)
-        add(acked, \.acked)
-        add(nacked, \.nacked)
-        add(returned, \.returned)
-        add(leasesExpired, \.leasesExpired)
-        add(deadLettered, \.deadLettered)
-        add(redriven, \.redriven)
-        add(expired, \.expired)
-        add(purged, \.purged)
-        add(dropped, \.dropped)
+    private mutating func set(_ gauge: Gauge, _ parts: [Int]) { gauge.add(change(of: gauge, parts)) }
+
+    private mutating func set(_ counter: Counter, _ parts: [Int]) { counter.increment(by: change(of: counter, parts)) }
+
+    private mutating func change(of metric: AnyObject, _ parts: [Int]) -> Int {
+        let share = parts.reduce(0, +)
+        return share - (shares.updateValue(share, forKey: ObjectIdentifier(metric)) ?? 0)
     }
 }

@@ -28,10 +28,6 @@ package final class NodeContext: @unchecked Sendable {
     let segmentBytes: Int
     /// With more segments than this the shards that hold the oldest one are snapshotted.
     let maxSegments = 8
-    /// Counts of the loops' caches and homes, for whoever asks on another loop.
-    let cacheCounts = Mutex<[LoopCacheCounts]>([])
-    let homeStatistics = Mutex<[HomeStatistics]>([])
-    let memoryFigures = Mutex<[MemoryFigures]>([])
     private let pool: NIOThreadPool
     /// Another thread, so that whoever reads an old message does not wait for a snapshot to be written.
     private let readers: NIOThreadPool

@@ -23,6 +23,8 @@ package final class ShardLoop: @unchecked Sendable {
     let index: Int
     let context: NodeContext
     let mailbox = Mailbox()
+    /// Other loops read this to sum up the node's statistics.
+    let cacheFigures = Mutex(LoopCacheFigures())
     let log: Logger
 
     /// By shard number; nil for shards of other loops or other nodes.

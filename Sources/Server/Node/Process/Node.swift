@@ -135,8 +135,6 @@ struct Node: Sendable {
                 cache.stripe(key.hash).requestor.withLock { $0.putBack(key, found.data) }
             }
         }
-        context.cacheCounts.withLock { $0 = Array(repeating: LoopCacheCounts(), count: context.loops.count) }
-        context.homeStatistics.withLock { $0 = Array(repeating: HomeStatistics(), count: context.loops.count) }
         for loop in context.loops {
             try await loop.loop.submit {
                 let door = LoopCache(loop: loop, cache: cache)
@@ -170,7 +168,6 @@ struct Node: Sendable {
         ) { [unowned context] loss in
             for loop in context.loops { loop.post(.perform { $0.memory?.lost(loss) }) }
         }
-        context.memoryFigures.withLock { $0 = Array(repeating: MemoryFigures(), count: context.loops.count) }
         let storeLimit = settings.cacheStoreBytes / max(1, context.map.placement.count)
         for loop in context.loops {
             try await loop.loop.submit {
@@ -361,7 +358,7 @@ struct Node: Sendable {
             ) { context.port(on: $0) },
             administration: administrator,
             observer: GatewayMetricsObserver(metrics: metrics.gateway)
-        ) { metrics.registry.prometheusText() }
+        ) { [registry = MetricsRegistry(metrics)] in registry.prometheusText() }
     }
 
     /// Opens the ports for peers and clients.

@@ -88,7 +88,7 @@ struct NodeStore {
         }
         let (journal, replay) = try CacheJournal.open(
             directory,
-            metrics: metrics.cache.journal,
+            metrics: metrics.cache,
             logger: logger,
             onFailure: onFailure
         )
