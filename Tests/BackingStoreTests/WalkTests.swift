@@ -1,5 +1,5 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import CacheCore
 import Primitives
 import Testing
@@ -52,7 +52,7 @@ struct WalkTests {
         #expect(await memory.scan(ShardID(1), nil, .max).map(\.keys.count) == .success(700))
     }
 
-    @Test("keys are counted for many shards in one walk")
+    @Test("a walk finds the keys of its own shard and no others")
     func count() async throws {
         let redis = try await RedisProcess.start()
         let memory = try await filled(redis)

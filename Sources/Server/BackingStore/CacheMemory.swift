@@ -2,60 +2,6 @@
 package import CacheCore
 package import Primitives
 
-/// What lies below the cache: where the values of clean lines are. Only the home of a shard writes here.
-///
-/// May be called from any thread. A completion comes exactly once, on the memory's own event loop, never before the
-/// call has returned.
-///
-/// A home has at most one write of a key under way: a deletion is physical and leaves no version behind that an older
-/// write, still under way, could be told by.
-package protocol CacheMemory: Sendable {
-    /// From now on writes of older epochs fail. A new home does this before its first read. Harmless to repeat.
-    func raiseFence(
-        _ shard: ShardID,
-        epoch: UInt64,
-        completion: @escaping @Sendable (Result<MemoryFence, MemoryError>) -> Void
-    )
-
-    /// Nil: the key is absent.
-    func fetch(
-        _ shard: ShardID,
-        _ key: CacheKey,
-        completion: @escaping @Sendable (Result<MemoryEntry?, MemoryError>) -> Void
-    )
-
-    /// One result for each write, in their order. Success: the memory has this version of the key, or a later one.
-    func store(
-        _ shard: ShardID,
-        epoch: UInt64,
-        _ writes: [MemoryWrite],
-        completion: @escaping @Sendable ([Result<Void, MemoryError>]) -> Void
-    )
-
-    /// Some of the shard's keys, about `count`; a key may come twice. All that were there throughout have come when
-    /// `MemoryPage.next` is nil.
-    /// - Parameter cursor: nil begins.
-    func scan(
-        _ shard: ShardID,
-        cursor: MemoryCursor?,
-        count: Int,
-        completion: @escaping @Sendable (Result<MemoryPage, MemoryError>) -> Void
-    )
-
-    /// How many keys each shard has. Exact when nothing changes meanwhile. Visits every key, once for all shards.
-    func count(_ shards: [ShardID], completion: @escaping @Sendable (Result<[UInt64], MemoryError>) -> Void)
-
-    /// Deletes the shard's keys with versions up to `through`; how many there were. After a failure some may be gone.
-    func removeAll(
-        _ shard: ShardID,
-        epoch: UInt64,
-        through: CacheVersion,
-        completion: @escaping @Sendable (Result<UInt64, MemoryError>) -> Void
-    )
-
-    var state: MemoryState { get }
-}
-
 package struct MemoryEntry: Sendable, Equatable {
     package var value: [UInt8]
     package var version: CacheVersion

@@ -8,7 +8,7 @@ package enum MemoryError: Error, Sendable, Equatable {
     case busy(reason: String)
     /// A later home has raised the fence; nothing was done.
     case fenced(by: UInt64)
-    /// The fence of this epoch is not there: the memory lost its data. Nothing was done; raise the fence anew.
+    /// The fence of this epoch is not there: the backing store lost its data. Nothing was done; raise the fence anew.
     case lost
     case outOfMemory
     /// The server is a replica. The connection is given up: the address may lead to the master by now.
@@ -16,10 +16,12 @@ package enum MemoryError: Error, Sendable, Equatable {
     case loading
     /// MISCONF: the server cannot save and is set to refuse writes then.
     case misconfigured
-    /// Any other refusal, or an answer that makes no sense.
+    /// Any other refusal, or an answer of an unexpected form.
     case refused(text: String)
     /// The key or value is longer than `CacheLimits` allows.
     case tooLarge
+
+    static let stopped = MemoryError.down(reason: "the node is shutting down")
 
     /// - Parameter reply: the text of an error reply, its code first.
     init(reply: String) {
@@ -50,11 +52,11 @@ extension MemoryError: CustomStringConvertible {
         switch self {
         case .down(let reason), .busy(let reason): reason
         case .fenced(let epoch): "epoch \(epoch) has taken over"
-        case .lost: "the memory has lost its data"
-        case .outOfMemory: "the memory is full (OOM)"
-        case .readOnly: "the memory is a read-only replica (READONLY)"
-        case .loading: "the memory is loading its data (LOADING)"
-        case .misconfigured: "the memory cannot save its data and refuses writes (MISCONF)"
+        case .lost: "the backing store has lost its data"
+        case .outOfMemory: "the backing store is full (OOM)"
+        case .readOnly: "the backing store is a read-only replica (READONLY)"
+        case .loading: "the backing store is loading its data (LOADING)"
+        case .misconfigured: "the backing store cannot save its data and refuses writes (MISCONF)"
         case .refused(let text): text
         case .tooLarge: "the key or value is too long"
         }

@@ -32,7 +32,7 @@ package struct MemoryState: Sendable, Equatable {
     package var runID: String?
     package var lastError: String?
     package var servers: [Server]
-    package var counts: MemoryCounts
+    package var counts = MemoryCounts()
 }
 
 /// Since the start, and what is under way.

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package import CacheCore
+import Glibc
 package import Logging
 package import NIOCore
 import NIOSSL
 package import Primitives
 
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
+/// Redis as the cache's backing store, either one server or a Redis Cluster. Each node has one. It connects when it is
+/// made and reconnects whenever it must, until it is stopped.
+///
+/// Any thread may call it. Each completion is called exactly once, on the store's own event loop, and never before the
+/// call has returned.
+///
+/// Only the home of a shard writes here, and it has at most one write of a key under way. A deletion is physical and
+/// leaves no version behind by which an older write could be recognised.
+package final class RedisMemory: Sendable {
+    package typealias Completion<Value> = @Sendable (Result<Value, MemoryError>) -> Void
 
-/// Redis as the memory of the cache: one server or a Redis Cluster. One for each node; its connections live on one
-/// event loop. Begins to connect when it is made and connects again whenever it must, until it is stopped.
-package final class RedisMemory: CacheMemory {
     struct Settings: Sendable {
         let address: RedisAddress
         let cluster: UInt64
@@ -67,80 +70,52 @@ package final class RedisMemory: CacheMemory {
 
     package var state: MemoryState { board.current }
 
-    /// Always by way of the loop's queue: so calls are carried out in their order, and no completion comes early.
-    private func onLoop(_ body: @escaping @Sendable (RedisClient?) -> Void) {
-        let client = client
-        eventLoop.execute { body(client.value) }
-    }
-
-    private static let stopped = MemoryError.down(reason: "the node is shutting down")
-
-    package func raiseFence(
-        _ shard: ShardID,
-        epoch: UInt64,
-        completion: @escaping @Sendable (Result<MemoryFence, MemoryError>) -> Void
+    /// Every call goes through the loop's queue, so that calls keep their order and no completion comes early.
+    private func onLoop<Value>(
+        _ completion: @escaping Completion<Value>,
+        _ body: @escaping @Sendable (RedisClient) -> Void
     ) {
-        onLoop { client in
-            guard let client else { return completion(.failure(Self.stopped)) }
-            client.raiseFence(shard, epoch: epoch, completion: completion)
+        eventLoop.execute { [client] in
+            if let client = client.value { body(client) } else { completion(.failure(.stopped)) }
         }
     }
 
-    package func fetch(
-        _ shard: ShardID,
-        _ key: CacheKey,
-        completion: @escaping @Sendable (Result<MemoryEntry?, MemoryError>) -> Void
-    ) {
-        onLoop { client in
-            guard let client else { return completion(.failure(Self.stopped)) }
-            client.fetch(shard, key, completion: completion)
-        }
+    /// Makes writes of older epochs fail. A new home does this before its first read, and may repeat it.
+    package func raiseFence(_ shard: ShardID, epoch: UInt64, completion: @escaping Completion<MemoryFence>) {
+        onLoop(completion) { $0.raiseFence(shard, epoch: epoch, completion: completion) }
     }
 
+    /// Answers nil if the key is absent.
+    package func fetch(_ shard: ShardID, _ key: CacheKey, completion: @escaping Completion<MemoryEntry?>) {
+        onLoop(completion) { $0.fetch(shard, key, completion: completion) }
+    }
+
+    /// Answers each write, in order. Success means that the store has this version of the key or a later one.
     package func store(
         _ shard: ShardID,
         epoch: UInt64,
         _ writes: [MemoryWrite],
         completion: @escaping @Sendable ([Result<Void, MemoryError>]) -> Void
     ) {
-        onLoop { client in
-            guard let client else { return completion(writes.map { _ in .failure(Self.stopped) }) }
-            client.store(shard, epoch: epoch, writes, completion: completion)
-        }
+        let failAll: Completion<Void> = { failure in completion(writes.map { _ in failure }) }
+        onLoop(failAll) { $0.store(shard, epoch: epoch, writes, completion: completion) }
     }
 
-    package func scan(
-        _ shard: ShardID,
-        cursor: MemoryCursor?,
-        count: Int,
-        completion: @escaping @Sendable (Result<MemoryPage, MemoryError>) -> Void
-    ) {
-        onLoop { client in
-            guard let client else { return completion(.failure(Self.stopped)) }
-            client.scan(shard, cursor: cursor, count: count, completion: completion)
-        }
+    /// Answers about `count` of the shard's keys, from the beginning if `cursor` is nil. A key may come twice. Every
+    /// key that existed throughout has come when the page's `next` is nil.
+    package func scan(_ shard: ShardID, cursor: MemoryCursor?, count: Int, completion: @escaping Completion<MemoryPage>)
+    {
+        onLoop(completion) { $0.scan(shard, cursor: cursor, count: count, completion: completion) }
     }
 
-    package func count(
-        _ shards: [ShardID],
-        completion: @escaping @Sendable (Result<[UInt64], MemoryError>) -> Void
-    ) {
-        onLoop { client in
-            guard let client else { return completion(.failure(Self.stopped)) }
-            client.count(shards, completion: completion)
-        }
-    }
-
+    /// Deletes the shard's keys with versions up to `through` and counts them. After a failure some may be gone.
     package func removeAll(
         _ shard: ShardID,
         epoch: UInt64,
         through: CacheVersion,
-        completion: @escaping @Sendable (Result<UInt64, MemoryError>) -> Void
+        completion: @escaping Completion<UInt64>
     ) {
-        onLoop { client in
-            guard let client else { return completion(.failure(Self.stopped)) }
-            client.removeAll(shard, epoch: epoch, through: through, completion: completion)
-        }
+        onLoop(completion) { $0.removeAll(shard, epoch: epoch, through: through, completion: completion) }
     }
 }
 
@@ -152,9 +127,9 @@ package enum RedisConfigurationError: Error, Sendable, Equatable, CustomStringCo
 
     package var description: String {
         switch self {
-        case .file(let path, let reason): "cannot use \(path): \(reason)"
-        case .certificateWithoutKey: "a certificate needs its key, and a key its certificate"
-        case .tls(let reason): "cannot set up TLS: \(reason)"
+        case .file(let path, let reason): "the file \(path) cannot be used: \(reason)"
+        case .certificateWithoutKey: "a certificate needs its key, and a key needs its certificate"
+        case .tls(let reason): "TLS cannot be set up: \(reason)"
         }
     }
 }

@@ -1,5 +1,5 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import CacheCore
 import ClientTestSupport
 import Logging
@@ -94,9 +94,18 @@ final class TestMemory: Sendable {
     }
 
     func count(_ shards: [ShardID]) async -> Result<[UInt64], MemoryError> {
-        await withCheckedContinuation { continuation in
-            memory.count(shards) { continuation.resume(returning: $0) }
+        var counts: [UInt64] = []
+        for shard in shards {
+            var (count, cursor): (UInt64, MemoryCursor?) = (0, nil)
+            repeat {
+                switch await scan(shard, cursor, 512) {
+                case .failure(let error): return .failure(error)
+                case .success(let page): (count, cursor) = (count + UInt64(page.keys.count), page.next)
+                }
+            } while cursor != nil
+            counts.append(count)
         }
+        return .success(counts)
     }
 
     func removeAll(_ shard: ShardID, _ epoch: UInt64, _ through: CacheVersion) async -> Result<UInt64, MemoryError> {

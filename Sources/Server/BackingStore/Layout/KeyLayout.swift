@@ -16,8 +16,6 @@ struct KeyLayout {
     /// For SCAN; the prefix has no character that means something in a pattern.
     func pattern(_ shard: ShardID) -> [UInt8] { keyPrefix(shard) + [UInt8(ascii: "*")] }
 
-    func patternOfAllShards() -> [UInt8] { prefix + Array("*}:k:*".utf8) }
-
     func slot(_ shard: ShardID) -> UInt16 { HashSlot.of("\(shard.rawValue)".utf8) }
 
     /// Nil: not one of the keys in this layout.

@@ -3,9 +3,7 @@
 /// FIPS 180-4. Redis names scripts by it; no secret depends on it.
 enum SHA1 {
     static func hexadecimal(_ text: String) -> String {
-        var bytes: [UInt8] = []
-        for word in digest(Array(text.utf8)) { Hexadecimal.append(UInt64(word), digits: 8, to: &bytes) }
-        return String(decoding: bytes, as: UTF8.self)
+        digest(Array(text.utf8)).map { Hexadecimal.text(UInt64($0), digits: 8) }.joined()
     }
 
     private static func digest(_ message: [UInt8]) -> [UInt32] {

@@ -29,33 +29,21 @@ enum StoredForm {
 
 /// The value of a shard's fence.
 struct StoredFence: Equatable, Comparable {
-    static let digits = 24
 
     var epoch: UInt64
     /// Counts the connections that a home has written the shard through. What a broken connection still carries may
     /// reach the server after it was written anew, even after it was deleted: the older generation stops it.
     var generation: UInt32
 
-    var bytes: [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(Self.digits)
-        Hexadecimal.append(epoch, digits: 16, to: &bytes)
-        Hexadecimal.append(UInt64(generation), digits: 8, to: &bytes)
-        return bytes
-    }
+    /// A fence is written like a version, so that the scripts compare both in the same way.
+    var bytes: [UInt8] { StoredForm.version(CacheVersion(index: epoch, minor: generation)) }
+}
 
-    init(epoch: UInt64, generation: UInt32) {
-        self.epoch = epoch
-        self.generation = generation
-    }
-
-    /// Nil: not written by a home.
+extension StoredFence {
+    /// Returns nil for bytes that no home has written.
     init?(_ stored: ByteBuffer) {
-        let bytes = stored.readableBytesView
-        guard bytes.count == Self.digits, let epoch = Hexadecimal.parse(bytes.prefix(16)),
-            let generation = Hexadecimal.parse(bytes.dropFirst(16))
-        else { return nil }
-        self.init(epoch: epoch, generation: UInt32(truncatingIfNeeded: generation))
+        guard let entry = StoredForm.entry(stored, remaining: nil), entry.value.isEmpty else { return nil }
+        self.init(epoch: entry.version.index, generation: entry.version.minor)
     }
 
     static func < (left: Self, right: Self) -> Bool {

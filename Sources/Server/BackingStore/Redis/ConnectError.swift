@@ -1,15 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import Glibc
 import NIOCore
 import NIOPosix
 import NIOSSL
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#elseif canImport(Darwin)
-    import Darwin
-#endif
 
 /// Errors of a connection in a few words.
 enum ConnectError {
@@ -19,9 +12,9 @@ enum ConnectError {
         case let error as NIOConnectionError:
             if let first = error.connectionErrors.first { return text(first.error) }
             return "no address was found for \(error.host)"
-        case ChannelError.connectTimeout: return "no connection in time"
-        case NIOSSLError.handshakeFailed(let cause): return "TLS: \(cause)"
-        case let error as NIOSSLExtraError: return "TLS: \(error)"
+        case ChannelError.connectTimeout: return "the connection timed out"
+        case NIOSSLError.handshakeFailed(let cause): return "TLS failed: \(cause)"
+        case let error as NIOSSLExtraError: return "TLS failed: \(error)"
         default: return "\(error)"
         }
     }

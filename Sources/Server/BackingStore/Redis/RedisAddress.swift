@@ -44,12 +44,12 @@ package enum RedisAddressError: Error, Sendable, Equatable, CustomStringConverti
         case .scheme(let text):
             "'\(text)' is not redis://, rediss://, redis+cluster:// or rediss+cluster:// with an address after it"
         case .noHost: "the address has no host"
-        case .severalHosts: "several hosts are a Redis Cluster: redis+cluster://"
-        case .port(let text): "'\(text)' is not a port, 1 to 65535"
-        case .brackets(let text): "'\(text)' is not a host; an IPv6 address stands in brackets"
+        case .severalHosts: "only a Redis Cluster has several hosts: use redis+cluster://"
+        case .port(let text): "'\(text)' is not a port from 1 to 65535"
+        case .brackets(let text): "'\(text)' is not a host; write an IPv6 address in brackets"
         case .noPassword: "user and password are written user:password@, or :password@ for the default user"
         case .percent(let text): "'\(text)' is not percent-encoded UTF-8"
-        case .database(let text): "database '\(text)': only 0 is supported"
+        case .database(let text): "database '\(text)' is not supported; use database 0"
         case .parameters: "the address takes no parameters and no fragment"
         }
     }

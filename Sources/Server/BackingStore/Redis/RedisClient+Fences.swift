@@ -21,17 +21,8 @@ struct RaisedFence {
 extension RedisClient {
     // MARK: Raising
 
-    func raiseFence(
-        _ shard: ShardID,
-        epoch: UInt64,
-        completion: @escaping (Result<MemoryFence, MemoryError>) -> Void
-    ) {
-        submit(.raise(shard, epoch: epoch)) { outcome in
-            switch outcome {
-            case .failed(let error): completion(.failure(error))
-            case .answered(let reply, let source): completion(self.raised(shard, epoch, reply, source))
-            }
-        }
+    func raiseFence(_ shard: ShardID, epoch: UInt64, completion: @escaping Completion<MemoryFence>) {
+        call(.raise(shard, epoch: epoch), completion) { self.raised(shard, epoch, $0, $1) }
     }
 
     private func raised(
@@ -96,12 +87,12 @@ extension RedisClient {
         // Who may not ask for INFO sees at least whether the server answers.
         submit(connection.info.runID == nil ? .ping : .info, to: server, isInternal: true) { outcome in
             self.openChecks -= 1
-            if case .answered(let reply, _) = outcome, connection.info.runID != nil { connection.learn(reply) }
+            if case .success(let (reply, _)) = outcome, connection.info.runID != nil { connection.learn(reply) }
         }
         for shard in shards {
             submit(.check(shard), to: server, isInternal: true) { outcome in
                 self.openChecks -= 1
-                guard case .answered(let reply, let source) = outcome else { return }
+                guard case .success(let (reply, source)) = outcome else { return }
                 switch reply {
                 case .null: self.observe(shard, nil, source)
                 case .bulk(let bytes):

@@ -40,9 +40,9 @@ extension RedisClient {
         submit(.slots, to: server, isInternal: true) { outcome in
             self.isAskingSlots = false
             switch outcome {
-            case .answered(let reply, _):
+            case .success(let (reply, _)):
                 if let map = SlotMap(reply, asked: server.host) { self.adopt(map) }
-            case .failed(let error): server.note(error: "CLUSTER SLOTS: \(error)")
+            case .failure(let error): server.note(error: "CLUSTER SLOTS failed: \(error)")
             }
             self.publish()
         }

@@ -15,17 +15,17 @@ extension RedisClient {
             // The key first: if the fence stands afterwards, it stood when the key was read.
             step(.fetch(shard, key, alone: true), of: request) { value, _ in
                 self.step(.check(shard), of: request) { fence, source in
-                    request.finish(.answered(.array([fence] + (value.elements ?? []).dropFirst()), source))
+                    request.finish(.success((.array([fence] + (value.elements ?? []).dropFirst()), source)))
                 }
             }
         case .store(let shard, let epoch, let write): splitWrite(request, shard, epoch, write)
         case .remove(let shard, let epoch, let through, let keys):
             let writes = keys.map { MemoryWrite(key: $0, version: through, value: nil) }
             store(shard, epoch: epoch, writes) { results in
-                for case .failure(let error) in results { return request.finish(.failed(error)) }
+                for case .failure(let error) in results { return request.finish(.failure(error)) }
                 self.step(.remove(shard, epoch: epoch, through: through, []), of: request) { fence, source in
-                    guard Self.stands(fence) else { return request.finish(.answered(fence, source)) }
-                    request.finish(.answered(.array([.simple("DONE"), .integer(Int64(keys.count))]), source))
+                    guard Self.stands(fence) else { return request.finish(.success((fence, source))) }
+                    request.finish(.success((.array([.simple("DONE"), .integer(Int64(keys.count))]), source)))
                 }
             }
         case .raise, .check, .claim, .replace, .scan, .slots, .info, .ping: repeatLater(request, reason, nil)
@@ -41,15 +41,15 @@ extension RedisClient {
         // No version, and never the same twice.
         let mark = write.value == nil ? "" : "claim:" + Hexadecimal.text(.random(in: .min ... .max), digits: 16)
         step(.claim(shard, write.key, mark: mark), of: request) { claimed, source in
-            guard case .bulk(let held) = claimed else { return request.finish(.answered(claimed, source)) }
+            guard case .bulk(let held) = claimed else { return request.finish(.success((claimed, source))) }
             // Without keys it only looks at the fence, and makes late writes of earlier connections fail.
             self.step(.remove(shard, epoch: epoch, through: .zero, []), of: request) { fence, source in
-                guard Self.stands(fence) else { return request.finish(.answered(fence, source)) }
+                guard Self.stands(fence) else { return request.finish(.success((fence, source))) }
                 self.step(.replace(shard, held: held, write), of: request) { reply, _ in
                     guard reply.elements?.first?.string != "STALE" else {
                         return self.repeatLater(request, "the key was changed at the same time", nil)
                     }
-                    request.finish(.answered(reply, source))
+                    request.finish(.success((reply, source)))
                 }
             }
         }
@@ -65,8 +65,8 @@ extension RedisClient {
         guard !request.isDone else { return }
         submit(command) { outcome in
             switch outcome {
-            case .failed: request.finish(outcome)
-            case .answered(let reply, let source): next(reply, source)
+            case .failure: request.finish(outcome)
+            case .success(let (reply, source)): next(reply, source)
             }
         }
     }

@@ -7,18 +7,9 @@ import RESP
 extension RedisClient {
     // MARK: Reading
 
-    func fetch(
-        _ shard: ShardID,
-        _ key: CacheKey,
-        completion: @escaping (Result<MemoryEntry?, MemoryError>) -> Void
-    ) {
+    func fetch(_ shard: ShardID, _ key: CacheKey, completion: @escaping Completion<MemoryEntry?>) {
         guard key.bytes.count <= CacheLimits.keyBytes else { return completion(.failure(.tooLarge)) }
-        submit(.fetch(shard, key, alone: false)) { outcome in
-            switch outcome {
-            case .failed(let error): completion(.failure(error))
-            case .answered(let reply, let source): completion(self.fetched(shard, reply, source))
-            }
-        }
+        call(.fetch(shard, key, alone: false), completion) { self.fetched(shard, $0, $1) }
     }
 
     private func fetched(
@@ -34,7 +25,7 @@ extension RedisClient {
         case .null: break
         case .bulk(let bytes):
             stored = StoredFence(bytes)
-            if stored == nil { return .failure(.refused(text: "the fence of shard \(shard) is not one of Syncline")) }
+            if stored == nil { return .failure(.refused(text: "the fence of shard \(shard) is not Syncline's")) }
         default: return .failure(.unexpected(reply))
         }
         observe(shard, stored?.epoch, source)
@@ -47,7 +38,7 @@ extension RedisClient {
         case .null: return .success(nil)
         case .bulk(let bytes):
             let entry = StoredForm.entry(bytes, remaining: remaining < 0 ? nil : UInt64(remaining))
-            return entry.map { .success($0) } ?? .failure(.refused(text: "the value is not one of Syncline"))
+            return entry.map { .success($0) } ?? .failure(.refused(text: "the value is not Syncline's"))
         default: return .failure(.unexpected(reply))
         }
     }
@@ -69,11 +60,7 @@ extension RedisClient {
                 continue
             }
             submit(.store(shard, epoch: epoch, write)) { outcome in
-                switch outcome {
-                case .failed(let error): batch.set(index, .failure(error))
-                case .answered(let reply, let source):
-                    batch.set(index, self.written(shard, epoch, reply, source).map { _ in () })
-                }
+                batch.set(index, outcome.flatMap { self.written(shard, epoch, $0.reply, $0.source) }.map { _ in () })
             }
         }
     }
@@ -129,6 +116,6 @@ private final class Batch {
 extension MemoryError {
     /// A reply of a type or form that the command does not have.
     static func unexpected(_ reply: RESPValue) -> MemoryError {
-        .refused(text: "an answer that makes no sense: \(String("\(reply)".prefix(200)))")
+        .refused(text: "Redis sent an unexpected answer: \(String("\(reply)".prefix(200)))")
     }
 }

@@ -8,6 +8,8 @@ import RESP
 /// All servers of one Redis, single or cluster: sends each command where its shard is, and again where it was told to.
 /// Confined to its event loop.
 final class RedisClient {
+    typealias Completion<Value> = (Result<Value, MemoryError>) -> Void
+
     static let redirectLimit = 8
 
     let address: RedisAddress
@@ -61,10 +63,9 @@ final class RedisClient {
 
     func stop() {
         isStopped = true
-        let reason = "the node is shutting down"
         for timer in [heartbeat, deadlineTimer, slotsTimer] { timer?.cancel() }
-        for server in orderedServers { server.stop(reason) }
-        for request in open { request.finish(.failed(.down(reason: reason))) }
+        for server in orderedServers { server.stop("\(MemoryError.stopped)") }
+        for request in open { request.finish(.failure(.stopped)) }
         open.removeAll()
         publish()
         servers = [:]
@@ -130,24 +131,34 @@ final class RedisClient {
             if !isInternal {
                 board.count {
                     $0.inFlight -= 1
-                    if case .failed = outcome { $0.failures += 1 }
+                    if case .failure = outcome { $0.failures += 1 }
                 }
             }
             completion(outcome)
         }
-        guard !isStopped else { return request.finish(.failed(.down(reason: "the node is shutting down"))) }
+        guard !isStopped else { return request.finish(.failure(.stopped)) }
         open.append(request)
         watchDeadlines()
         dispatch(request, to: server)
+    }
+
+    /// Sends a command and answers with what `read` makes of its reply.
+    func call<Value>(
+        _ command: RedisRequest.Command,
+        to server: RedisServer? = nil,
+        _ completion: @escaping Completion<Value>,
+        read: @escaping (RESPValue, RedisRequest.Source) -> Result<Value, MemoryError>
+    ) {
+        submit(command, to: server) { completion($0.flatMap { read($0.reply, $0.source) }) }
     }
 
     private func dispatch(_ request: RedisRequest, to fixed: RedisServer?) {
         guard let server = fixed ?? request.shard.flatMap({ self.server(of: $0) }) else {
             askSlots()
             let cause = lastError.map { ": \($0)" } ?? ""
-            return request.finish(.failed(.down(reason: "no server is known for the shard\(cause)")))
+            return request.finish(.failure(.down(reason: "no server is known for the shard\(cause)")))
         }
-        if let error = server.admit(request) { return request.finish(.failed(error)) }
+        if let error = server.admit(request) { return request.finish(.failure(error)) }
         server.send(request, generation: generation(of: request, on: server))
     }
 
@@ -159,7 +170,7 @@ final class RedisClient {
         // Of a generation that the same home overtook while the command was on its way.
         case .array(let parts) where request.isGuarded && parts.first?.string == "STALE":
             repeatLater(request, "the connection was changed", nil)
-        default: request.finish(.answered(value, source))
+        default: request.finish(.success((value, source)))
         }
         while open.first?.isDone == true { open.removeFirst() }
     }
@@ -175,7 +186,7 @@ final class RedisClient {
         let error = MemoryError(reply: text)
         server.note(error: text)
         publish()
-        request.finish(.failed(error))
+        request.finish(.failure(error))
         if error == .readOnly { server.reconnect(text) }
     }
 
@@ -202,9 +213,9 @@ final class RedisClient {
     private func redirect(_ request: RedisRequest, _ text: String, to host: RedisAddress.Host) {
         request.redirects += 1
         board.count { $0.redirects += 1 }
-        guard request.redirects <= Self.redirectLimit else { return request.finish(.failed(.down(reason: text))) }
+        guard request.redirects <= Self.redirectLimit else { return request.finish(.failure(.down(reason: text))) }
         addServer(host)
-        guard let server = servers[host] else { return request.finish(.failed(.down(reason: text))) }
+        guard let server = servers[host] else { return request.finish(.failure(.down(reason: text))) }
         // A server just heard of needs a moment to be connected.
         guard server.connection != nil else { return repeatLater(request, text, server) }
         dispatch(request, to: server)
@@ -216,7 +227,7 @@ final class RedisClient {
         let delay = min(Interval.milliseconds(5) * (1 << min(request.repetitions, 6)), .milliseconds(200))
         request.repetitions += 1
         guard NIODeadline.now() + TimeAmount(delay) < request.deadline else {
-            return request.finish(.failed(.down(reason: reason)))
+            return request.finish(.failure(.down(reason: reason)))
         }
         eventLoop.assumeIsolated().scheduleTask(in: TimeAmount(delay)) {
             guard !request.isDone else { return }
@@ -250,7 +261,7 @@ final class RedisClient {
             let place = server.map { " from \($0.host)" } ?? ""
             // First the breaker: who is told of this failure may ask for the state.
             server?.timedOut()
-            first.finish(.failed(.down(reason: "no answer\(place) in \(configuration.commandTimeout)")))
+            first.finish(.failure(.down(reason: "there was no answer\(place) in \(configuration.commandTimeout)")))
         }
     }
 
@@ -266,8 +277,7 @@ final class RedisClient {
                 breaker: states.map(\.breaker).max() ?? .closed,
                 runID: address.isCluster ? nil : states.first?.runID,
                 lastError: states.lazy.compactMap(\.lastError).first,
-                servers: states,
-                counts: MemoryCounts()
+                servers: states
             )
         )
     }

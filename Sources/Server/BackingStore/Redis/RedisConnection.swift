@@ -112,7 +112,7 @@ final class RedisConnection: ChannelInboundHandler {
         }
         // In a cluster it is asked who has the slots, which replicas know too.
         if field("role") == "slave", !address.isCluster {
-            return close("the server is a replica; looking up the address again until it leads to a master")
+            return close("the server is a replica; the address is looked up again until it leads to a master")
         }
         info.runID = field("run_id")
         let wasReplica = field("master_replid2")?.contains { $0 != "0" } ?? false
@@ -163,7 +163,9 @@ final class RedisConnection: ChannelInboundHandler {
             while phase != .closed, let value = try parser.next() {
                 // Not an answer.
                 if case .push = value { continue }
-                guard let exchange = pending.popFirst() else { return close("an answer came to no command") }
+                guard let exchange = pending.popFirst() else {
+                    return close("the server sent an answer that no command asked for")
+                }
                 take(value, for: exchange)
             }
         } catch {
@@ -202,7 +204,7 @@ final class RedisConnection: ChannelInboundHandler {
         channel.close(promise: nil)
         server.disconnected(self, reason)
         for case .request(let request) in failed {
-            request.finish(.failed(.down(reason: "\(server.host): \(reason)")))
+            request.finish(.failure(.down(reason: "\(server.host): \(reason)")))
         }
     }
 }

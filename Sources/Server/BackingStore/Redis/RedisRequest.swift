@@ -28,15 +28,11 @@ final class RedisRequest {
     struct Source {
         let connection: RedisConnection.ID
         let dataID: String?
-        let host: RedisAddress.Host
         /// An exception made for this command: the shard is served by another.
         let isAsked: Bool
     }
 
-    enum Outcome {
-        case answered(RESPValue, Source)
-        case failed(MemoryError)
-    }
+    typealias Outcome = Result<(reply: RESPValue, source: Source), MemoryError>
 
     let command: Command
     let deadline: NIODeadline
@@ -143,10 +139,8 @@ extension RedisRequest {
             writer.bulk(held)
             encode(write, into: &writer)
         case .scan(let pattern, let position, let count):
-            writer.array(6)
-            for word in ["SCAN", "\(position)", "MATCH"] { writer.bulk(word) }
-            writer.bulk(pattern)
-            for word in ["COUNT", "\(count)"] { writer.bulk(word) }
+            let pattern = String(decoding: pattern, as: UTF8.self)
+            writer.command(["SCAN", "\(position)", "MATCH", pattern, "COUNT", "\(count)"])
         case .slots: writer.command(["CLUSTER", "SLOTS"])
         case .info: writer.command(["INFO"])
         case .ping: writer.command(["PING"])

@@ -55,7 +55,7 @@ final class RedisServer {
     /// Why a command may not go now; nil: it goes, and must be sent.
     func admit(_ request: RedisRequest) -> MemoryError? {
         guard let connection else {
-            return .down(reason: "not connected to \(host)\(lastError.map { ": \($0)" } ?? "")")
+            return .down(reason: "this node is not connected to \(host)\(lastError.map { ": \($0)" } ?? "")")
         }
         if request.isInternal { return nil }
         let configuration = client.configuration
@@ -66,7 +66,7 @@ final class RedisServer {
         guard connection.requests == 0 || connection.requestBytes + request.cost <= configuration.inFlightBytes else {
             return .busy(reason: "\(configuration.inFlightBytes) bytes are under way to \(host)")
         }
-        guard breaker.admits() else { return .down(reason: "\(host) does not answer; trying whether it does again") }
+        guard breaker.admits() else { return .down(reason: "\(host) has stopped answering and is being probed") }
         return nil
     }
 
@@ -85,7 +85,6 @@ final class RedisServer {
         let source = RedisRequest.Source(
             connection: connection.id,
             dataID: connection.info.dataID,
-            host: host,
             isAsked: request.isAsking
         )
         client.answered(request, value, self, source)
@@ -94,7 +93,7 @@ final class RedisServer {
     /// A command had no answer in time.
     func timedOut() {
         breaker.failed()
-        lastError = "no answer in \(client.configuration.commandTimeout)"
+        lastError = "there was no answer in \(client.configuration.commandTimeout)"
         if breaker.state == .open { current?.close("it did not answer in time, several times in succession") }
         client.publish()
     }
@@ -122,7 +121,7 @@ final class RedisServer {
                 case .success(let channel): self.begin(channel)
                 case .failure(let error):
                     guard case .connecting = self.dialling else { return }
-                    self.failed("cannot connect: \(ConnectError.text(error))")
+                    self.failed("the node cannot connect: \(ConnectError.text(error))")
                 }
             }
     }
@@ -170,7 +169,7 @@ final class RedisServer {
         lastError = nil
         loggedError = nil
         breaker.connected()
-        client.logger.info("connected to Redis", metadata: ["address": "\(host)"])
+        client.logger.info("the node connected to Redis", metadata: ["address": "\(host)"])
         if let policy = connection.info.evictionPolicy {
             client.logger.warning(
                 "Redis removes values when it is full, and they will read as absent; set maxmemory-policy noeviction",
@@ -193,7 +192,7 @@ final class RedisServer {
         lastError = reason
         if reason != loggedError {
             loggedError = reason
-            client.logger.warning("no connection to Redis", metadata: ["address": "\(host)", "reason": "\(reason)"])
+            client.logger.warning("Redis is not connected", metadata: ["address": "\(host)", "reason": "\(reason)"])
         }
         let delay = TimeAmount(backoff.next(&client.random))
         dialling = .waiting(

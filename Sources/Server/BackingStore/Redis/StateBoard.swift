@@ -3,20 +3,7 @@ import Synchronization
 
 /// What the event loop tells the other threads.
 final class StateBoard: Sendable {
-    private let state: Mutex<MemoryState>
-
-    init() {
-        state = Mutex(
-            MemoryState(
-                isConnected: false,
-                breaker: .closed,
-                runID: nil,
-                lastError: nil,
-                servers: [],
-                counts: MemoryCounts()
-            )
-        )
-    }
+    private let state = Mutex(MemoryState(isConnected: false, breaker: .closed, servers: []))
 
     var current: MemoryState { state.withLock { $0 } }
 

@@ -12,7 +12,7 @@ import Telemetry
 /// Confined to its loop, as `ShardLoop` is.
 final class LoopMemory {
     unowned let loop: ShardLoop
-    let memory: any CacheMemory
+    let memory: RedisMemory
     /// What the state of one shard may hold, so far as Redis has it.
     let storeLimit: Int
     let log: Logger
@@ -21,7 +21,7 @@ final class LoopMemory {
     private var counts = CacheStatistics.Memory()
     var walks = WalkPlaces()
 
-    init(loop: ShardLoop, memory: any CacheMemory, storeLimit: Int) {
+    init(loop: ShardLoop, memory: RedisMemory, storeLimit: Int) {
         self.loop = loop
         self.memory = memory
         self.storeLimit = storeLimit

@@ -1,5 +1,5 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import CacheCore
 import Logging
 import NIOCore
@@ -68,7 +68,7 @@ final class ShardMemory {
         queue = WriteBackQueue(seed: .random(in: .min ... .max))
     }
 
-    var memory: any CacheMemory { owner.memory }
+    var memory: RedisMemory { owner.memory }
 
     // MARK: The fence
 
