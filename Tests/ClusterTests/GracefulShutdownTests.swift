@@ -83,7 +83,7 @@ extension RealProcesses {
                 )
                 try second.start(peers: "n0=127.0.0.1:\(ports[1])")
                 #expect(try second.waitForEnd() == .exited(1))
-                #expect(second.log.contains("client-port: cannot listen"))
+                #expect(second.log.contains("client-port: the node cannot listen"))
                 #expect(!second.log.contains("\"level\":\"error\""), "\(second.log)")
             }
         }

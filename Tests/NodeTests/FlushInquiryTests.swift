@@ -25,7 +25,7 @@ struct FlushInquiryTests {
             answer(three, nil, late, nil)
                 == .failure(
                     .partly(
-                        reason: "4 lines were written back; no answer in time from node-1, node-3; "
+                        reason: "4 lines were written back; there was no answer in time from node-1, node-3; "
                             + "not all was written back in time by node-2 (4 lines)"
                     )
                 )

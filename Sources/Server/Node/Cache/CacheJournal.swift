@@ -2,7 +2,6 @@
 import CacheCore
 import Glibc
 import Logging
-import NIOCore
 import Primitives
 import Storage
 import Synchronization
@@ -18,12 +17,12 @@ final class CacheJournal: Sendable {
     /// A full disk is tried again after this.
     private static let patience = Interval.milliseconds(1_000)
 
-    private let ledger: SharedLedger
-    private let counts: JournalCounts
-    private let outstanding: OutstandingJournalWrites
+    private let ledger: Shared<JournalLedger>
+    private let counts: Shared<CacheStatistics.Journal>
+    private let outstanding = Outstanding<(writes: [JournalledWrite], stripe: CacheStripe, loop: ShardLoop)>()
     private let thread: JournalThread
     /// No write is taken before.
-    private let opensAt: Atomic<UInt64>
+    private let opensAt = Atomic<UInt64>(0)
 
     /// - Parameter onFailure: a write or sync failed: what is on disk is unknown, and the process ends.
     static func open(
@@ -32,20 +31,17 @@ final class CacheJournal: Sendable {
         logger: Logger,
         onFailure: @escaping @Sendable (StorageError) -> Never
     ) throws(StorageError) -> (journal: CacheJournal, replay: JournalReplay) {
-        let counts = JournalCounts()
+        let counts = Shared(CacheStatistics.Journal())
         var settings = JournalSettings { JournalRecord.clock(.now()).encoded() }
         settings.onSync = { nanoseconds, bytes in
             metrics.journalSyncTime.observe(nanoseconds)
-            counts.syncs.wrappingAdd(1, ordering: .relaxed)
-            counts.bytes.wrappingAdd(UInt64(bytes), ordering: .relaxed)
+            counts.withLock {
+                $0.syncs += 1
+                $0.writtenBytes += UInt64(bytes)
+            }
         }
         let (journal, recovery) = try Journal.open(directory, settings: settings)
-        if let torn = recovery.tornTail {
-            logger.notice(
-                "an incomplete record at the journal's end was cut; it had not been confirmed to anybody",
-                metadata: ["file": "\(torn.path)", "offset": "\(torn.offset)", "bytes": "\(torn.bytes)"]
-            )
-        }
+        recovery.tornTail?.report(in: "journal", to: logger)
         var replay = JournalReplay(now: .now())
         var ledger = JournalLedger()
         for segment in recovery.segments {
@@ -64,7 +60,7 @@ final class CacheJournal: Sendable {
         }
         if !replay.keys.isEmpty {
             logger.notice(
-                "values that this node had acknowledged by itself are put back, unless they were written over",
+                "the node restores the values that it alone had acknowledged, unless they were overwritten",
                 metadata: ["keys": "\(replay.keys.count)"]
             )
         }
@@ -74,16 +70,13 @@ final class CacheJournal: Sendable {
     private init(
         _ journal: sending Journal,
         _ ledger: JournalLedger,
-        _ counts: JournalCounts,
+        _ counts: Shared<CacheStatistics.Journal>,
         _ logger: Logger,
         _ onFailure: @escaping @Sendable (StorageError) -> Never
     ) {
         self.counts = counts
-        let shared = SharedLedger(ledger)
+        let shared = Shared(ledger)
         self.ledger = shared
-        opensAt = Atomic(0)
-        let outstanding = OutstandingJournalWrites()
-        self.outstanding = outstanding
         thread = JournalThread(
             journal,
             onRemoval: { segment, result in
@@ -94,11 +87,15 @@ final class CacheJournal: Sendable {
                     logger.warning("a file of the journal could not be removed", metadata: ["error": "\(error)"])
                 }
             },
-            completion: { number, result in
+            completion: { [outstanding] number, result in
+                let segment: UInt64?
                 switch result {
-                case .success(let segment): outstanding.completed(number, segment)
-                case .failure(.short): outstanding.completed(number, nil)
+                case .success(let written): segment = written
+                case .failure(.short): segment = nil
                 case .failure(let error): onFailure(error)
+                }
+                for (writes, stripe, loop) in outstanding.take(through: number) {
+                    loop.post(.perform { $0.cache?.journalled(writes, of: stripe, in: segment) })
                 }
             }
         )
@@ -123,14 +120,12 @@ final class CacheJournal: Sendable {
                 expiresAt: write.data.remaining.map { now &+ $0 }
             ).encoded()
         }
-        outstanding.add(OutstandingJournalWrites.Item(writes: writes, stripe: stripe, loop: loop)) {
-            thread.submit(bodies)
-        }
+        outstanding.add((writes, stripe, loop)) { thread.submit(bodies) }
     }
 
     /// The writes are on disk. - Parameter isOwed: what only this node may have of a key.
     func note(_ write: JournalledWrite, in segment: UInt64, isOwed: Bool) {
-        counts.records.wrappingAdd(1, ordering: .relaxed)
+        counts.withLock { $0.records += 1 }
         ledger.withLock {
             $0.note(write.key, write.data.version, in: segment, isOwed: isOwed, now: NodeClock.now())
         }
@@ -144,11 +139,7 @@ final class CacheJournal: Sendable {
 
     func settle(_ key: CacheKey, upTo version: CacheVersion, isStored: Bool) {
         guard ledger.withLock({ $0.settle(key, upTo: version) }) == .old else { return }
-        if isStored {
-            counts.restored.wrappingAdd(1, ordering: .relaxed)
-        } else {
-            counts.superseded.wrappingAdd(1, ordering: .relaxed)
-        }
+        counts.withLock { if isStored { $0.restored += 1 } else { $0.superseded += 1 } }
     }
 
     var wantsFlush: Bool { ledger.withLock { $0.wantsFlush } }
@@ -167,65 +158,21 @@ final class CacheJournal: Sendable {
     }
 
     var statistics: CacheStatistics.Journal {
-        var sum = CacheStatistics.Journal()
-        sum.records = counts.records.load(ordering: .relaxed)
-        sum.syncs = counts.syncs.load(ordering: .relaxed)
-        sum.writtenBytes = counts.bytes.load(ordering: .relaxed)
-        sum.restored = counts.restored.load(ordering: .relaxed)
-        sum.superseded = counts.superseded.load(ordering: .relaxed)
+        var sum = counts.withLock { $0 }
         sum.keys = UInt64(ledger.withLock { $0.keyCount })
         sum.bytes = UInt64(clamping: thread.bytes)
         return sum
     }
 }
 
-/// Used by the loops and by the journal's thread.
-private final class SharedLedger: Sendable {
-    private let ledger: Mutex<JournalLedger>
+/// A value that both the loops and the journal's thread use.
+private final class Shared<Value: Sendable>: Sendable {
+    private let value: Mutex<Value>
 
-    init(_ ledger: JournalLedger) { self.ledger = Mutex(ledger) }
+    init(_ value: Value) { self.value = Mutex(value) }
 
-    func withLock<Result: Sendable>(_ body: (inout JournalLedger) -> Result) -> Result {
-        ledger.withLock { value in body(&value) }
-    }
-}
-
-private final class JournalCounts: Sendable {
-    let records = Atomic<UInt64>(0)
-    let syncs = Atomic<UInt64>(0)
-    let bytes = Atomic<UInt64>(0)
-    let restored = Atomic<UInt64>(0)
-    let superseded = Atomic<UInt64>(0)
-}
-
-/// Whose writes have which number of the journal's thread.
-private final class OutstandingJournalWrites: Sendable {
-    struct Item: Sendable {
-        var writes: [JournalledWrite]
-        var stripe: CacheStripe
-        var loop: ShardLoop
-    }
-
-    private let items = Mutex(CircularBuffer<(number: UInt64, item: Item)>())
-
-    /// The number stands in the list before the thread can report it.
-    func add(_ item: Item, submit: () -> UInt64) {
-        items.withLock { list in list.append((submit(), item)) }
-    }
-
-    /// - Parameter segment: nil: they are not on disk, for want of room.
-    func completed(_ number: UInt64, _ segment: UInt64?) {
-        let done = items.withLock { list in
-            var done: [Item] = []
-            while let first = list.first, first.number <= number {
-                list.removeFirst()
-                done.append(first.item)
-            }
-            return done
-        }
-        for item in done {
-            item.loop.post(.perform { $0.cache?.journalled(item.writes, of: item.stripe, in: segment) })
-        }
+    func withLock<Result: Sendable>(_ body: (inout Value) -> Result) -> Result {
+        value.withLock { value in body(&value) }
     }
 }
 
@@ -236,10 +183,7 @@ extension JournalClock {
 
     /// What the node's clock and the wall clock show.
     static func now() -> JournalClock {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        let wall = UInt64(max(0, time.tv_sec)) * 1_000 + UInt64(max(0, time.tv_nsec)) / 1_000_000
-        return JournalClock(boot: boot, uptime: uptime, wall: wall)
+        JournalClock(boot: boot, uptime: uptime, wall: NodeClock.reading().wall / 1_000_000)
     }
 
     /// Empty where the kernel has no name for the machine's latest start.

@@ -16,16 +16,10 @@ extension LoopCache {
     func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void) {
         let context = loop.context
         let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
-        let ticket = nextTicket
-        nextTicket += 1
-        let others = context.map.members.map(\.id).filter { $0 != context.node }
+        let members = context.map.members.map(\.id)
         let (home, epoch) = cache.stripes[Int(shard.rawValue)].requestor.withLock { ($0.home, $0.epoch) }
-        var inspection = Inspection(
-            key: key,
-            deadline: NodeClock.now() + Self.inspectionTime,
-            waiting: Set(others),
-            found: [context.node: look(key)]
-        ) { found in
+        let deadline = NodeClock.now() + Self.inspectionTime
+        let poll = NodePolls<LineInspection>.Poll(waiting: Set(members), deadline: deadline) { found in
             let nodes = context.map.members.map { member in
                 NodeLine(
                     node: member.name,
@@ -38,11 +32,10 @@ extension LoopCache {
             let name = home.flatMap { context.map.name(of: $0) }
             completion(.success(LineReport(shard: shard, home: name, epoch: epoch.term, nodes: nodes)))
         }
-        if others.isEmpty { return inspection.completion(inspection.found) }
-        for node in others { loop.enqueue(.inspectLine(ticket: ticket << 16 | UInt64(loop.index), key), to: node) }
-        inspection.waiting = Set(others)
-        inspections[ticket] = inspection
+        let ticket = inspections.begin(poll, on: loop)
+        for node in members where node != context.node { loop.enqueue(.inspectLine(ticket: ticket, key), to: node) }
         loop.scheduleTurn()
+        inspections.note(look(key), ticket, from: context.node)?.end()
     }
 
     func look(_ key: CacheKey) -> LineInspection {
@@ -54,24 +47,6 @@ extension LoopCache {
                 version: slot.map { requestor.lines.version($0) },
                 leaseRemaining: requestor.leaseEnd > now ? requestor.leaseEnd.since(now).milliseconds : nil
             )
-        }
-    }
-
-    func inspected(_ ticket: UInt64, _ inspection: LineInspection, from node: NodeID) {
-        let number = ticket >> 16
-        guard inspections[number]?.waiting.remove(node) != nil else { return }
-        inspections[number]?.found[node] = inspection
-        guard inspections[number]?.waiting.isEmpty == true, let done = inspections.removeValue(forKey: number) else {
-            return
-        }
-        done.completion(done.found)
-    }
-
-    func expireInspections(_ now: Instant) {
-        guard !inspections.isEmpty else { return }
-        for (number, inspection) in inspections where inspection.deadline <= now {
-            inspections[number] = nil
-            inspection.completion(inspection.found)
         }
     }
 

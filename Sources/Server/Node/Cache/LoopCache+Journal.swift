@@ -29,7 +29,7 @@ extension LoopCache {
                     Unjournalled(version: write.data.version, token: write.token, result: write.result)
                 )
             } else {
-                let reason = "the disk is full, and the value has left this node's line before the write was confirmed"
+                let reason = "the disk is full, and the value left this node's line before the write was confirmed"
                 answer(write.token, .failed(.unknown(reason: reason)))
             }
         }
@@ -59,16 +59,12 @@ extension LoopCache {
     /// Due on each tick of the loop.
     func tickJournal(_ now: Instant) {
         if !unanswered.isEmpty {
-            let reason = "the node's disk has not confirmed the write in time"
+            let reason = "the node's disk did not confirm the write in time"
             for (token, deadline) in unanswered where deadline <= now {
                 answer(token, .failed(.unknown(reason: reason)))
             }
         }
-        if cache.journal.wantsFlush {
-            for stripe in cache.stripes where owner(stripe.shard) === loop {
-                step(stripe) { $0.flush(now: now, olderThan: .zero, into: &$1) }
-            }
-        }
+        if cache.journal.wantsFlush { flushOwnStripes() }
         if loop.index == 0 { cache.journal.removeUnneeded() }
     }
 }

@@ -153,7 +153,7 @@ extension LoopCache: CachePort {
         let left = max(deadline.since(NodeClock.now()), .milliseconds(1))
         loop.submit(.cache(.stored(key, version)), to: shard, timeout: left) { response in
             if case .cache(.done) = response { return completion(.answered(answer, version: version)) }
-            let reason = "the write is committed in the cluster, and Redis has not confirmed it in time"
+            let reason = "the write is committed in the cluster, but Redis did not confirm it in time"
             completion(.failed(.unknown(reason: reason)))
         }
     }

@@ -70,38 +70,17 @@ extension LoopCache {
 
     private func flushEverywhere(within limit: Interval, _ completion: @escaping (Result<Int, CacheFailure>) -> Void) {
         let context = loop.context
-        let names = context.map.members.map { (id: $0.id, name: $0.name) }
-        let ticket = nextTicket
-        nextTicket += 1
-        flushes[ticket] = FlushInquiry(
-            deadline: NodeClock.now() + limit,
-            waiting: Set(names.map(\.id)),
-            reports: [:]
-        ) { reports in
-            completion(FlushInquiry.result(names.map { (name: $0.name, report: reports[$0.id]) }))
+        let (members, deadline) = (context.map.members, NodeClock.now() + limit)
+        let poll = NodePolls<CacheFlushReport>.Poll(waiting: Set(members.map(\.id)), deadline: deadline) { reports in
+            completion(FlushInquiry.result(members.map { (name: $0.name, report: reports[$0.id]) }))
         }
+        let ticket = flushes.begin(poll, on: loop)
         let share = limit > Self.answerTime * 2 ? limit - Self.answerTime : limit / 2
-        for node in names.map(\.id) where node != context.node {
-            loop.enqueue(.flushLines(ticket: ticket << 16 | UInt64(loop.index), within: share.milliseconds), to: node)
+        for node in members.map(\.id) where node != context.node {
+            loop.enqueue(.flushLines(ticket: ticket, within: share.milliseconds), to: node)
         }
         loop.scheduleTurn()
-        flushOwn(within: share) { self.flushed(ticket << 16, $0, from: context.node) }
-    }
-
-    func flushed(_ ticket: UInt64, _ report: CacheFlushReport, from node: NodeID) {
-        let number = ticket >> 16
-        guard flushes[number]?.waiting.remove(node) != nil else { return }
-        flushes[number]?.reports[node] = report
-        guard flushes[number]?.waiting.isEmpty == true, let done = flushes.removeValue(forKey: number) else { return }
-        done.completion(done.reports)
-    }
-
-    func expireFlushes(_ now: Instant) {
-        guard !flushes.isEmpty else { return }
-        for (number, inquiry) in flushes where inquiry.deadline <= now {
-            flushes[number] = nil
-            inquiry.completion(inquiry.reports)
-        }
+        flushOwn(within: share) { self.flushes.note($0, ticket, from: context.node)?.end() }
     }
 
     // MARK: Dropping a line
@@ -155,12 +134,8 @@ extension LoopCache {
     }
 }
 
-/// `CACHE.FLUSH ALL` under way.
-struct FlushInquiry {
-    var deadline: Instant
-    var waiting: Set<NodeID>
-    var reports: [NodeID: CacheFlushReport]
-    var completion: ([NodeID: CacheFlushReport]) -> Void
+/// Sums up the answers to `CACHE.FLUSH ALL`.
+enum FlushInquiry {
 
     /// - Parameter nodes: all of them; nil: it did not answer.
     static func result(_ nodes: [(name: String, report: CacheFlushReport?)]) -> Result<Int, CacheFailure> {
@@ -170,7 +145,7 @@ struct FlushInquiry {
         let late = nodes.filter { $0.report?.left ?? 0 > 0 }.map { "\($0.name) (\($0.report?.left ?? 0) lines)" }
         guard !silent.isEmpty || !late.isEmpty else { return .success(lines) }
         var reasons: [String] = []
-        if !silent.isEmpty { reasons.append("no answer in time from \(silent.joined(separator: ", "))") }
+        if !silent.isEmpty { reasons.append("there was no answer in time from \(silent.joined(separator: ", "))") }
         if !late.isEmpty { reasons.append("not all was written back in time by \(late.joined(separator: ", "))") }
         return .failure(
             .partly(reason: "\(lines - left) lines were written back; \(reasons.joined(separator: "; "))")

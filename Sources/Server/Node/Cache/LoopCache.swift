@@ -18,9 +18,8 @@ final class LoopCache {
     var effects = RequestorEffects()
     var callers = SlotTable<(CacheCallResult) -> Void>()
     var tracking: TrackerTable
-    var inspections: [UInt64: Inspection] = [:]
-    var flushes: [UInt64: FlushInquiry] = [:]
-    var nextTicket: UInt64 = 1
+    var inspections = NodePolls<LineInspection>()
+    var flushes = NodePolls<CacheFlushReport>()
     var keeper: LeaseKeeper?
     /// Who the node was when the loop last heard of its lease.
     private var member: CacheMember?
@@ -96,7 +95,7 @@ final class LoopCache {
             let next = cache.planner.withLock { $0.next(tick: tick) }
             switch next {
             case .done: return
-            case .blocked: return flushOldest()
+            case .blocked: return flushOwnStripes()
             case .take(let order):
                 let stripe = cache.stripes[order.table]
                 let owner = owner(stripe.shard)
@@ -121,8 +120,8 @@ final class LoopCache {
         cache.planner.withLock { $0.completed(order, evicted: evicted, summary) }
     }
 
-    /// Nothing clean is left: what was written without the log makes room when the homes have it.
-    private func flushOldest() {
+    /// Writes back all that this loop's lines alone hold. That makes room in memory and in the journal.
+    func flushOwnStripes() {
         for stripe in cache.stripes where owner(stripe.shard) === loop {
             step(stripe) { $0.flush(now: NodeClock.now(), olderThan: .zero, into: &$1) }
         }
@@ -153,8 +152,8 @@ final class LoopCache {
             let isIdle = stripe.requestor.withLock { $0.isIdle }
             if !isIdle { step(stripe) { $0.tick(now: now, into: &$1) } }
         }
-        expireInspections(now)
-        expireFlushes(now)
+        for poll in inspections.takeExpired(now) { poll.end() }
+        for poll in flushes.takeExpired(now) { poll.end() }
         tickJournal(now)
     }
 
@@ -211,7 +210,7 @@ final class LoopCache {
         keeper?.giveUp()
         loop.context.loops[0].post(
             .perform { first in
-                first.log.warning("the machine stood still, or its wall clock was set forward: the cache begins anew")
+                first.log.warning("the machine was paused or its wall clock was set forward, so the cache starts over")
                 first.cache?.keeper?.giveUp()
                 first.cache?.announceLease(NodeClock.now())
             }
@@ -266,13 +265,4 @@ struct LoopCacheCounts {
     var writes: UInt64 = 0
     var ownedWrites: UInt64 = 0
     var staleReads: UInt64 = 0
-}
-
-/// `LINE` under way.
-struct Inspection {
-    var key: CacheKey
-    var deadline: Instant
-    var waiting: Set<NodeID>
-    var found: [NodeID: LineInspection]
-    var completion: ([NodeID: LineInspection]) -> Void
 }

@@ -94,7 +94,9 @@ final class LoopMemory {
         else { return }
         for fill in effects.cacheFills { found.fill(fill) }
         for key in effects.dirtyKeys { found.queue.note(key, now) }
-        for walk in effects.backingStoreWalks { MemoryWalker(loop, hosted.shard, found.epoch, walk).begin(self) }
+        for walk in effects.backingStoreWalks {
+            MemoryWalker(loop: loop, shard: hosted.shard, epoch: found.epoch, walk: walk).begin(self)
+        }
         if !effects.dirtyKeys.isEmpty { pumpLater(hosted.shard) }
     }
 

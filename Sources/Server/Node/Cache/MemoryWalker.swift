@@ -1,24 +1,17 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import CacheCore
 import Primitives
 import Replica
 
 /// A page of the keys that Redis has of a shard, or their number: of those that the state does not hold.
-final class MemoryWalker: Sendable {
+struct MemoryWalker: Sendable {
     private static let pageCount = 1_000
 
-    private let loop: ShardLoop
-    private let shard: ShardID
-    private let epoch: UInt64
-    private let walk: BackingStoreWalk
-
-    init(_ loop: ShardLoop, _ shard: ShardID, _ epoch: UInt64, _ walk: BackingStoreWalk) {
-        self.loop = loop
-        self.shard = shard
-        self.epoch = epoch
-        self.walk = walk
-    }
+    let loop: ShardLoop
+    let shard: ShardID
+    let epoch: UInt64
+    let walk: BackingStoreWalk
 
     func begin(_ owner: LoopMemory) {
         switch walk.kind {
@@ -26,16 +19,8 @@ final class MemoryWalker: Sendable {
         case .scan(let number, let count):
             // What stands there from before a FLUSHALL is not named; what has been written since is still held.
             guard owner.state(shard)?.isBackingStoreToClear != true else { return end(owner, .page([], next: 0)) }
-            let cursor = owner.walks.cursor(number, of: shard)
-            owner.memory.scan(shard, cursor: cursor, count: count) { [self] result in
-                loop.later(shard, epoch) { found in
-                    switch result {
-                    case .success(let page):
-                        let next = page.next.map { found.owner.walks.number(of: $0, in: self.shard) } ?? 0
-                        self.end(found.owner, .page(page.keys, next: next))
-                    case .failure(let error): self.end(found.owner, .failed(reason: "Redis: \(error)"))
-                    }
-                }
+            scan(owner, owner.walks.cursor(number, of: shard), count) { owner, page in
+                end(owner, .page(page.keys, next: page.next.map { owner.walks.number(of: $0, in: shard) } ?? 0))
             }
         }
     }
@@ -43,18 +28,24 @@ final class MemoryWalker: Sendable {
     /// Exact while nothing changes; a key that SCAN names twice is counted twice.
     private func count(_ owner: LoopMemory, _ cursor: MemoryCursor?, _ sum: UInt64) {
         guard let state = owner.state(shard), !state.isBackingStoreToClear else { return end(owner, .count(0)) }
-        owner.memory.scan(shard, cursor: cursor, count: Self.pageCount) { [self] result in
+        scan(owner, cursor, Self.pageCount) { owner, page in
+            guard let state = owner.state(shard) else { return }
+            let sum = sum + UInt64(page.keys.count { !state.holds($0) })
+            if let next = page.next { count(owner, next, sum) } else { end(owner, .count(sum)) }
+        }
+    }
+
+    private func scan(
+        _ owner: LoopMemory,
+        _ cursor: MemoryCursor?,
+        _ count: Int,
+        then next: @escaping @Sendable (LoopMemory, MemoryPage) -> Void
+    ) {
+        owner.memory.scan(shard, cursor: cursor, count: count) { result in
             loop.later(shard, epoch) { found in
                 switch result {
-                case .failure(let error): self.end(found.owner, .failed(reason: "Redis: \(error)"))
-                case .success(let page):
-                    guard let state = found.owner.state(self.shard) else { return }
-                    let sum = sum + UInt64(page.keys.count { !state.holds($0) })
-                    if let next = page.next {
-                        self.count(found.owner, next, sum)
-                    } else {
-                        self.end(found.owner, .count(sum))
-                    }
+                case .success(let page): next(found.owner, page)
+                case .failure(let error): end(found.owner, .failed(reason: "Redis failed: \(error)"))
                 }
             }
         }

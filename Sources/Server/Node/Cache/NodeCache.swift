@@ -43,7 +43,6 @@ struct DurabilityRules: Sendable {
 
 /// The node's cache, shared by its loops.
 final class NodeCache: Sendable {
-    let node: NodeID
     let stripes: [CacheStripe]
     let rules: DurabilityRules
     let limitBytes: Int
@@ -56,26 +55,16 @@ final class NodeCache: Sendable {
     private let isClosing = Atomic<Bool>(false)
     let leaseLosses = Atomic<UInt64>(0)
 
-    init(
-        node: NodeID,
-        shards: Int,
-        origin: UInt64,
-        policy: EvictionPolicy,
-        limitBytes: Int,
-        flushInterval: Interval,
-        rules: DurabilityRules,
-        journal: CacheJournal
-    ) {
-        self.node = node
+    init(_ settings: Settings, journal: CacheJournal) {
         self.journal = journal
-        self.rules = rules
-        self.limitBytes = limitBytes
-        var configuration = RequestorConfiguration(origin: origin, policy: policy)
-        configuration.flushInterval = flushInterval
+        rules = settings.cacheRules
+        limitBytes = settings.cacheBytes
+        let policy = settings.cacheEviction
+        var configuration = RequestorConfiguration(origin: .random(in: 1 ... .max), policy: policy)
+        configuration.flushInterval = settings.cacheFlush
         configuration.resendInterval = .milliseconds(500)
-        let settings = configuration
-        stripes = (0..<shards).map { CacheStripe(shard: ShardID(UInt16($0)), configuration: settings) }
-        planner = Mutex(EvictionPlanner(policy: policy, tables: shards, limitBytes: limitBytes))
+        stripes = (0..<settings.shards).map { CacheStripe(shard: ShardID(UInt16($0)), configuration: configuration) }
+        planner = Mutex(EvictionPlanner(policy: policy, tables: settings.shards, limitBytes: limitBytes))
     }
 
     func stripe(_ hash: UInt64) -> CacheStripe {

@@ -1,5 +1,5 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import CacheCore
 import Logging
 import NIOCore
@@ -76,7 +76,7 @@ extension ShardMemory {
         let isQuarantined = queue.finished(write.key, write.version, failure, current: current, now)
         if isQuarantined {
             owner.log.error(
-                "Redis does not take a value; it is kept, and tried again from time to time",
+                "Redis refuses a value; it is kept and retried from time to time",
                 metadata: [
                     "shard": "\(shard.rawValue)", "key": "\(write.key)", "reason": "\(queue.reason(write.key) ?? "")",
                 ]
@@ -88,7 +88,7 @@ extension ShardMemory {
             if case .fenced = error { fence = .failed(until: now + .milliseconds(500)) }
         } else if isFailing {
             isFailing = false
-            owner.log.notice("Redis takes writes again", metadata: ["shard": "\(shard.rawValue)"])
+            owner.log.notice("Redis accepts writes again", metadata: ["shard": "\(shard.rawValue)"])
         }
         owner.pumpLater(shard)
     }

@@ -98,9 +98,7 @@ final class ShardMemory {
             case .raised, .known: break
             }
             hasServed = true
-            let waiting = fills
-            fills = []
-            for fill in waiting { fetch(fill) }
+            for fill in exchange(&fills, with: []) { fetch(fill) }
             owner.pump(shard)
         case .failure(let error):
             fenceBackoff = min(max(fenceBackoff * 2, .milliseconds(50)), .milliseconds(1_000))
@@ -112,9 +110,7 @@ final class ShardMemory {
                 )
             }
             noteFailure("\(error)")
-            let waiting = fills
-            fills = []
-            for fill in waiting { answer(fill, .unreachable) }
+            for fill in exchange(&fills, with: []) { answer(fill, .unreachable) }
         }
     }
 
@@ -172,6 +168,6 @@ final class ShardMemory {
     func noteFailure(_ reason: String) {
         guard !isFailing else { return }
         isFailing = true
-        owner.log.warning("Redis does not serve", metadata: ["shard": "\(shard.rawValue)", "reason": "\(reason)"])
+        owner.log.warning("Redis is unavailable", metadata: ["shard": "\(shard.rawValue)", "reason": "\(reason)"])
     }
 }

@@ -86,35 +86,26 @@ package struct WriteBackQueue {
 
     /// The key has a value, or a removal, that Redis has not.
     package mutating func note(_ key: CacheKey, _ now: Instant) {
-        guard let track = tracks[key] else {
-            tracks[key] = newTrack(now)
-            noteAge(key, now)
-            ready.append(key)
-            return
-        }
+        guard let track = tracks[key] else { return begin(key, now) }
         switch track.place {
         case .ready, .inFlight: break
         // Another value may be taken where the last one was not.
         case .waiting: if !track.isFull { makeReady(key) }
         case .confirmed:
-            tracks[key] = newTrack(now)
-            noteAge(key, now)
-            ready.append(key)
+            begin(key, now)
         }
     }
 
-    private mutating func noteAge(_ key: CacheKey, _ now: Instant) {
+    private mutating func begin(_ key: CacheKey, _ now: Instant) {
+        nextNumber += 1
+        tracks[key] = Track(since: now, number: nextNumber)
+        ready.append(key)
         ages.append((key, now))
         // One key that Redis never takes would keep all that came after it.
         guard ages.count > 2 * tracks.count + 1_024 else { return }
         var left = CircularBuffer<(key: CacheKey, since: Instant)>()
         for age in ages where tracks[age.key]?.since == age.since { left.append(age) }
         ages = left
-    }
-
-    private mutating func newTrack(_ now: Instant) -> Track {
-        nextNumber += 1
-        return Track(since: now, number: nextNumber)
     }
 
     private mutating func makeReady(_ key: CacheKey) {
@@ -185,7 +176,7 @@ package struct WriteBackQueue {
             tracks[key]?.place = .ready
             returned.append(key)
             stop(now)
-        case .full: return putOff(key, "the memory is full", isFull: true, now)
+        case .full: return putOff(key, "the backing store is full", isFull: true, now)
         case .entry(let reason): return putOff(key, reason, isFull: false, now)
         }
         return false
@@ -197,9 +188,7 @@ package struct WriteBackQueue {
         setFailures(key, 0)
         unproposed.append(CacheKeyVersion(key, version))
         if let current, current.isDirty, current.version != version {
-            tracks[key] = newTrack(now)
-            noteAge(key, now)
-            ready.append(key)
+            begin(key, now)
         } else {
             tracks[key]?.place = .confirmed(version)
         }

@@ -4,6 +4,12 @@ import Logging
 import Primitives
 import QueueCore
 
+extension Logger.Metadata {
+    static func failure(_ error: Any, in shard: ShardID) -> Self {
+        ["shard": "\(shard.rawValue)", "error": "\(error)"]
+    }
+}
+
 extension Logger {
     /// Writes down what an operator may be asked about later, once in the cluster: at the shard's leader. Watches and
     /// `/v1/events` tell the same as it happens.
@@ -30,9 +36,7 @@ extension Logger {
             }
         }
     }
-}
 
-extension Logger {
     /// What was done to queues as a whole. Dead letters are in the queue for whoever looks: they are only debugged.
     func audit(_ events: [QueueEvent], isLeader: Bool) {
         guard isLeader else { return }

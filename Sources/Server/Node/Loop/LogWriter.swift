@@ -16,7 +16,7 @@ final class LogWriter: Sendable {
     private let hasOneLoop: Bool
     private let thread: LogWriterThread
     /// Batches with the thread: whose has which of its numbers.
-    private let outstanding: OutstandingBatches
+    private let outstanding = Outstanding<(batch: UInt64, loop: ShardLoop)>()
 
     /// - Parameter hasOneLoop: several share the log's syncs, which only its thread can do for them.
     init(
@@ -29,13 +29,11 @@ final class LogWriter: Sendable {
         self.metrics = metrics
         self.onFailure = onFailure
         self.hasOneLoop = hasOneLoop
-        let outstanding = OutstandingBatches()
-        self.outstanding = outstanding
-        thread = LogWriterThread(log) { number, result in
+        thread = LogWriterThread(log) { [outstanding] number, result in
             switch result {
             case .failure(.short), .failure(.closed): return  // Only while stopping: what is left was never confirmed.
             case .failure(let error): onFailure(error)
-            case .success: outstanding.completed(number)
+            case .success: for (batch, loop) in outstanding.take(through: number) { loop.post(.durable(batch: batch)) }
             }
         }
     }
@@ -50,7 +48,7 @@ final class LogWriter: Sendable {
             case nil: break
             }
         }
-        outstanding.add(batch, of: loop) { thread.submit(operations) }
+        outstanding.add((batch, loop)) { thread.submit(operations) }
     }
 
     /// Whether the last sync was so short that waiting for one costs less than working round it.
@@ -86,24 +84,18 @@ enum SyncPlan {
     }
 }
 
-/// Which loop's batch has which number of the log's thread.
-private final class OutstandingBatches: Sendable {
-    private let batches = Mutex(CircularBuffer<(number: UInt64, batch: UInt64, loop: ShardLoop)>())
+/// Remembers who waits for each number that a writer's thread has given out.
+final class Outstanding<Item: Sendable>: Sendable {
+    private let items = Mutex(CircularBuffer<(number: UInt64, item: Item)>())
 
-    /// The number stands in the list before the thread can report it.
-    func add(_ batch: UInt64, of loop: ShardLoop, submit: () -> UInt64) {
-        batches.withLock { list in list.append((submit(), batch, loop)) }
-    }
+    /// `submit` runs under the lock, so the number is in the list before the thread can report it.
+    func add(_ item: Item, submit: () -> UInt64) { items.withLock { list in list.append((submit(), item)) } }
 
-    func completed(_ number: UInt64) {
-        let done = batches.withLock { list in
-            var done: [(batch: UInt64, loop: ShardLoop)] = []
-            while let first = list.first, first.number <= number {
-                list.removeFirst()
-                done.append((first.batch, first.loop))
-            }
+    func take(through number: UInt64) -> [Item] {
+        items.withLock { list in
+            var done: [Item] = []
+            while let first = list.first, first.number <= number { done.append(list.removeFirst().item) }
             return done
         }
-        for (batch, loop) in done { loop.post(.durable(batch: batch)) }
     }
 }

@@ -37,14 +37,10 @@ final class Mailbox: Sendable {
     static let limit = 1 << 16
 
     private let box = Mutex(Box())
-    let dropped = Atomic<Int>(0)
 
     func post(_ mail: Mail, wake: () -> Void) {
         let mustWake = box.withLock { box in
-            guard mail.mustArrive || box.mail.count < Self.limit else {
-                dropped.wrappingAdd(1, ordering: .relaxed)
-                return false
-            }
+            guard mail.mustArrive || box.mail.count < Self.limit else { return false }
             box.mail.append(mail)
             defer { box.isScheduled = true }
             return !box.isScheduled

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
-import Glibc
 import LockCore
 import Logging
 import NIOCore
@@ -41,29 +40,23 @@ package final class NodeContext: @unchecked Sendable {
     private var loopOfOrigin: [UInt64: ShardLoop] = [:]
 
     init(
-        node: NodeID,
-        map: ClusterMap,
+        _ settings: Settings,
+        _ map: ClusterMap,
+        _ store: NodeStore,
+        pools: (helper: NIOThreadPool, readers: NIOThreadPool),
         metrics: SynclineMetrics,
-        log: Logger,
-        writer: LogWriter,
-        snapshots: SnapshotDirectory,
-        memoryGuard: MemoryGuard,
-        tickInterval: Interval,
-        segmentBytes: Int,
-        pool: NIOThreadPool,
-        readers: NIOThreadPool
+        log: Logger
     ) {
-        self.node = node
+        node = store.directory.node
         self.map = map
         self.metrics = metrics
         self.log = log
-        self.writer = writer
-        self.snapshots = snapshots
-        self.memoryGuard = memoryGuard
-        self.tickInterval = tickInterval
-        self.segmentBytes = segmentBytes
-        self.pool = pool
-        self.readers = readers
+        writer = store.writer
+        snapshots = store.snapshots
+        memoryGuard = MemoryGuard(settings: settings, logger: log)
+        tickInterval = min(.milliseconds(10), settings.heartbeat / 4)
+        segmentBytes = settings.walSegmentBytes
+        (pool, readers) = pools
         board = StatusBoard(shards: map.placement.count, metrics: metrics.raft)
     }
 
@@ -152,17 +145,4 @@ package final class NodeContext: @unchecked Sendable {
         }
     }
 
-    /// The disk cannot be trusted any more: whatever this process would answer from now on might be lost.
-    func fail(_ what: String, _ error: any Error) -> Never {
-        log.critical(
-            "\(what); the process ends, so that nothing is confirmed that is not on disk",
-            metadata: ["error": "\(error)"]
-        )
-        exit(NodeExit.storageFailed)
-    }
-}
-
-package enum NodeExit {
-    /// EX_IOERR of sysexits.h: a write or fsync failed.
-    package static let storageFailed: Int32 = 74
 }

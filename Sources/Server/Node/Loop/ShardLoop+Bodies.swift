@@ -48,7 +48,7 @@ extension ShardLoop {
     private func finish(_ lookup: BodyLookup, _ shard: ShardID) {
         // What is not live any more was settled, dropped or purged while it was looked for.
         let lost = lookup.unfound.first { hosted[Int(shard.rawValue)]?.replica.state.queues.isLive($0) == true }
-        if let lost { return bodiesAreDamaged(shard, "the body of message \(lost) is nowhere") }
+        if let lost { return bodiesAreDamaged(shard, "the body of message \(lost) cannot be found") }
         let envelope = ReplyEnvelope(
             to: lookup.read.to,
             id: lookup.read.id,
@@ -62,10 +62,7 @@ extension ShardLoop {
     private func cannotRead(_ lookup: BodyLookup, _ shard: ShardID, _ error: StorageError) {
         switch error {
         case .io(let failure) where failure.code != EIO:
-            log.error(
-                "a message cannot be read now",
-                metadata: ["shard": "\(shard.rawValue)", "error": "\(error)"]
-            )
+            log.error("a message cannot be read now", metadata: .failure(error, in: shard))
             deliver(ReplyEnvelope(to: lookup.read.to, id: lookup.read.id, reply: .interrupted), shard, NodeClock.now())
             scheduleTurn()
         default: bodiesAreDamaged(shard, "\(error)")
@@ -73,10 +70,7 @@ extension ShardLoop {
     }
 
     private func bodiesAreDamaged(_ shard: ShardID, _ what: String) {
-        log.critical(
-            "a message cannot be read from the disk",
-            metadata: ["shard": "\(shard.rawValue)", "error": "\(what)"]
-        )
+        log.critical("a message cannot be read from the disk", metadata: .failure(what, in: shard))
         step(shard, .bodiesDamaged("a message cannot be read from the disk: \(what)"))
     }
 }

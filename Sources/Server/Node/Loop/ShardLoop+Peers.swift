@@ -47,9 +47,9 @@ extension ShardLoop {
             guard let cache else { return }
             enqueue(.lineInspected(ticket: ticket, cache.look(key)), to: node)
             scheduleTurn()
-        case .lineInspected(let ticket, let inspection): cache?.inspected(ticket, inspection, from: node)
+        case .lineInspected(let ticket, let inspection): cache?.inspections.note(inspection, ticket, from: node)?.end()
         case .flushLines(let ticket, let milliseconds): flushLines(ticket, milliseconds, for: node)
-        case .linesFlushed(let ticket, let report): cache?.flushed(ticket, report, from: node)
+        case .linesFlushed(let ticket, let report): cache?.flushes.note(report, ticket, from: node)?.end()
         case .watch(let shard, let isOn): subscribe(node, to: shard, isOn)
         case .events(let shard, let events):
             for loop in context.loops {
@@ -83,48 +83,30 @@ extension ShardLoop {
 
     func carryDetection(_ effects: ReplicaEffects, _ shard: ShardID) {
         if let (term, waits) = effects.ownerWaits {
-            sendToLeader(of: .system, .ownerWaits(shard, term, waits)) {
-                .ownerWaits(from: self.context.node, shard, term, waits)
-            }
+            send(.ownerWaits(shard, term, waits), to: router.leader(of: .system))
         }
         for message in effects.detector {
             switch message {
             case .confirm(let target, let query, let requests):
-                sendToLeader(of: target, .confirmWaits(target, query: query, requests)) {
-                    .confirmWaits(from: self.context.node, query: query, requests)
-                }
+                send(.confirmWaits(target, query: query, requests), to: router.leader(of: target))
             case .abort(let target, let request, let cycle):
-                sendToLeader(of: target, .abortWait(target, request, cycle: cycle)) {
-                    .abortWait(request, cycle: cycle)
-                }
+                send(.abortWait(target, request, cycle: cycle), to: router.leader(of: target))
             }
         }
         for (node, query, waits) in effects.waitsConfirmed {
             if let (term, report) = effects.ownerWaits, node != router.leader(of: .system) {
-                if node == context.node {
-                    stepAnywhere(.system, .ownerWaits(from: node, shard, term, report))
-                } else {
-                    enqueue(.ownerWaits(shard, term, report), to: node)
-                }
+                send(.ownerWaits(shard, term, report), to: node)
             }
-            if node == context.node {
-                stepAnywhere(.system, .waitsConfirmed(shard, query: query, waits))
-            } else {
-                enqueue(.waitsConfirmed(shard, query: query, waits), to: node)
-            }
+            send(.waitsConfirmed(shard, query: query, waits), to: node)
         }
     }
 
-    /// Lost when the leader is unknown or moves: the detector's inputs are repeated while waits stand.
-    private func sendToLeader(of shard: ShardID, _ message: PeerMessage, here: () -> ReplicaInput) {
-        guard let leader = router.leader(of: shard) else { return }
-        if leader == context.node { stepAnywhere(shard, here()) } else { enqueue(message, to: leader) }
-    }
-
-    private func stepAnywhere(_ shard: ShardID, _ input: ReplicaInput) {
-        guard let owner = context.loop(ofShard: shard) else { return }
-        // Through the mailbox even when it is this loop: the step that asked for it is still being carried out.
-        owner.post(.step(shard, input))
+    /// The message is lost if the leader is unknown or moves. The detector's inputs are repeated while waits last.
+    private func send(_ message: PeerMessage, to node: NodeID?) {
+        guard let node else { return }
+        guard node == context.node else { return enqueue(message, to: node) }
+        // It goes through the mailbox even on this loop, because the step that asked for it is still being carried out.
+        context.loop(for: message)?.post(.peer([message], from: node))
     }
 
     // MARK: Watching from nodes without a replica

@@ -27,10 +27,7 @@ extension ShardLoop {
                 context.metrics.raft.snapshotsTaken.increment()
                 post(.perform { $0.snapshotIsWritten(written.metadata, written.bodies, shard) })
             } catch {
-                log.error(
-                    "a snapshot could not be written",
-                    metadata: ["shard": "\(shard.rawValue)", "error": "\(error)"]
-                )
+                log.error("a snapshot could not be written", metadata: .failure(error, in: shard))
                 switch error {
                 case .damaged, .missingBody:
                     // Trying again would not help, and meanwhile nothing of the log could go.
@@ -61,26 +58,16 @@ extension ShardLoop {
             context.metrics.raft.snapshotBytesSent.increment(by: bytes.count)
         } catch {
             // Compacted away meanwhile, or damaged: empty bytes make the leader start over with the newest.
-            log.warning(
-                "a snapshot could not be read",
-                metadata: ["shard": "\(shard.rawValue)", "error": "\(error)"]
-            )
+            log.warning("a snapshot could not be read", metadata: .failure(error, in: shard))
         }
-        let (chunk, chunkChecksum) = (bytes, checksum)
-        post(
-            .perform {
-                $0.step(
-                    shard,
-                    .snapshotChunkRead(
-                        to: read.to,
-                        read.snapshot,
-                        offset: read.offset,
-                        bytes: chunk,
-                        checksum: chunkChecksum
-                    )
-                )
-            }
+        let input = ReplicaInput.snapshotChunkRead(
+            to: read.to,
+            read.snapshot,
+            offset: read.offset,
+            bytes: bytes,
+            checksum: checksum
         )
+        post(.perform { $0.step(shard, input) })
     }
 
     func storeSnapshot(_ store: SnapshotStore, _ shard: ShardID) {
@@ -91,10 +78,7 @@ extension ShardLoop {
             next = try context.snapshots.store(shard, store.chunk)
         } catch {
             // Damaged on the way, or no room: forget it and ask again from the start.
-            log.warning(
-                "a snapshot chunk was refused",
-                metadata: ["shard": "\(shard.rawValue)", "error": "\(error)"]
-            )
+            log.warning("a snapshot chunk was refused", metadata: .failure(error, in: shard))
             next = 0
         }
         guard next == metadata.size, next > 0 else {
@@ -116,10 +100,7 @@ extension ShardLoop {
                 )
             } catch {
                 // Damaged on the way: forget it and ask for it from the start.
-                log.warning(
-                    "a received snapshot was refused",
-                    metadata: ["shard": "\(shard.rawValue)", "error": "\(error)"]
-                )
+                log.warning("a received snapshot was refused", metadata: .failure(error, in: shard))
                 post(.perform { $0.step(shard, .snapshotChunkStored(from: store.from, metadata, nextOffset: 0)) })
             }
         }

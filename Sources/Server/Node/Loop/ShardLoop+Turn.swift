@@ -113,7 +113,7 @@ extension ShardLoop {
         }
         if let reason = hosted.effects.halted {
             context.metrics.raft.halted.add(1)
-            log.critical("replica stopped", metadata: ["shard": "\(shard.rawValue)", "reason": "\(reason)"])
+            log.critical("a replica stopped", metadata: ["shard": "\(shard.rawValue)", "reason": "\(reason)"])
         }
     }
 

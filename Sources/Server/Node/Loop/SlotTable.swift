@@ -11,8 +11,6 @@ struct SlotTable<Value> {
     private var slots: [Slot] = []
     private var free: [UInt32] = []
 
-    var count: Int { slots.count - free.count }
-
     mutating func insert(_ value: Value) -> UInt64 {
         if let index = free.popLast() {
             slots[Int(index)].value = value

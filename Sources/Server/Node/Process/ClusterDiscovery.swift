@@ -33,7 +33,7 @@ struct ClusterDiscovery {
             }
             if rounds % 20 == 0 {
                 log.notice(
-                    "waiting for the cluster's first node to start",
+                    "this node is waiting for the cluster's first node to start",
                     metadata: ["node": "\(first)", "address": "\(address)"]
                 )
             }
@@ -74,16 +74,14 @@ private final class HelloAsker: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private let answer: EventLoopPromise<[UInt8]?>
-    private var received: [UInt8] = []
+    private var splitter = FrameSplitter(maxFrameBytes: Handshake.maxFrameBytes)
 
     init(_ answer: EventLoopPromise<[UInt8]?>) { self.answer = answer }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        received.append(contentsOf: unwrapInboundIn(data).readableBytesView)
+        splitter.append(unwrapInboundIn(data))
         do {
-            let header = try PeerFrame.header(received, maxFrameBytes: Handshake.maxFrameBytes)
-            guard let header, received.count >= FrameHeader.byteCount + header.bodyBytes else { return }
-            let body = Array(received[FrameHeader.byteCount..<(FrameHeader.byteCount + header.bodyBytes)])
+            guard let (header, body) = try splitter.next() else { return }
             switch try Handshake.decodeReply(header, body: body) {
             case .accepted(_, let hello): finish(hello.clusterID)
             case .refused(.wrongCluster(let id)): finish(id == Handshake.noCluster ? nil : id)

@@ -48,7 +48,7 @@ struct DescriptorPlan: Equatable {
             "raise the hard limit of open files (ulimit -Hn, LimitNOFILE, --ulimit nofile) to \(wantedLimit), or lower "
             + "max-clients to \(clients)"
         logger.warning(
-            "fewer clients than max-clients may connect, for the limit of open files is low",
+            "fewer clients than max-clients may connect, because the limit of open files is low",
             metadata: [
                 "max-clients": "\(settings.maxClients)", "places": "\(clients)", "open-files": "\(limit)",
                 "remedy": "\(remedy)",

@@ -14,8 +14,7 @@ struct GatewayMetricsObserver: GatewayObserver {
     func connectionClosed(_ frontEnd: FrontEnd) { gauge(frontEnd).add(-1) }
 
     func commandFinished(_ family: CommandFamily, frontEnd: FrontEnd, seconds: Double) {
-        metrics.commands[family.rawValue].increment()
-        metrics.requestTime.observe(UInt64(max(0, seconds) * 1e9))
+        commandsFinished(family, count: 1, frontEnd: frontEnd, seconds: seconds)
     }
 
     func commandsFinished(_ family: CommandFamily, count: Int, frontEnd: FrontEnd, seconds: Double) {

@@ -52,19 +52,7 @@ struct Node: Sendable {
             logger: logger
         )
         let identity = store.directory.identity
-        let context = NodeContext(
-            node: identity.node,
-            map: map,
-            metrics: metrics,
-            log: logger,
-            writer: store.writer,
-            snapshots: store.snapshots,
-            memoryGuard: MemoryGuard(settings: settings, logger: logger),
-            tickInterval: min(.milliseconds(10), settings.heartbeat / 4),
-            segmentBytes: settings.walSegmentBytes,
-            pool: pools.helper,
-            readers: pools.readers
-        )
+        let context = NodeContext(settings, map, store, pools: pools, metrics: metrics, log: logger)
         let loops = makeLoops(settings, group, context)
         context.adopt(loops)
         try await attachCache(settings, &store, context)
@@ -72,23 +60,14 @@ struct Node: Sendable {
         let memory = try await attachMemory(settings, identity, context)
         let addresses = MemberAddresses()
         let relay = try await connect(settings, store.directory, descriptors, context, addresses)
-        let administrator = NodeAdministrator(
-            context: context,
-            identity: NodeAdministrator.Identity(
-                name: identity.nodeName,
-                clusterID: identity.clusterText,
-                incarnation: identity.incarnation,
-                dataDirectory: settings.dataDirectory
-            ),
-            addresses: addresses
-        )
+        let administrator = NodeAdministrator(context, store.directory, addresses)
         return Node(
             settings: settings,
             context: context,
             store: store,
             administrator: administrator,
-            resp: makeRESP(settings, descriptors, group, context, administrator, metrics, logger),
-            http: makeHTTP(settings, descriptors, context, administrator, metrics),
+            resp: makeRESP(settings, descriptors, group, context, administrator),
+            http: makeHTTP(settings, descriptors, context, administrator),
             relay: relay,
             memory: memory,
             logger: logger
@@ -119,16 +98,7 @@ struct Node: Sendable {
         _ context: NodeContext
     ) async throws {
         let identity = store.directory.identity
-        let cache = NodeCache(
-            node: context.node,
-            shards: context.map.placement.count,
-            origin: .random(in: 1 ... .max),
-            policy: settings.cacheEviction,
-            limitBytes: settings.cacheBytes,
-            flushInterval: settings.cacheFlush,
-            rules: settings.cacheRules,
-            journal: store.journal
-        )
+        let cache = NodeCache(settings, journal: store.journal)
         if let replay = store.replay.take() {
             for key in replay.keys {
                 guard let found = replay[key] else { continue }
@@ -168,7 +138,7 @@ struct Node: Sendable {
         ) { [unowned context] loss in
             for loop in context.loops { loop.post(.perform { $0.memory?.lost(loss) }) }
         }
-        let storeLimit = settings.cacheStoreBytes / max(1, context.map.placement.count)
+        let storeLimit = settings.cacheStoreBytes / settings.shards
         for loop in context.loops {
             try await loop.loop.submit {
                 loop.memory = LoopMemory(loop: loop, memory: memory, storeLimit: storeLimit)
@@ -208,8 +178,8 @@ struct Node: Sendable {
                 )
             )
             configuration.cacheLease = Self.cacheLease
-            configuration.maxCacheBytes = settings.cacheStoreBytes / max(1, context.map.placement.count)
-            configuration.maxDirtyCacheBytes = settings.cacheDirtyBytes / max(1, context.map.placement.count)
+            configuration.maxCacheBytes = settings.cacheStoreBytes / settings.shards
+            configuration.maxDirtyCacheBytes = settings.cacheDirtyBytes / settings.shards
             configuration.snapshotLogBytes = settings.snapshotLogBytes
             if let arena = store.arena { configuration.index = IndexLayout(makeBlock: { arena.block($0) }) }
             if shard == .system { configuration.proposedPlacement = context.map.table }
@@ -300,7 +270,7 @@ struct Node: Sendable {
                         try peers.note(life)
                     } catch {
                         // Full disks must not keep nodes apart; a later meeting notes it.
-                        log.error("a peer's start could not be noted", metadata: ["error": "\(error)"])
+                        log.error("a peer's incarnation could not be stored", metadata: ["error": "\(error)"])
                     }
                 },
                 configuration: transportConfiguration,
@@ -318,9 +288,7 @@ struct Node: Sendable {
         _ descriptors: DescriptorPlan,
         _ group: any EventLoopGroup,
         _ context: NodeContext,
-        _ administrator: NodeAdministrator,
-        _ metrics: SynclineMetrics,
-        _ logger: Logger
+        _ administrator: NodeAdministrator
     ) -> RESPServer {
         var configuration = RESPServerConfiguration(host: settings.host, port: settings.clientPort)
         configuration.pipelineDepth = settings.pipelineDepth
@@ -335,8 +303,8 @@ struct Node: Sendable {
             identity: ServerIdentity(nodeName: settings.nodeID, version: SynclineVersion.current),
             group: group,
             administration: administrator,
-            observer: GatewayMetricsObserver(metrics: metrics.gateway),
-            logger: logger,
+            observer: GatewayMetricsObserver(metrics: context.metrics.gateway),
+            logger: context.log,
             cache: { context.port(on: $0).cache }
         ) { context.port(on: $0) }
     }
@@ -345,8 +313,7 @@ struct Node: Sendable {
         _ settings: Settings,
         _ descriptors: DescriptorPlan,
         _ context: NodeContext,
-        _ administrator: NodeAdministrator,
-        _ metrics: SynclineMetrics
+        _ administrator: NodeAdministrator
     ) -> HTTPGateway {
         HTTPGateway(
             configuration: HTTPConfiguration(settings, descriptors),
@@ -357,8 +324,8 @@ struct Node: Sendable {
                 cache: { context.port(on: $0).cache }
             ) { context.port(on: $0) },
             administration: administrator,
-            observer: GatewayMetricsObserver(metrics: metrics.gateway)
-        ) { [registry = MetricsRegistry(metrics)] in registry.prometheusText() }
+            observer: GatewayMetricsObserver(metrics: context.metrics.gateway)
+        ) { [registry = MetricsRegistry(context.metrics)] in registry.prometheusText() }
     }
 
     /// Opens the ports for peers and clients.
@@ -393,7 +360,7 @@ struct Node: Sendable {
 
     private func announce() {
         logger.notice(
-            "node started",
+            "the node started",
             metadata: [
                 "node": "\(settings.nodeID)", "version": "\(SynclineVersion.current)",
                 "cluster": "\(store.directory.identity.clusterText)",

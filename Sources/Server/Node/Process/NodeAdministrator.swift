@@ -6,29 +6,23 @@ import NIOCore
 import Primitives
 import RaftCore
 import Replica
+import Storage
 import Synchronization
 import Telemetry
 import Transport
 
 /// What the front ends may ask of the node: gathered from the loops, each on its own thread.
 final class NodeAdministrator: NodeAdministration {
-    struct Identity: Sendable {
-        var name: String
-        var clusterID: String
-        var incarnation: UInt64
-        var dataDirectory: String
-    }
 
     private let context: NodeContext
-    private let identity: Identity
-    private let startedAt: Instant
+    private let directory: DataDirectory
+    private let startedAt = NodeClock.now()
     private let addresses: MemberAddresses
 
-    init(context: NodeContext, identity: Identity, addresses: MemberAddresses) {
+    init(_ context: NodeContext, _ directory: DataDirectory, _ addresses: MemberAddresses) {
         self.context = context
-        self.identity = identity
+        self.directory = directory
         self.addresses = addresses
-        startedAt = NodeClock.now()
     }
 
     func status() async -> NodeStatus {
@@ -37,13 +31,14 @@ final class NodeAdministrator: NodeAdministration {
             shards += (try? await loop.loop.submit { loop.shardStatuses() }.get()) ?? []
         }
         shards.sort { $0.shard < $1.shard }
+        let identity = directory.identity
         return NodeStatus(
-            name: identity.name,
+            name: identity.nodeName,
             version: SynclineVersion.current,
-            clusterID: identity.clusterID,
+            clusterID: identity.clusterText,
             incarnation: identity.incarnation,
             uptimeMilliseconds: NodeClock.now().since(startedAt).milliseconds,
-            dataDirectory: identity.dataDirectory,
+            dataDirectory: directory.path,
             members: members(),
             shards: shards,
             checks: shards.map(Self.check)

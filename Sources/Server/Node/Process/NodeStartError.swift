@@ -33,8 +33,8 @@ package struct NodeStartError: Error, CustomStringConvertible {
             try await body()
         } catch let error as IOError {
             throw NodeStartError(
-                description: "\(setting): cannot listen on \(host):\(port): \(error). Stop what uses it (ss -ltnp), or "
-                    + "choose another with --\(setting)."
+                description: "\(setting): the node cannot listen on \(host):\(port): \(error). Stop what uses the "
+                    + "port (ss -ltnp), or choose another with --\(setting)."
             )
         }
     }

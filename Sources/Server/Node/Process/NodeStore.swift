@@ -12,6 +12,9 @@ import Wire
 
 /// What a node reads from its disk before anything runs.
 struct NodeStore {
+    /// The process ends with this status, EX_IOERR of sysexits.h, when a write or sync has failed.
+    private static let storageFailed: Int32 = 74
+
     let directory: DataDirectory
     let writer: LogWriter
     let snapshots: SnapshotDirectory
@@ -44,7 +47,7 @@ struct NodeStore {
         )
         if settings.acceptDataLoss {
             logger.warning(
-                "peers are asked to let this node in whatever it has lost; start it without accept-data-loss next time"
+                "peers are asked to admit this node despite any lost data; start it without accept-data-loss next time"
             )
         }
         return try read(directory, settings, bodyFiles, metrics, logger)
@@ -67,13 +70,10 @@ struct NodeStore {
         var snapshotSettings = SnapshotSettings()
         snapshotSettings.openFiles = bodyFiles
         let storage = try NodeStorage.open(directory, settings: options, snapshots: snapshotSettings)
-        if let torn = storage.tornTail {
-            logger.notice(
-                "an incomplete record at the log's end was cut; it had not been confirmed to anybody",
-                metadata: ["file": "\(torn.path)", "offset": "\(torn.offset)", "bytes": "\(torn.bytes)"]
-            )
+        storage.tornTail?.report(in: "log", to: logger)
+        for warning in storage.warnings {
+            logger.error("the node worked around damage", metadata: ["error": "\(warning)"])
         }
-        for warning in storage.warnings { logger.error("damage got around", metadata: ["error": "\(warning)"]) }
         var recovered = [RecoveredShard?](repeating: nil, count: settings.shards)
         for shard in storage.shards where Int(shard.shard.rawValue) < recovered.count {
             recovered[Int(shard.shard.rawValue)] = shard
@@ -84,7 +84,7 @@ struct NodeStore {
                 "the disk could not be written; the process ends, so that nothing is confirmed that is not on it",
                 metadata: ["error": "\(error)"]
             )
-            exit(NodeExit.storageFailed)
+            exit(storageFailed)
         }
         let (journal, replay) = try CacheJournal.open(
             directory,
@@ -99,7 +99,7 @@ struct NodeStore {
             onFailure: onFailure
         )
         let arena = try? ColdArena(directory)
-        if arena == nil { logger.warning("no file for cold memory: the index of queued messages stays in memory") }
+        if arena == nil { logger.warning("the message index stays in memory because its file could not be made") }
         return NodeStore(
             directory: directory,
             writer: writer,
@@ -135,5 +135,14 @@ struct NodeStore {
             shardCount: UInt32(settings.shards)
         )
         return try await ClusterDiscovery(hello: hello, map: map, group: group, door: door, log: logger).ask()
+    }
+}
+
+extension TornTail {
+    func report(in file: String, to logger: Logger) {
+        logger.notice(
+            "an incomplete record at the \(file)'s end was cut; it had not been confirmed to anybody",
+            metadata: ["file": "\(path)", "offset": "\(offset)", "bytes": "\(bytes)"]
+        )
     }
 }
