@@ -1,5 +1,5 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import CacheCore
 import ClientTestSupport
 import NIOCore
@@ -17,7 +17,7 @@ struct AnswerTests {
         handshake: LoopbackServer.Answer = .bulk("redis_version:7.0.15\r\nrun_id:1234\r\n"),
         _ change: (inout RedisConfiguration) -> Void = { _ in },
         _ answer: @escaping @Sendable ([String], any EventLoop) -> LoopbackServer.Answer
-    ) async throws -> (LoopbackServer, TestMemory) {
+    ) async throws -> (LoopbackServer, TestBackingStore) {
         let server = try await LoopbackServer.start { words, loop in
             switch words[0] {
             case "INFO": handshake
@@ -25,7 +25,7 @@ struct AnswerTests {
             default: answer(words, loop)
             }
         }
-        return (server, try TestMemory("redis://127.0.0.1:\(server.port)", change))
+        return (server, try TestBackingStore("redis://127.0.0.1:\(server.port)", change))
     }
 
     @Test("a reply of another type or form is refused and breaks nothing")
@@ -39,12 +39,12 @@ struct AnswerTests {
             "*3\r\n+a\r\n:1\r\n:2\r\n", "*3\r\n_\r\n:1\r\n:2\r\n", "*3\r\n_\r\n_\r\n+x\r\n", "*1\r\n+ODD\r\n",
             "*2\r\n+FENCED\r\n$1\r\nx\r\n", "*2\r\n+DONE\r\n+x\r\n", "-ERR something else\r\n", "*2\r\n+x\r\n*0\r\n",
         ]
-        func isRefused(_ error: MemoryError?) -> Bool { if case .refused = error { true } else { false } }
+        func isRefused(_ error: BackingStoreError?) -> Bool { if case .refused = error { true } else { false } }
         for text in odd {
             answers.withLock { $0 = text }
             #expect(isRefused(await memory.raise(shard, 1).error), "\(text)")
             #expect(isRefused(await memory.fetch(shard, "a").error), "\(text)")
-            #expect(isRefused(await memory.store(shard, 1, MemoryWrite("a", 1, "x"))), "\(text)")
+            #expect(isRefused(await memory.store(shard, 1, BackingStoreWrite("a", 1, "x"))), "\(text)")
             #expect(isRefused(await memory.scan(shard, nil, 1).error), "\(text)")
             #expect(isRefused(await memory.removeAll(shard, 1, .zero).error), "\(text)")
         }
@@ -59,7 +59,7 @@ struct AnswerTests {
         }
         #expect(await eventually { memory.state.isConnected })
         let page = try await memory.scan(shard, nil, 1).get()
-        #expect(page.next == MemoryCursor(position: .max, runID: "1234"))
+        #expect(page.next == BackingStoreCursor(position: .max, runID: "1234"))
         #expect(await memory.scan(shard, page.next, 1).map(\.next) == .success(nil))
         await server.stop()
     }
@@ -106,7 +106,7 @@ struct AnswerTests {
         for (count, text) in texts.enumerated() {
             #expect(await eventually { memory.state.isConnected && memory.state.counts.connections == count + 1 })
             answers.withLock { $0 = text }
-            #expect(await memory.store(shard, 1, MemoryWrite("a", 1, "x")) == .readOnly)
+            #expect(await memory.store(shard, 1, BackingStoreWrite("a", 1, "x")) == .readOnly)
             #expect(await eventually { server.closedConnections == count + 1 })
         }
         await server.stop()
@@ -131,7 +131,7 @@ struct AnswerTests {
         // The server answers in order only when it has the first command before the next one comes.
         #expect(await eventually { !promises.withLock { $0.isEmpty } })
         promises.withLock { $0.first }?.succeed("*3\r\n_\r\n$25\r\n000000000000000100000000a\r\n:-1\r\n")
-        #expect(await eventually { await memory.fetch(shard, "fast") == .success(MemoryEntry("b", 2)) })
+        #expect(await eventually { await memory.fetch(shard, "fast") == .success(BackingStoreEntry("b", 2)) })
         #expect(memory.state.counts.connections == 1 && memory.state.counts.timeouts >= 1)
         await server.stop()
     }

@@ -59,7 +59,7 @@ struct LayoutTests {
         for (left, right) in zip(forms, forms.dropFirst()) { #expect(left.lexicographicallyPrecedes(right)) }
         for (version, form) in zip(ordered, forms) {
             let entry = StoredForm.entry(ByteBuffer(bytes: form + [0, 0xff]), remaining: 5)
-            #expect(entry == MemoryEntry(value: [0, 0xff], version: version, remaining: 5))
+            #expect(entry == BackingStoreEntry(value: [0, 0xff], version: version, remaining: 5))
         }
         for bad in ["", "0", String(repeating: "0", count: 23), String(repeating: "A", count: 24)] {
             #expect(StoredForm.entry(ByteBuffer(string: bad), remaining: nil) == nil, "\(bad)")

@@ -1,5 +1,5 @@
-import BackingStore
 // SPDX-License-Identifier: Apache-2.0
+import BackingStore
 import CacheCore
 import ClientTestSupport
 import Primitives
@@ -10,11 +10,11 @@ import Testing
 struct LossTests {
     private let shards = [ShardID(1), ShardID(2), ShardID(3)]
 
-    private func raised(_ redis: RedisProcess, heartbeat: UInt64 = 60_000) async throws -> TestMemory {
-        let memory = try await TestMemory.connected(redis.url) { $0.heartbeat = .milliseconds(heartbeat) }
+    private func raised(_ redis: RedisProcess, heartbeat: UInt64 = 60_000) async throws -> TestBackingStore {
+        let memory = try await TestBackingStore.connected(redis.url) { $0.heartbeat = .milliseconds(heartbeat) }
         for shard in shards {
             #expect(await memory.raise(shard, 4).error == nil)
-            #expect(await memory.store(shard, 4, MemoryWrite("a", 1, "x")) == nil)
+            #expect(await memory.store(shard, 4, BackingStoreWrite("a", 1, "x")) == nil)
         }
         return memory
     }
@@ -27,18 +27,18 @@ struct LossTests {
         redis.kill()
         #expect(await eventually { !memory.state.isConnected })
         #expect(await memory.fetch(shards[0], "a").error?.isDown == true)
-        #expect(await memory.store(shards[0], 4, MemoryWrite("a", 2, "y"))?.isDown == true)
+        #expect(await memory.store(shards[0], 4, BackingStoreWrite("a", 2, "y"))?.isDown == true)
         #expect(memory.state.lastError != nil && memory.losses.isEmpty)
         try await redis.launch()
         #expect(await eventually { !memory.losses.isEmpty })
-        #expect(memory.losses == [MemoryLoss(shards: shards, cause: .emptied)])
+        #expect(memory.losses == [BackingStoreLoss(shards: shards, cause: .emptied)])
         #expect(memory.state.isConnected && memory.state.runID != runID)
         // Absent would be wrong: the value may have been there.
         #expect(await memory.fetch(shards[0], "a").error == .lost)
-        #expect(await memory.store(shards[0], 4, MemoryWrite("a", 2, "y")) == .lost)
+        #expect(await memory.store(shards[0], 4, BackingStoreWrite("a", 2, "y")) == .lost)
         #expect(await memory.raise(shards[0], 4).map(\.previous) == .success(nil))
-        #expect(await memory.store(shards[0], 4, MemoryWrite("a", 2, "y")) == nil)
-        #expect(await memory.fetch(shards[0], "a") == .success(MemoryEntry("y", 2)))
+        #expect(await memory.store(shards[0], 4, BackingStoreWrite("a", 2, "y")) == nil)
+        #expect(await memory.fetch(shards[0], "a") == .success(BackingStoreEntry("y", 2)))
         #expect(await memory.fetch(shards[1], "a").error == .lost)
         #expect(memory.losses.count == 1, "nothing is reported twice")
     }
@@ -50,9 +50,9 @@ struct LossTests {
         redis.kill()
         try await redis.launch()
         #expect(await eventually { !memory.losses.isEmpty })
-        #expect(memory.losses == [MemoryLoss(shards: shards, cause: .restarted)])
-        #expect(await memory.fetch(shards[2], "a") == .success(MemoryEntry("x", 1)))
-        #expect(await memory.store(shards[2], 4, MemoryWrite("a", 2, "y")) == nil)
+        #expect(memory.losses == [BackingStoreLoss(shards: shards, cause: .restarted)])
+        #expect(await memory.fetch(shards[2], "a") == .success(BackingStoreEntry("x", 1)))
+        #expect(await memory.store(shards[2], 4, BackingStoreWrite("a", 2, "y")) == nil)
         #expect(memory.losses.count == 1)
     }
 
@@ -65,8 +65,8 @@ struct LossTests {
         redis.kill()
         try await redis.launch()
         #expect(await eventually { memory.losses.count == 2 })
-        #expect(memory.losses.contains(MemoryLoss(shards: [shards[1]], cause: .emptied)))
-        #expect(memory.losses.contains(MemoryLoss(shards: [shards[0], shards[2]], cause: .restarted)))
+        #expect(memory.losses.contains(BackingStoreLoss(shards: [shards[1]], cause: .emptied)))
+        #expect(memory.losses.contains(BackingStoreLoss(shards: [shards[0], shards[2]], cause: .restarted)))
         #expect(await memory.fetch(shards[1], "a").error == .lost)
         #expect(await memory.raise(shards[1], 6).map(\.previous) == .success(4))
     }
@@ -85,12 +85,12 @@ struct LossTests {
             try await replica.send("REPLICAOF", "NO", "ONE")
         }
         try await follow(other, redis)
-        #expect(await memory.store(shards[0], 4, MemoryWrite("a", 2, "lost")) == nil)
+        #expect(await memory.store(shards[0], 4, BackingStoreWrite("a", 2, "lost")) == nil)
         try await follow(redis, other)
         #expect(memory.losses.isEmpty)
         try await redis.send("CLIENT", "KILL", "TYPE", "normal")
         #expect(await eventually { !memory.losses.isEmpty })
-        #expect(memory.losses == [MemoryLoss(shards: shards, cause: .restarted)])
+        #expect(memory.losses == [BackingStoreLoss(shards: shards, cause: .restarted)])
         // Whoever leads the shard next compares it with what the log says.
         let fence = try await memory.raise(shards[0], 5).get()
         #expect(fence.previous == 4 && fence.dataID != memory.state.runID)
@@ -102,8 +102,8 @@ struct LossTests {
         let redis = try await RedisProcess.start()
         let memory = try await raised(redis)
         try await redis.send("FLUSHALL")
-        #expect(await memory.store(shards[1], 4, MemoryWrite("b", 1, "y")) == .lost)
-        #expect(await eventually { memory.losses == [MemoryLoss(shards: [shards[1]], cause: .emptied)] })
+        #expect(await memory.store(shards[1], 4, BackingStoreWrite("b", 1, "y")) == .lost)
+        #expect(await eventually { memory.losses == [BackingStoreLoss(shards: [shards[1]], cause: .emptied)] })
     }
 
     @Test("FLUSHALL is found by the next read, which does not take the key for absent")
@@ -112,7 +112,7 @@ struct LossTests {
         let memory = try await raised(redis)
         try await redis.send("FLUSHALL")
         #expect(await memory.fetch(shards[1], "a").error == .lost)
-        #expect(await eventually { memory.losses == [MemoryLoss(shards: [shards[1]], cause: .emptied)] })
+        #expect(await eventually { memory.losses == [BackingStoreLoss(shards: [shards[1]], cause: .emptied)] })
     }
 
     @Test("FLUSHALL is found without any command, by the heartbeat")
@@ -121,7 +121,7 @@ struct LossTests {
         let memory = try await raised(redis, heartbeat: 20)
         try await redis.send("FLUSHALL")
         #expect(await eventually { !memory.losses.isEmpty })
-        #expect(memory.losses.first == MemoryLoss(shards: shards, cause: .emptied))
+        #expect(memory.losses.first == BackingStoreLoss(shards: shards, cause: .emptied))
         #expect(memory.state.counts.losses == 3)
     }
 
@@ -132,7 +132,7 @@ struct LossTests {
         let connections = memory.state.counts.connections
         try await redis.send("CLIENT", "KILL", "TYPE", "normal")
         #expect(await eventually { memory.state.counts.connections > connections && memory.state.isConnected })
-        for shard in shards { #expect(await memory.fetch(shard, "a") == .success(MemoryEntry("x", 1))) }
+        for shard in shards { #expect(await memory.fetch(shard, "a") == .success(BackingStoreEntry("x", 1))) }
         #expect(memory.losses.isEmpty)
     }
 }

@@ -62,18 +62,20 @@ struct SlotMapTests {
     @Test("each error of Redis has its kind, also inside the text of a script's error")
     func errors() {
         let oom = "OOM command not allowed when used memory > 'maxmemory'."
-        #expect(MemoryError(reply: oom + " script: 1f, on @user_script:9.") == .outOfMemory)
-        #expect(MemoryError(reply: "ERR Error running script (call to f_1f): @user_script:9: -\(oom)") == .outOfMemory)
+        #expect(BackingStoreError(reply: oom + " script: 1f, on @user_script:9.") == .outOfMemory)
+        #expect(
+            BackingStoreError(reply: "ERR Error running script (call to f_1f): @user_script:9: -\(oom)") == .outOfMemory
+        )
         for text in ["READONLY You can't write against a read only replica.", "MASTERDOWN x", "UNBLOCKED x"] {
-            #expect(MemoryError(reply: text) == .readOnly)
+            #expect(BackingStoreError(reply: text) == .readOnly)
         }
-        #expect(MemoryError(reply: "LOADING Redis is loading the dataset in memory") == .loading)
-        #expect(MemoryError(reply: "MISCONF Redis is configured to save RDB snapshots") == .misconfigured)
+        #expect(BackingStoreError(reply: "LOADING Redis is loading the dataset in memory") == .loading)
+        #expect(BackingStoreError(reply: "MISCONF Redis is configured to save RDB snapshots") == .misconfigured)
         for text in ["BUSY Redis is busy running a script.", "CLUSTERDOWN x", "NOREPLICAS x"] {
-            #expect(MemoryError(reply: text) == .down(reason: text))
+            #expect(BackingStoreError(reply: text) == .down(reason: text))
         }
         for text in ["ERR unknown command", "NOPERM no permissions", "WRONGTYPE x", "", "ERR a - b"] {
-            #expect(MemoryError(reply: text) == .refused(text: text))
+            #expect(BackingStoreError(reply: text) == .refused(text: text))
         }
     }
 }

@@ -6,19 +6,19 @@ import Testing
 
 @Suite("Walks over keys in a real Redis")
 struct WalkTests {
-    private func filled(_ redis: RedisProcess) async throws -> TestMemory {
-        let memory = try await TestMemory.connected(redis.url)
+    private func filled(_ redis: RedisProcess) async throws -> TestBackingStore {
+        let memory = try await TestBackingStore.connected(redis.url)
         for (shard, count) in [(1, 700), (11, 30), (2, 1)] as [(UInt16, UInt64)] {
             _ = await memory.raise(ShardID(shard), 1)
-            let writes = (1...count).map { MemoryWrite("key-\(shard)-\($0)", $0, "x") }
+            let writes = (1...count).map { BackingStoreWrite("key-\(shard)-\($0)", $0, "x") }
             #expect(await memory.store(ShardID(shard), 1, writes).allSatisfy { $0.error == nil })
         }
         return memory
     }
 
-    private func walk(_ memory: TestMemory, _ shard: ShardID) async throws -> Set<CacheKey> {
+    private func walk(_ memory: TestBackingStore, _ shard: ShardID) async throws -> Set<CacheKey> {
         var keys: Set<CacheKey> = []
-        var cursor: MemoryCursor?
+        var cursor: BackingStoreCursor?
         repeat {
             let page = try await memory.scan(shard, cursor, 50).get()
             keys.formUnion(page.keys)
@@ -31,9 +31,9 @@ struct WalkTests {
     func scan() async throws {
         let redis = try await RedisProcess.start()
         let memory = try await filled(redis)
-        let other = try await TestMemory.connected(redis.url, cluster: 9)
+        let other = try await TestBackingStore.connected(redis.url, cluster: 9)
         _ = await other.raise(ShardID(1), 1)
-        #expect(await other.store(ShardID(1), 1, MemoryWrite("not ours", 1, "x")) == nil)
+        #expect(await other.store(ShardID(1), 1, BackingStoreWrite("not ours", 1, "x")) == nil)
         #expect(try await walk(memory, ShardID(1)) == Set((1...700).map { CacheKey("key-1-\($0)") }))
         #expect(try await walk(memory, ShardID(11)).count == 30)
         #expect(try await walk(memory, ShardID(7)).isEmpty)
@@ -46,7 +46,7 @@ struct WalkTests {
         let memory = try await filled(redis)
         let cursor = try #require(try await memory.scan(ShardID(1), nil, 300).get().next)
         #expect(try await memory.scan(ShardID(1), cursor, .max).get().keys.count < 700)
-        let other = MemoryCursor(position: cursor.position, runID: "another")
+        let other = BackingStoreCursor(position: cursor.position, runID: "another")
         #expect(await memory.scan(ShardID(1), other, .max).map(\.keys.count) == .success(700))
         #expect(await memory.scan(ShardID(1), nil, -5).error == nil)
         #expect(await memory.scan(ShardID(1), nil, .max).map(\.keys.count) == .success(700))
@@ -66,10 +66,10 @@ struct WalkTests {
         let memory = try await filled(redis)
         #expect(await memory.removeAll(ShardID(1), 1, CacheVersion(index: 650)) == .success(650))
         #expect(await memory.count([ShardID(1), ShardID(2), ShardID(11)]) == .success([50, 1, 30]))
-        #expect(await memory.fetch(ShardID(1), "key-1-651") == .success(MemoryEntry("x", 651)))
+        #expect(await memory.fetch(ShardID(1), "key-1-651") == .success(BackingStoreEntry("x", 651)))
         #expect(await memory.fetch(ShardID(1), "key-1-650") == .success(nil))
         #expect(await memory.removeAll(ShardID(1), 1, CacheVersion(index: .max, minor: .max)) == .success(50))
-        #expect(await memory.store(ShardID(1), 1, MemoryWrite("new", 1, "x")) == nil)
+        #expect(await memory.store(ShardID(1), 1, BackingStoreWrite("new", 1, "x")) == nil)
         #expect(await memory.removeAll(ShardID(7), 1, .zero).error == .lost, "nobody raised its fence")
     }
 
@@ -77,7 +77,7 @@ struct WalkTests {
     func deposed() async throws {
         let redis = try await RedisProcess.start()
         let memory = try await filled(redis)
-        let next = try await TestMemory.connected(redis.url)
+        let next = try await TestBackingStore.connected(redis.url)
         #expect(await next.raise(ShardID(1), 2).map(\.previous) == .success(1))
         #expect(await memory.removeAll(ShardID(1), 1, CacheVersion(index: .max)).error == .fenced(by: 2))
         #expect(await next.count([ShardID(1)]) == .success([700]))

@@ -17,7 +17,7 @@ import Wire
         map = ClusterMap(
             peers: ["a", "b", "c"].map { PeerAddress(name: $0, host: $0, port: 1) },
             table: try PlacementTable(version: 1, members: ["a", "b", "c"], assignments: [[a, b], [b, c], [c, a]]),
-            agreement: Agreement(names: ["a", "b", "c"], copies: 2)
+            configuration: ClusterConfiguration(names: ["a", "b", "c"], copies: 2)
         )
     }
 

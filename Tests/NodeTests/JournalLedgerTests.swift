@@ -69,7 +69,7 @@ struct JournalLedgerTests {
         #expect(ledger.removable(now: start + .milliseconds(1_000)) == [.init(segment: 1, records: 1)])
     }
 
-    @Test("an earlier life's segments stay until each of their keys was offered and answered")
+    @Test("an earlier incarnation's segments stay until each of their keys was offered and answered")
     mutating func earlier() {
         ledger.adopt(3, records: 4)
         ledger.adopt(4, records: 1)

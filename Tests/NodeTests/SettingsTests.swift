@@ -365,7 +365,7 @@ struct SettingsTests {
         #expect(settings.redis.address?.description == "rediss+cluster://:***@a:6379,b:7000")
         #expect(settings.redis.address?.password == "hunter2")
         #expect(!SettingsReport.table(settings.resolved).contains("hunter2"))
-        #expect(try ClusterMap(settings).agreement != ClusterMap(Settings()).agreement)
+        #expect(try ClusterMap(settings).configuration != ClusterMap(Settings()).configuration)
     }
 
     @Test("docs/CONFIGURATION.md is the table")

@@ -11,7 +11,7 @@ struct WalkPlacesTests {
     @Test("a cursor of 64 bits has a short number, which counts in its shard only")
     func numbers() {
         var places = WalkPlaces()
-        let cursors = [1, 1 << 42, .max].map { MemoryCursor(position: $0, runID: "a") }
+        let cursors = [1, 1 << 42, .max].map { BackingStoreCursor(position: $0, runID: "a") }
         let numbers = cursors.map { places.number(of: $0, in: shard) }
         #expect(numbers.allSatisfy { $0 > 0 && $0 < 1 << UInt64(WalkPlaces.numberBits) })
         for (number, cursor) in zip(numbers, cursors) { #expect(places.cursor(number, of: shard) == cursor) }
@@ -25,7 +25,7 @@ struct WalkPlacesTests {
     func limit() {
         var places = WalkPlaces()
         let numbers = (0...WalkPlaces.limit).map {
-            places.number(of: MemoryCursor(position: UInt64($0), runID: nil), in: shard)
+            places.number(of: BackingStoreCursor(position: UInt64($0), runID: nil), in: shard)
         }
         #expect(places.cursor(numbers[0], of: shard) == nil)
         for (position, number) in numbers.enumerated().dropFirst() {

@@ -41,30 +41,33 @@ import Wire
     }
 
     @Test("other members or another number of copies are refused: both sides would count majorities differently")
-    func agreement() throws {
-        let three = Agreement(names: ["node-0", "b", "c"], copies: 3)
-        do { _ = try directory.open(agreement: three) }
-        for other in [Agreement(names: ["node-0"], copies: 1), Agreement(names: three.names, copies: 1), nil] {
-            let error = #expect(throws: StorageError.self) { try directory.open(agreement: other) }
+    func configuration() throws {
+        let three = ClusterConfiguration(names: ["node-0", "b", "c"], copies: 3)
+        do { _ = try directory.open(configuration: three) }
+        for other in [
+            ClusterConfiguration(names: ["node-0"], copies: 1), ClusterConfiguration(names: three.names, copies: 1),
+            nil,
+        ] {
+            let error = #expect(throws: StorageError.self) { try directory.open(configuration: other) }
             #expect(error?.description.contains("b, c, node-0 with 3 copies") == true)
         }
-        let quotas = Agreement(names: three.names, copies: 3, quotas: [1, 2])
-        #expect(throws: StorageError.self) { try directory.open(agreement: quotas) }
-        #expect(try directory.open(agreement: three).identity.incarnation == 2)
+        let quotas = ClusterConfiguration(names: three.names, copies: 3, quotas: [1, 2])
+        #expect(throws: StorageError.self) { try directory.open(configuration: quotas) }
+        #expect(try directory.open(configuration: three).identity.incarnation == 2)
     }
 
-    @Test("peers' lives are kept; accepting a loss begins above every start there ever was")
+    @Test("peers' incarnations are kept; accepting a loss begins above every start there ever was")
     func peers() throws {
-        let life = PeerLife(node: NodeID(name: "b"), incarnation: 7, life: 70)
+        let peer = PeerIncarnation(node: NodeID(name: "b"), incarnation: 7, nonce: 70)
         do {
             let opened = try directory.open()
-            #expect(opened.peers.lives.isEmpty)
-            try opened.peers.note(PeerLife(node: NodeID(name: "b"), incarnation: 6, life: 60))
-            try opened.peers.note(life)
+            #expect(opened.peers.incarnations.isEmpty)
+            try opened.peers.note(PeerIncarnation(node: NodeID(name: "b"), incarnation: 6, nonce: 60))
+            try opened.peers.note(peer)
         }
         do {
             let opened = try directory.open()
-            #expect(opened.peers.lives == [life])
+            #expect(opened.peers.incarnations == [peer])
         }
         #expect(try directory.open(acceptsLoss: true).identity.incarnation > 1_000_000_000)
         let path = directory.data + "/peers"
@@ -80,15 +83,15 @@ import Wire
     @Test("on a full disk a node starts, and notes which starts of its peers it has met") func fullDisk() throws {
         let fault = FaultSwitch()
         let (name, calls) = (NodeID(name: "b"), FileSystemCalls.full(fault))
-        do { try directory.open(calls: calls).peers.note(PeerLife(node: name, incarnation: 1, life: 10)) }
+        do { try directory.open(calls: calls).peers.note(PeerIncarnation(node: name, incarnation: 1, nonce: 10)) }
         fault.fail(with: ENOSPC)
-        let next = PeerLife(node: name, incarnation: 2, life: 20)
+        let next = PeerIncarnation(node: name, incarnation: 2, nonce: 20)
         do { try directory.open(calls: calls).peers.note(next) }
         let opened = try directory.open(calls: calls)
         #expect(opened.identity.incarnation == 3)
-        #expect(opened.peers.lives == [next])
+        #expect(opened.peers.incarnations == [next])
         #expect(throws: StorageError.self, "its file would grow") {
-            try opened.peers.note(PeerLife(node: NodeID(name: "c"), incarnation: 1, life: 1))
+            try opened.peers.note(PeerIncarnation(node: NodeID(name: "c"), incarnation: 1, nonce: 1))
         }
         #expect(try FileSystem(.system).list(directory.data).allSatisfy { !$0.hasSuffix(".tmp") })
     }

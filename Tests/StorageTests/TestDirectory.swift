@@ -29,7 +29,7 @@ final class TestDirectory: Sendable {
         nodeName: String = "node-0",
         clusterID: [UInt8]? = nil,
         shardCount: UInt32 = 4,
-        agreement: Agreement? = nil,
+        configuration: ClusterConfiguration? = nil,
         acceptsLoss: Bool = false,
         calls: FileSystemCalls = .system
     ) throws(StorageError) -> DataDirectory {
@@ -38,7 +38,7 @@ final class TestDirectory: Sendable {
             nodeName: nodeName,
             clusterID: clusterID,
             shardCount: shardCount,
-            agreement: agreement,
+            configuration: configuration,
             acceptsLoss: acceptsLoss,
             calls: calls
         )

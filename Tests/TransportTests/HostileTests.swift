@@ -46,7 +46,7 @@ struct HostileTests {
             (hello("c"), .unknownNode(name: "c")),
             (hello("a"), .sameNode(name: "a")),
             (hello("b", shards: 8), .shardCountDiffers(16)),
-            (hello("b", agreement: 6), .agreementDiffers),
+            (hello("b", configuration: 6), .configurationDiffers),
         ]
     )
     func refusals(hello: Hello, refusal: HandshakeRefusal) async throws {
@@ -64,7 +64,7 @@ struct HostileTests {
     func question() async throws {
         let node = try await lonelyNode()
         let joining = try await RawPeer(port: node.port)
-        try await joining.send(hello("b", cluster: Handshake.noCluster, agreement: 0))
+        try await joining.send(hello("b", cluster: Handshake.noCluster, configuration: 0))
         #expect(try await joining.awaitReply() == .refused(.wrongCluster(own: clusterID)))
         try await joining.awaitClose()
         // A stranger who comes after it is the only one that is told of.

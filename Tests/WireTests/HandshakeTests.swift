@@ -68,7 +68,7 @@ import Testing
             hello.node = NodeID(name: "node-7")
         }
         expect(.shardCountDiffers(16)) { $0.shardCount = 4 }
-        expect(.agreementDiffers) { $0.agreement = 6 }
+        expect(.configurationDiffers) { $0.configuration = 6 }
     }
 
     @Test("a node that was met with newer data is refused, and so is another copy of the same data")
@@ -84,7 +84,7 @@ import Testing
         older.incarnation -= 1
         #expect(throws: HandshakeRefusal.staleData(lastMet: 3)) { try policy.check(older) }
         var copy = hello
-        copy.life += 1
+        copy.nonce += 1
         #expect(throws: HandshakeRefusal.staleData(lastMet: 3)) { try policy.check(copy) }
         copy.incarnation += 1
         #expect(try policy.check(copy) == HandshakePolicy.maxVersion)
@@ -94,12 +94,15 @@ import Testing
     }
 
     @Test("members in any order are the same; another member, number of copies or quota is not")
-    func agreement() {
-        let three = Agreement(names: ["a", "b", "c"], copies: 3)
-        #expect(Agreement(names: ["c", "a", "b"], copies: 3) == three)
-        #expect(Agreement(names: ["a", "b", "c"], copies: 1).hash != three.hash)
-        #expect(Agreement(names: ["a", "b", "c"], copies: 3, quotas: [7]).hash != three.hash)
-        #expect(Agreement(names: ["a", "bc"], copies: 3).hash != Agreement(names: ["ab", "c"], copies: 3).hash)
+    func configuration() {
+        let three = ClusterConfiguration(names: ["a", "b", "c"], copies: 3)
+        #expect(ClusterConfiguration(names: ["c", "a", "b"], copies: 3) == three)
+        #expect(ClusterConfiguration(names: ["a", "b", "c"], copies: 1).hash != three.hash)
+        #expect(ClusterConfiguration(names: ["a", "b", "c"], copies: 3, quotas: [7]).hash != three.hash)
+        #expect(
+            ClusterConfiguration(names: ["a", "bc"], copies: 3).hash
+                != ClusterConfiguration(names: ["ab", "c"], copies: 3).hash
+        )
     }
 
     @Test("the dialling side notices that another node answered") func wrongNodeAnswers() throws {

@@ -144,8 +144,8 @@ enum Samples {
         clusterID: Array(1...16),
         nodeName: "node-0",
         incarnation: 3,
-        life: 77,
-        agreement: 5,
+        nonce: 77,
+        configuration: 5,
         clientAddress: "10.0.0.1:7379",
         httpAddress: "10.0.0.1:8080",
         shardCount: 16

@@ -6,31 +6,31 @@ import Synchronization
 package struct BodySegmentName: Hashable, Sendable {
     /// The node that wrote it.
     package var node: UInt64
-    /// `NodeIdentity.life` of the process that wrote it.
-    package var life: UInt64
-    /// Counts the segments of that life.
+    /// `NodeIdentity.nonce` of the process that wrote it.
+    package var nonce: UInt64
+    /// Counts the segments of that incarnation.
     package var number: UInt64
 
     static let suffix = ".bodies"
 
     var fileName: String {
-        "\(padded(node, to: 16, radix: 16))-\(padded(life, to: 16, radix: 16))-\(number)\(Self.suffix)"
+        "\(padded(node, to: 16, radix: 16))-\(padded(nonce, to: 16, radix: 16))-\(number)\(Self.suffix)"
     }
 }
 
-/// Gives out the names of one life of a node.
+/// Gives out the names of one incarnation of a node.
 final class BodySegmentNames: Sendable {
     private let node: UInt64
-    private let life: UInt64
+    private let nonce: UInt64
     private let last = Atomic<UInt64>(0)
 
-    init(node: UInt64, life: UInt64) {
+    init(node: UInt64, nonce: UInt64) {
         self.node = node
-        self.life = life
+        self.nonce = nonce
     }
 
     func next() -> BodySegmentName {
-        BodySegmentName(node: node, life: life, number: last.wrappingAdd(1, ordering: .relaxed).newValue)
+        BodySegmentName(node: node, nonce: nonce, number: last.wrappingAdd(1, ordering: .relaxed).newValue)
     }
 }
 
@@ -80,7 +80,7 @@ enum BodyManifestCodec {
         writer.varint(UInt64(infos.count))
         for info in infos {
             writer.u64(info.name.node)
-            writer.u64(info.name.life)
+            writer.u64(info.name.nonce)
             writer.varint(info.name.number)
             writer.varint(info.fileBytes)
             writer.varint(info.firstID)
@@ -109,7 +109,7 @@ enum BodyManifestCodec {
     }
 
     private static func decodeInfo(_ reader: inout ByteReader) throws(DecodingError) -> BodySegmentInfo {
-        let name = BodySegmentName(node: try reader.u64(), life: try reader.u64(), number: try reader.varint())
+        let name = BodySegmentName(node: try reader.u64(), nonce: try reader.u64(), number: try reader.varint())
         let info = BodySegmentInfo(
             name: name,
             fileBytes: try reader.varint(),

@@ -9,7 +9,7 @@ import Wire
 /// | 0–7 | magic `SYNCBODY` |
 /// | 8–11 | format version |
 /// | 12–13 | shard, then two zeros |
-/// | 16–39 | name: node, life, number |
+/// | 16–39 | name: node, nonce, number |
 /// | 40–59 | zeros |
 /// | 60–63 | CRC-32C of the bytes before |
 /// | 64– | blocks, one behind the other |
@@ -32,7 +32,7 @@ enum BodySegmentFormat {
         writer.u16(shard.rawValue)
         writer.u16(0)
         writer.u64(name.node)
-        writer.u64(name.life)
+        writer.u64(name.nonce)
         writer.u64(name.number)
         writer.raw(repeatElement(0, count: headerBytes - 4 - writer.count))
         writer.u32(Checksum.crc32c(writer.bytes))

@@ -9,7 +9,7 @@ package import Wire
 /// ```
 /// LOCK        held by flock(2) while open; holds the process id
 /// identity    who this is (`NodeIdentity`)
-/// peers       in which life each peer was last met (`PeerMemory`)
+/// peers       in which incarnation each peer was last met (`KnownPeers`)
 /// wal/        log segments
 /// journal/    what the cache has acknowledged in mode `local` and the log may lack (`Journal`)
 /// snapshots/  one folder per shard (`SnapshotDirectory`)
@@ -19,7 +19,7 @@ package final class DataDirectory: Sendable {
     /// The lock ends with this descriptor, so with the process at the latest.
     private let lock: File
     private let currentIdentity: Mutex<NodeIdentity>
-    package let peers: PeerMemory
+    package let peers: KnownPeers
     let files: FileSystem
     /// Apart from the directory, so that whoever names segments does not keep it locked.
     let segmentNames: BodySegmentNames
@@ -36,14 +36,14 @@ package final class DataDirectory: Sendable {
     /// - Parameters:
     ///   - clusterID: sixteen bytes; nil takes what is on disk, or random ones for a new directory.
     ///   - shardCount: of the cluster; cannot change later.
-    ///   - agreement: of the cluster; cannot change later by this. Nil for a node alone.
+    ///   - configuration: of the cluster; cannot change later by this. Nil for a node alone.
     ///   - acceptsLoss: peers that have met this node with newer data shall talk to it all the same.
     package static func open(
         path: String,
         nodeName: String,
         clusterID: [UInt8]? = nil,
         shardCount: UInt32,
-        agreement: Agreement? = nil,
+        configuration: ClusterConfiguration? = nil,
         acceptsLoss: Bool = false,
         calls: FileSystemCalls = .system
     ) throws(StorageError) -> DataDirectory {
@@ -55,26 +55,26 @@ package final class DataDirectory: Sendable {
         }
         try take(lock)
         let identityPath = path + "/identity"
-        let agreement = agreement ?? Agreement(names: [nodeName], copies: 1)
+        let configuration = configuration ?? ClusterConfiguration(names: [nodeName], copies: 1)
         var identity: NodeIdentity
         if let stored = try NodeIdentity.format.read(identityPath, files, NodeIdentity.init(decoding:)) {
             identity = stored
-            try identity.expect(nodeName, clusterID, shardCount, agreement, path: identityPath)
+            try identity.expect(nodeName, clusterID, shardCount, configuration, path: identityPath)
         } else {
             identity = NodeIdentity(
                 clusterID: clusterID ?? (0..<16).map { _ in .random(in: .min ... .max) },
                 nodeName: nodeName,
                 shardCount: shardCount,
                 incarnation: 0,
-                life: 0,
-                agreement: agreement,
+                nonce: 0,
+                configuration: configuration,
                 hasLog: false
             )
         }
         identity.incarnation &+= 1
         // Nobody has opened a directory once for every second since 1970, so this is above what any peer has met.
         if acceptsLoss { identity.incarnation = max(identity.incarnation, UInt64(max(0, time(nil)))) }
-        identity.life = .random(in: .min ... .max)
+        identity.nonce = .random(in: .min ... .max)
         let bytes = identity.encoded()
         try io { () throws(FileFailure) in
             do throws(FileFailure) {
@@ -90,7 +90,7 @@ package final class DataDirectory: Sendable {
             try files.makeDirectories(path + "/snapshots")
             try files.makeDirectories(path + "/journal")
         }
-        let peers = try PeerMemory(path: path + "/peers", files: files)
+        let peers = try KnownPeers(path: path + "/peers", files: files)
         return DataDirectory(path: path, lock: lock, identity: identity, peers: peers, files: files)
     }
 
@@ -98,14 +98,14 @@ package final class DataDirectory: Sendable {
         path: String,
         lock: consuming File,
         identity: NodeIdentity,
-        peers: PeerMemory,
+        peers: KnownPeers,
         files: FileSystem
     ) {
         self.path = path
         self.peers = peers
         self.lock = lock
         self.currentIdentity = Mutex(identity)
-        segmentNames = BodySegmentNames(node: identity.node.rawValue, life: identity.life)
+        segmentNames = BodySegmentNames(node: identity.node.rawValue, nonce: identity.nonce)
         self.files = files
     }
 
@@ -152,7 +152,7 @@ extension NodeIdentity {
         _ givenName: String,
         _ givenCluster: [UInt8]?,
         _ givenShards: UInt32,
-        _ givenAgreement: Agreement,
+        _ givenConfiguration: ClusterConfiguration,
         path: String
     ) throws(StorageError) {
         func expect<Value: Equatable>(_ what: String, _ onDisk: Value, _ given: Value) throws(StorageError) {
@@ -161,7 +161,7 @@ extension NodeIdentity {
         try expect("node", nodeName, givenName)
         try expect("cluster", clusterText, Self.hex(givenCluster ?? clusterID))
         try expect("a cluster with shard count", shardCount, givenShards)
-        try expect("a cluster of", agreement, givenAgreement)
+        try expect("a cluster of", configuration, givenConfiguration)
     }
 }
 

@@ -2,7 +2,7 @@
 import Glibc
 import Wire
 
-/// A file of the journal as an earlier life left it.
+/// A file of the journal as an earlier incarnation left it.
 package struct JournalSegment: Sendable, Equatable {
     package var number: UInt64
     /// In the order of their writing; the first is what `JournalSettings.opening` gave.

@@ -11,9 +11,9 @@ package struct NodeIdentity: Equatable, Sendable {
     /// This counts how often the directory was opened.
     package var incarnation: UInt64
     /// This is drawn at each opening, to tell two copies of one directory apart.
-    package var life: UInt64
+    package var nonce: UInt64
     /// No setting can change this after the first start.
-    package var agreement: Agreement
+    package var configuration: ClusterConfiguration
     /// Set once the first log segment was made: from then on a missing log is an error, not a new node.
     var hasLog: Bool
 
@@ -31,12 +31,12 @@ extension NodeIdentity {
             writer.text(nodeName)
             writer.u32(shardCount)
             writer.u64(incarnation)
-            writer.u64(life)
-            writer.varint(UInt64(agreement.names.count))
-            for name in agreement.names { writer.text(name) }
-            writer.u32(agreement.copies)
-            writer.varint(UInt64(agreement.quotas.count))
-            for quota in agreement.quotas { writer.u64(quota) }
+            writer.u64(nonce)
+            writer.varint(UInt64(configuration.names.count))
+            for name in configuration.names { writer.text(name) }
+            writer.u32(configuration.copies)
+            writer.varint(UInt64(configuration.quotas.count))
+            for quota in configuration.quotas { writer.u64(quota) }
             writer.bool(hasLog)
         }
     }
@@ -46,14 +46,14 @@ extension NodeIdentity {
         nodeName = try reader.text(limit: 255, "node name")
         shardCount = try reader.u32()
         incarnation = try reader.u64()
-        life = try reader.u64()
+        nonce = try reader.u64()
         let count = try reader.count(limit: Self.maxMembers, "members")
         var names: [String] = []
         for _ in 0..<count { names.append(try reader.text(limit: 255, "member")) }
         let copies = try reader.u32()
         var quotas: [UInt64] = []
         for _ in 0..<(try reader.count(limit: Self.maxQuotas, "quotas")) { quotas.append(try reader.u64()) }
-        agreement = Agreement(names: names, copies: copies, quotas: quotas)
+        configuration = ClusterConfiguration(names: names, copies: copies, quotas: quotas)
         hasLog = try reader.bool()
     }
 

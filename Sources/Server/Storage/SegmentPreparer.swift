@@ -43,8 +43,8 @@ final class SegmentPreparer: Sendable {
         isBackground = settings.preparesInBackground
     }
 
-    /// Starts work on the next segment. The file that an earlier life had prepared is filled again, for it may hold a
-    /// header and checkpoint written just before a crash; it keeps its room, since a full disk has no other.
+    /// Starts work on the next segment. The file that an earlier incarnation had prepared is filled again, for it may
+    /// hold a header and checkpoint written just before a crash; it keeps its room, since a full disk has no other.
     func start() {
         // Should one of these fail, the next segment is made in a new file.
         _ = files.calls.unlink(largePath)

@@ -8,7 +8,7 @@ import Synchronization
 ///
 /// ```
 /// <index>-<term>-<checksum>.snap the state, and which segments hold the bodies it refers to (`SnapshotFile`)
-/// <node>-<life>-<number>.bodies a body segment, never changed (`BodySegmentFormat`)
+/// <node>-<nonce>-<number>.bodies a body segment, never changed (`BodySegmentFormat`)
 /// receiving.partial             the state of a snapshot that arrives from a leader
 /// ….bodies.part                 one of its segments
 /// ```

@@ -68,7 +68,7 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
         case .unknownNode(let name): "node \(name) is not the peer expected here"
         case .sameNode(let name): "the peer is called \(name), as this node is"
         case .shardCountDiffers(let count): "the peer's number of shards is not \(count)"
-        case .agreementDiffers: "the peer has different members, copies or quotas"
+        case .configurationDiffers: "the peer has different members, copies or quotas"
         case .staleData(let last): "the peer's data is older than when it was last met, in incarnation \(last)"
         }
     }

@@ -24,8 +24,8 @@ package final class PeerTransport {
     package weak var delegate: (any PeerTransportDelegate)?
     let metrics: TransportMetrics
     let logger: Logger
-    /// Told of each peer that was met in a new life, before anything is sent to it or taken from it.
-    private let onMet: (PeerLife) -> Void
+    /// Told of each peer that was met in a new incarnation, before anything is sent to it or taken from it.
+    private let onMet: (PeerIncarnation) -> Void
     private(set) var policy: HandshakePolicy
     let encodedHello: [UInt8]
     var random: SeededRandom
@@ -41,14 +41,14 @@ package final class PeerTransport {
     /// - Parameters:
     ///   - own: what this node says about itself.
     ///   - peers: the other nodes; an entry for this node itself is left out.
-    ///   - met: the lives in which they were met, ever.
+    ///   - met: the incarnations in which they were met, ever.
     /// - Throws: when the hello does not fit a handshake frame.
     package init(
         eventLoop: any EventLoop,
         own: Hello,
         peers: [PeerAddress],
-        met: [PeerLife] = [],
-        onMet: @escaping (PeerLife) -> Void = { _ in },
+        met: [PeerIncarnation] = [],
+        onMet: @escaping (PeerIncarnation) -> Void = { _ in },
         configuration: TransportConfiguration,
         metrics: TransportMetrics,
         logger: Logger
@@ -196,7 +196,7 @@ extension PeerTransport {
 
     func met(_ hello: Hello) {
         guard policy.meet(hello) else { return }
-        onMet(PeerLife(hello))
+        onMet(PeerIncarnation(hello))
     }
 
     func ended(_ connection: AcceptedConnection, from peer: NodeID?, _ reason: LinkFailure) {

@@ -13,9 +13,9 @@ package struct Hello: Equatable, Sendable {
     /// Rises each time the node's data directory is opened.
     package var incarnation: UInt64
     /// Drawn at that opening: tells two copies of one directory apart.
-    package var life: UInt64
-    /// `Agreement.hash`; 0 in the question of a node that does not know its cluster yet.
-    package var agreement: UInt64
+    package var nonce: UInt64
+    /// `ClusterConfiguration.hash`; 0 in the question of a node that does not know its cluster yet.
+    package var configuration: UInt64
     /// Where clients reach the node, `host:port`; empty when it serves none.
     package var clientAddress: String
     package var httpAddress: String
@@ -27,8 +27,8 @@ package struct Hello: Equatable, Sendable {
         clusterID: [UInt8],
         nodeName: String,
         incarnation: UInt64,
-        life: UInt64,
-        agreement: UInt64,
+        nonce: UInt64,
+        configuration: UInt64,
         clientAddress: String,
         httpAddress: String,
         shardCount: UInt32
@@ -39,8 +39,8 @@ package struct Hello: Equatable, Sendable {
         self.node = NodeID(name: nodeName)
         self.nodeName = nodeName
         self.incarnation = incarnation
-        self.life = life
-        self.agreement = agreement
+        self.nonce = nonce
+        self.configuration = configuration
         self.clientAddress = clientAddress
         self.httpAddress = httpAddress
         self.shardCount = shardCount
@@ -60,7 +60,7 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
     /// The refusing side's number of shards.
     case shardCountDiffers(UInt32)
     /// Other members, copies or quotas.
-    case agreementDiffers
+    case configurationDiffers
     /// The incarnation in which the refusing side last met the node.
     case staleData(lastMet: UInt64)
 
@@ -71,7 +71,7 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
         case .unknownNode(let name): "node \(name) is not in its list of peers"
         case .sameNode(let name): "both nodes are called \(name): give each its own name"
         case .shardCountDiffers(let count): "it has \(count) shards: all nodes need the same number"
-        case .agreementDiffers:
+        case .configurationDiffers:
             "it has a different cluster configuration: --peers, --replicas, --virtual-nodes, --memory, --max-sessions, "
                 + "--max-locks, --max-waiters and --max-message-bytes must be the same on all nodes"
         case .staleData(let last):
@@ -158,8 +158,8 @@ extension Hello {
         writer.nodeID(node)
         writer.text(nodeName)
         writer.u64(incarnation)
-        writer.u64(life)
-        writer.u64(agreement)
+        writer.u64(nonce)
+        writer.u64(configuration)
         writer.text(clientAddress)
         writer.text(httpAddress)
         writer.u32(shardCount)
@@ -175,8 +175,8 @@ extension Hello {
         nodeName = try reader.text(limit: Handshake.maxNameBytes, "node name")
         guard !nodeName.isEmpty, node == NodeID(name: nodeName) else { throw .invalidValue(what: "node id") }
         incarnation = try reader.u64()
-        life = try reader.u64()
-        agreement = try reader.u64()
+        nonce = try reader.u64()
+        configuration = try reader.u64()
         clientAddress = try reader.text(limit: Handshake.maxNameBytes, "client address")
         httpAddress = try reader.text(limit: Handshake.maxNameBytes, "http address")
         shardCount = try reader.u32()
@@ -202,7 +202,7 @@ extension HandshakeRefusal {
         case .shardCountDiffers(let count):
             writer.u8(5)
             writer.u32(count)
-        case .agreementDiffers: writer.u8(6)
+        case .configurationDiffers: writer.u8(6)
         case .staleData(let last):
             writer.u8(7)
             writer.u64(last)
@@ -216,7 +216,7 @@ extension HandshakeRefusal {
         case 3: self = .unknownNode(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
         case 4: self = .sameNode(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
         case 5: self = .shardCountDiffers(try reader.u32())
-        case 6: self = .agreementDiffers
+        case 6: self = .configurationDiffers
         case 7: self = .staleData(lastMet: try reader.u64())
         default: throw .unknownTag(what: "refusal", value: UInt64(tag))
         }

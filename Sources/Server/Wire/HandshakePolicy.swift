@@ -11,10 +11,10 @@ package struct HandshakePolicy: Sendable {
     package var own: Hello
     /// The nodes of the cluster, this one included or not.
     package var knownNodes: [NodeID]
-    /// The newest life of each peer that this node has ever met.
-    package private(set) var met: [PeerLife]
+    /// The newest incarnation of each peer that this node has ever met.
+    package private(set) var met: [PeerIncarnation]
 
-    package init(own: Hello, knownNodes: [NodeID], met: [PeerLife] = []) {
+    package init(own: Hello, knownNodes: [NodeID], met: [PeerIncarnation] = []) {
         self.own = own
         self.knownNodes = knownNodes
         self.met = met
@@ -22,10 +22,10 @@ package struct HandshakePolicy: Sendable {
 
     /// Remembers a peer whose hello has passed. True when that is news, to be kept on disk.
     package mutating func meet(_ hello: Hello) -> Bool {
-        let life = PeerLife(hello)
-        guard !met.contains(life) else { return false }
-        met.removeAll { $0.node == life.node }
-        met.append(life)
+        let peer = PeerIncarnation(hello)
+        guard !met.contains(peer) else { return false }
+        met.removeAll { $0.node == peer.node }
+        met.append(peer)
         return true
     }
 
@@ -41,9 +41,9 @@ package struct HandshakePolicy: Sendable {
         guard hello.node != own.node else { throw .sameNode(name: own.nodeName) }
         guard knownNodes.contains(hello.node) else { throw .unknownNode(name: hello.nodeName) }
         guard hello.shardCount == own.shardCount else { throw .shardCountDiffers(own.shardCount) }
-        guard hello.agreement == own.agreement else { throw .agreementDiffers }
-        let life = PeerLife(hello)
-        if let last = met.first(where: { $0.node == hello.node }), life.isOlder(than: last) {
+        guard hello.configuration == own.configuration else { throw .configurationDiffers }
+        let peer = PeerIncarnation(hello)
+        if let last = met.first(where: { $0.node == hello.node }), peer.isOlder(than: last) {
             throw .staleData(lastMet: last.incarnation)
         }
         return version

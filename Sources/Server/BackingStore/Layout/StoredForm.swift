@@ -16,14 +16,14 @@ enum StoredForm {
     }
 
     /// Nil: not written by a home.
-    static func entry(_ stored: ByteBuffer, remaining: UInt64?) -> MemoryEntry? {
+    static func entry(_ stored: ByteBuffer, remaining: UInt64?) -> BackingStoreEntry? {
         var stored = stored
         guard let index = stored.readBytes(length: 16).flatMap({ Hexadecimal.parse($0) }),
             let minor = stored.readBytes(length: 8).flatMap({ Hexadecimal.parse($0) }),
             let value = stored.readBytes(length: stored.readableBytes)
         else { return nil }
         let version = CacheVersion(index: index, minor: UInt32(truncatingIfNeeded: minor))
-        return MemoryEntry(value: value, version: version, remaining: remaining)
+        return BackingStoreEntry(value: value, version: version, remaining: remaining)
     }
 }
 

@@ -20,7 +20,7 @@ struct Breaker {
         self.threshold = threshold
     }
 
-    var state: MemoryState.Breaker {
+    var state: BackingStoreState.Breaker {
         switch phase {
         case .closed: .closed
         case .halfOpen: .halfOpen

@@ -21,7 +21,7 @@ struct RaisedFence {
 extension RedisClient {
     // MARK: Raising
 
-    func raiseFence(_ shard: ShardID, epoch: UInt64, completion: @escaping Completion<MemoryFence>) {
+    func raiseFence(_ shard: ShardID, epoch: UInt64, completion: @escaping Completion<BackingStoreFence>) {
         call(.raise(shard, epoch: epoch), completion) { self.raised(shard, epoch, $0, $1) }
     }
 
@@ -30,7 +30,7 @@ extension RedisClient {
         _ epoch: UInt64,
         _ reply: RESPValue,
         _ source: RedisRequest.Source
-    ) -> Result<MemoryFence, MemoryError> {
+    ) -> Result<BackingStoreFence, BackingStoreError> {
         let previous: StoredFence?
         switch reply {
         case .null: previous = nil
@@ -52,7 +52,7 @@ extension RedisClient {
                 dataID: source.dataID
             )
         }
-        return .success(MemoryFence(previous: previous?.epoch, dataID: source.dataID ?? ""))
+        return .success(BackingStoreFence(previous: previous?.epoch, dataID: source.dataID ?? ""))
     }
 
     static var firstGeneration: UInt32 { 1 }
@@ -122,13 +122,13 @@ extension RedisClient {
     }
 
     /// Losses that are found in one turn of the loop are reported together.
-    private func lose(_ shard: ShardID, _ cause: MemoryLoss.Cause) {
+    private func lose(_ shard: ShardID, _ cause: BackingStoreLoss.Cause) {
         board.count { $0.losses += 1 }
         if let index = losses.firstIndex(where: { $0.cause == cause }) {
             losses[index].shards.append(shard)
             return
         }
-        losses.append(MemoryLoss(shards: [shard], cause: cause))
+        losses.append(BackingStoreLoss(shards: [shard], cause: cause))
         guard losses.count == 1 else { return }
         eventLoop.assumeIsolated().execute {
             let losses = self.losses

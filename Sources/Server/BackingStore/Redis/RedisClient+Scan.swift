@@ -8,7 +8,12 @@ extension RedisClient {
 
     private static let sweepCount = 512
 
-    func scan(_ shard: ShardID, cursor: MemoryCursor?, count: Int, completion: @escaping Completion<MemoryPage>) {
+    func scan(
+        _ shard: ShardID,
+        cursor: BackingStoreCursor?,
+        count: Int,
+        completion: @escaping Completion<BackingStorePage>
+    ) {
         guard let server = server(of: shard), let connection = server.connection else {
             return completion(.failure(.down(reason: "this node is not connected to the server of shard \(shard)")))
         }
@@ -17,7 +22,10 @@ extension RedisClient {
         page(server, shard, position, min(max(count, 1), 10_000)) { result in
             completion(
                 result.map { keys, next in
-                    MemoryPage(keys: keys, next: next == 0 ? nil : MemoryCursor(position: next, runID: runID))
+                    BackingStorePage(
+                        keys: keys,
+                        next: next == 0 ? nil : BackingStoreCursor(position: next, runID: runID)
+                    )
                 }
             )
         }

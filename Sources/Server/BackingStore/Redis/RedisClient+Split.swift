@@ -20,7 +20,7 @@ extension RedisClient {
             }
         case .store(let shard, let epoch, let write): splitWrite(request, shard, epoch, write)
         case .remove(let shard, let epoch, let through, let keys):
-            let writes = keys.map { MemoryWrite(key: $0, version: through, value: nil) }
+            let writes = keys.map { BackingStoreWrite(key: $0, version: through, value: nil) }
             store(shard, epoch: epoch, writes) { results in
                 for case .failure(let error) in results { return request.finish(.failure(error)) }
                 self.step(.remove(shard, epoch: epoch, through: through, []), of: request) { fence, source in
@@ -37,7 +37,7 @@ extension RedisClient {
     ///
     /// A home that raises the fence in between finds the key dirty in the log, so it writes it too; whatever of this
     /// write comes later finds another version, another mark or nothing, and changes nothing.
-    private func splitWrite(_ request: RedisRequest, _ shard: ShardID, _ epoch: UInt64, _ write: MemoryWrite) {
+    private func splitWrite(_ request: RedisRequest, _ shard: ShardID, _ epoch: UInt64, _ write: BackingStoreWrite) {
         // No version, and never the same twice.
         let mark = write.value == nil ? "" : "claim:" + Hexadecimal.text(.random(in: .min ... .max), digits: 16)
         step(.claim(shard, write.key, mark: mark), of: request) { claimed, source in

@@ -7,7 +7,7 @@ import RESP
 extension RedisClient {
     // MARK: Reading
 
-    func fetch(_ shard: ShardID, _ key: CacheKey, completion: @escaping Completion<MemoryEntry?>) {
+    func fetch(_ shard: ShardID, _ key: CacheKey, completion: @escaping Completion<BackingStoreEntry?>) {
         guard key.bytes.count <= CacheLimits.keyBytes else { return completion(.failure(.tooLarge)) }
         call(.fetch(shard, key, alone: false), completion) { self.fetched(shard, $0, $1) }
     }
@@ -16,7 +16,7 @@ extension RedisClient {
         _ shard: ShardID,
         _ reply: RESPValue,
         _ source: RedisRequest.Source
-    ) -> Result<MemoryEntry?, MemoryError> {
+    ) -> Result<BackingStoreEntry?, BackingStoreError> {
         guard let parts = reply.elements, parts.count == 3, case .integer(let remaining) = parts[2] else {
             return .failure(.unexpected(reply))
         }
@@ -48,8 +48,8 @@ extension RedisClient {
     func store(
         _ shard: ShardID,
         epoch: UInt64,
-        _ writes: [MemoryWrite],
-        completion: @escaping ([Result<Void, MemoryError>]) -> Void
+        _ writes: [BackingStoreWrite],
+        completion: @escaping ([Result<Void, BackingStoreError>]) -> Void
     ) {
         let batch = Batch(count: writes.count, completion: completion)
         for (index, write) in writes.enumerated() {
@@ -71,7 +71,7 @@ extension RedisClient {
         _ epoch: UInt64,
         _ reply: RESPValue,
         _ source: RedisRequest.Source
-    ) -> Result<UInt64, MemoryError> {
+    ) -> Result<UInt64, BackingStoreError> {
         guard let parts = reply.elements, let word = parts.first?.string else { return .failure(.unexpected(reply)) }
         switch word {
         case "DONE", "OLDER":
@@ -95,27 +95,27 @@ extension RedisClient {
 
 /// Results that are complete when each is there.
 private final class Batch {
-    private var results: [Result<Void, MemoryError>]
+    private var results: [Result<Void, BackingStoreError>]
     private var missing: Int
-    private let completion: ([Result<Void, MemoryError>]) -> Void
+    private let completion: ([Result<Void, BackingStoreError>]) -> Void
 
-    init(count: Int, completion: @escaping ([Result<Void, MemoryError>]) -> Void) {
+    init(count: Int, completion: @escaping ([Result<Void, BackingStoreError>]) -> Void) {
         results = Array(repeating: .success(()), count: count)
         missing = count
         self.completion = completion
         if count == 0 { completion([]) }
     }
 
-    func set(_ index: Int, _ result: Result<Void, MemoryError>) {
+    func set(_ index: Int, _ result: Result<Void, BackingStoreError>) {
         results[index] = result
         missing -= 1
         if missing == 0 { completion(results) }
     }
 }
 
-extension MemoryError {
+extension BackingStoreError {
     /// A reply of a type or form that the command does not have.
-    static func unexpected(_ reply: RESPValue) -> MemoryError {
+    static func unexpected(_ reply: RESPValue) -> BackingStoreError {
         .refused(text: "Redis sent an unexpected answer: \(String("\(reply)".prefix(200)))")
     }
 }

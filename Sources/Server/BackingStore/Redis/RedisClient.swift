@@ -8,7 +8,7 @@ import RESP
 /// All servers of one Redis, single or cluster: sends each command where its shard is, and again where it was told to.
 /// Confined to its event loop.
 final class RedisClient {
-    typealias Completion<Value> = (Result<Value, MemoryError>) -> Void
+    typealias Completion<Value> = (Result<Value, BackingStoreError>) -> Void
 
     static let redirectLimit = 8
 
@@ -20,7 +20,7 @@ final class RedisClient {
     let logger: Logger
     let limits: RESPLimits
     let board: StateBoard
-    let onLoss: @Sendable (MemoryLoss) -> Void
+    let onLoss: @Sendable (BackingStoreLoss) -> Void
     var random: SeededRandom
 
     var servers: [RedisAddress.Host: RedisServer] = [:]
@@ -31,7 +31,7 @@ final class RedisClient {
     var lastSlotsRequest: NIODeadline?
 
     var fences: [ShardID: RaisedFence] = [:]
-    var losses: [MemoryLoss] = []
+    var losses: [BackingStoreLoss] = []
     var openChecks = 0
     private var heartbeat: Scheduled<Void>?
 
@@ -41,7 +41,7 @@ final class RedisClient {
     private var lastConnection: RedisConnection.ID = 0
     private(set) var isStopped = false
 
-    init(_ settings: RedisMemory.Settings, eventLoop: any EventLoop, board: StateBoard) {
+    init(_ settings: RedisBackingStore.Settings, eventLoop: any EventLoop, board: StateBoard) {
         address = settings.address
         layout = KeyLayout(cluster: settings.cluster)
         configuration = settings.configuration
@@ -64,7 +64,7 @@ final class RedisClient {
     func stop() {
         isStopped = true
         for timer in [heartbeat, deadlineTimer, slotsTimer] { timer?.cancel() }
-        for server in orderedServers { server.stop("\(MemoryError.stopped)") }
+        for server in orderedServers { server.stop("\(BackingStoreError.stopped)") }
         for request in open { request.finish(.failure(.stopped)) }
         open.removeAll()
         publish()
@@ -147,7 +147,7 @@ final class RedisClient {
         _ command: RedisRequest.Command,
         to server: RedisServer? = nil,
         _ completion: @escaping Completion<Value>,
-        read: @escaping (RESPValue, RedisRequest.Source) -> Result<Value, MemoryError>
+        read: @escaping (RESPValue, RedisRequest.Source) -> Result<Value, BackingStoreError>
     ) {
         submit(command, to: server) { completion($0.flatMap { read($0.reply, $0.source) }) }
     }
@@ -183,7 +183,7 @@ final class RedisClient {
         if address.isCluster, let redirection = Redirection(reply: text, asked: server.host) {
             return follow(redirection, request, text, server)
         }
-        let error = MemoryError(reply: text)
+        let error = BackingStoreError(reply: text)
         server.note(error: text)
         publish()
         request.finish(.failure(error))
@@ -272,7 +272,7 @@ final class RedisClient {
         let states = servers.map(\.state)
         let isConnected = !isStopped && hasServerForEverySlot
         board.publish(
-            MemoryState(
+            BackingStoreState(
                 isConnected: isConnected,
                 breaker: states.map(\.breaker).max() ?? .closed,
                 runID: address.isCluster ? nil : states.first?.runID,

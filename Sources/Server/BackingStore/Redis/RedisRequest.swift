@@ -12,11 +12,11 @@ final class RedisRequest {
         case check(ShardID)
         /// - Parameter alone: without the fence.
         case fetch(ShardID, CacheKey, alone: Bool)
-        case store(ShardID, epoch: UInt64, MemoryWrite)
+        case store(ShardID, epoch: UInt64, BackingStoreWrite)
         case remove(ShardID, epoch: UInt64, through: CacheVersion, [CacheKey])
         /// See `RedisClient.split`.
         case claim(ShardID, CacheKey, mark: String)
-        case replace(ShardID, held: ByteBuffer, MemoryWrite)
+        case replace(ShardID, held: ByteBuffer, BackingStoreWrite)
         /// Of one server.
         case scan(pattern: [UInt8], position: UInt64, count: Int)
         case slots
@@ -32,7 +32,7 @@ final class RedisRequest {
         let isAsked: Bool
     }
 
-    typealias Outcome = Result<(reply: RESPValue, source: Source), MemoryError>
+    typealias Outcome = Result<(reply: RESPValue, source: Source), BackingStoreError>
 
     let command: Command
     let deadline: NIODeadline
@@ -149,7 +149,7 @@ extension RedisRequest {
 
     private static let longestForm = "\(CacheLimits.valueBytes + StoredForm.versionDigits)"
 
-    private func encode(_ write: MemoryWrite, into writer: inout RESPWriter) {
+    private func encode(_ write: BackingStoreWrite, into writer: inout RESPWriter) {
         let version = StoredForm.version(write.version)
         writer.bulk(version)
         guard let value = write.value, write.remaining != 0 else {

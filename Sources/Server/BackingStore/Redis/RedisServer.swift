@@ -38,8 +38,8 @@ final class RedisServer {
         backoff = Backoff(min: client.configuration.backoffMin, max: client.configuration.backoffMax)
     }
 
-    var state: MemoryState.Server {
-        MemoryState.Server(
+    var state: BackingStoreState.Server {
+        BackingStoreState.Server(
             address: "\(host)",
             isConnected: connection != nil,
             breaker: breaker.state,
@@ -53,7 +53,7 @@ final class RedisServer {
     // MARK: Commands
 
     /// Why a command may not go now; nil: it goes, and must be sent.
-    func admit(_ request: RedisRequest) -> MemoryError? {
+    func admit(_ request: RedisRequest) -> BackingStoreError? {
         guard let connection else {
             return .down(reason: "this node is not connected to \(host)\(lastError.map { ": \($0)" } ?? "")")
         }

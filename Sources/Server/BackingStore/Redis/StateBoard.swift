@@ -3,14 +3,14 @@ import Synchronization
 
 /// What the event loop tells the other threads.
 final class StateBoard: Sendable {
-    private let state = Mutex(MemoryState(isConnected: false, breaker: .closed, servers: []))
+    private let state = Mutex(BackingStoreState(isConnected: false, breaker: .closed, servers: []))
 
-    var current: MemoryState { state.withLock { $0 } }
+    var current: BackingStoreState { state.withLock { $0 } }
 
-    func count(_ change: (inout MemoryCounts) -> Void) { state.withLock { change(&$0.counts) } }
+    func count(_ change: (inout BackingStoreCounts) -> Void) { state.withLock { change(&$0.counts) } }
 
     /// All but the counts.
-    func publish(_ new: MemoryState) {
+    func publish(_ new: BackingStoreState) {
         state.withLock { state in
             let counts = state.counts
             state = new

@@ -9,7 +9,7 @@ package struct JournalLedger: Sendable {
         var records = 0
         /// Keys whose newest record it holds.
         var live = 0
-        /// Of an earlier life: what it holds is put back already.
+        /// Of an earlier incarnation: what it holds is put back already.
         var isOld = false
         var isAsked = false
     }
@@ -38,7 +38,7 @@ package struct JournalLedger: Sendable {
 
     package var keyCount: Int { entries.count }
 
-    // MARK: An earlier life
+    // MARK: An earlier incarnation
 
     package mutating func adopt(_ segment: UInt64, records: Int) {
         segments[segment] = Segment(records: records, isOld: true)
@@ -50,7 +50,7 @@ package struct JournalLedger: Sendable {
         segments[segment, default: Segment()].live += 1
     }
 
-    // MARK: This life
+    // MARK: This incarnation
 
     /// A record is on disk. - Parameter isOwed: the log may lack it, and it will be settled.
     package mutating func note(
@@ -75,7 +75,7 @@ package struct JournalLedger: Sendable {
     package enum Settled: Sendable, Equatable {
         case nothing
         case own
-        /// Of an earlier life.
+        /// Of an earlier incarnation.
         case old
     }
 

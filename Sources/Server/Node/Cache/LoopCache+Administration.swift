@@ -55,7 +55,7 @@ extension LoopCache {
     /// Makes this loop's figures readable for the other loops.
     func shareFigures(_ now: Instant) {
         let homes = loop.hosted.compactMap { $0?.replica.home.statistics }
-        let figures = LoopCacheFigures(counts: counts, homes: homes, store: loop.memory?.figures(now))
+        let figures = LoopCacheFigures(counts: counts, homes: homes, store: loop.backingStore?.figures(now))
         loop.cacheFigures.withLock { $0 = figures }
     }
 

@@ -73,7 +73,7 @@ extension LoopCache: CachePort {
         }
     }
 
-    /// From this node's replica of the memory, marked as what it is.
+    /// From this node's replica of the backing store, marked as what it is.
     private func readStale(
         _ key: CacheKey,
         _ shard: ShardID,
@@ -125,8 +125,8 @@ extension LoopCache: CachePort {
         counts.writes += 1
         let begun = NodeClock.now()
         let deadline = begun + (options.timeout ?? loop.router.configuration.requestTimeout)
-        // With the cluster as memory, what is committed is in the memory.
-        let mustBeStored = durability == .through && loop.memory != nil
+        // With the cluster as backing store, what is committed is in the backing store.
+        let mustBeStored = durability == .through && loop.backingStore != nil
         call(key, shard, .write(operation, durability, token: token), begun, options.timeout) { result in
             self.loop.context.metrics.cache.writeTime.observe(NodeClock.now().since(begun).nanoseconds)
             switch result {

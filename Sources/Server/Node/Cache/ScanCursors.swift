@@ -11,7 +11,7 @@ package struct ScanCursors {
     package static let bits = 53
 
     private let shards: UInt64
-    /// Bits of a place; one more above them tells places in the memory (Redis) from those in the shard's store.
+    /// Bits of a place; one more above them tells places in the backing store (Redis) from those in the shard's store.
     private let placeBits: UInt64
 
     package init(shards: Int) {
@@ -39,9 +39,9 @@ package struct ScanCursors {
         let shard = cursor >> (placeBits + 1)
         guard shard < shards else { return nil }
         let short = cursor & (1 << placeBits - 1)
-        let isInMemory = cursor & 1 << placeBits != 0
+        let isInRedis = cursor & 1 << placeBits != 0
         let place =
-            isInMemory ? CacheInquiry.backingStoreCursor + short : short << (UInt64(CacheStore.cursorBits) - placeBits)
+            isInRedis ? CacheInquiry.backingStoreCursor + short : short << (UInt64(CacheStore.cursorBits) - placeBits)
         return (ShardID(UInt16(shard)), place)
     }
 }

@@ -13,13 +13,13 @@ package struct WalkPlaces {
     private static let indexBits = 12
     package static let limit = 1 << indexBits
 
-    private var places: [(number: UInt64, shard: ShardID, cursor: MemoryCursor)] = []
+    private var places: [(number: UInt64, shard: ShardID, cursor: BackingStoreCursor)] = []
     private var oldest = 0
 
     package init() {}
 
     /// Never zero.
-    package mutating func number(of cursor: MemoryCursor, in shard: ShardID) -> UInt64 {
+    package mutating func number(of cursor: BackingStoreCursor, in shard: ShardID) -> UInt64 {
         let index = places.count < Self.limit ? places.count : oldest
         // So that a number from before a restart, or of another node, is not taken for one of these.
         let check = UInt64.random(in: 1..<1 << UInt64(Self.numberBits - Self.indexBits))
@@ -34,7 +34,7 @@ package struct WalkPlaces {
     }
 
     /// Nil: the walk begins.
-    package func cursor(_ number: UInt64, of shard: ShardID) -> MemoryCursor? {
+    package func cursor(_ number: UInt64, of shard: ShardID) -> BackingStoreCursor? {
         let index = Int(number % UInt64(Self.limit))
         guard index < places.count, places[index].number == number, places[index].shard == shard else { return nil }
         return places[index].cursor

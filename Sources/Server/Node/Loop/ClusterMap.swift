@@ -15,12 +15,12 @@ package struct ClusterMap: Sendable {
     /// For each shard the nodes that hold it; the first is its preferred leader.
     package var placement: [[NodeID]] { table.assignments }
     /// What all nodes must see alike.
-    package let agreement: Agreement
+    package let configuration: ClusterConfiguration
 
-    init(peers: [PeerAddress], table: PlacementTable, agreement: Agreement) {
+    init(peers: [PeerAddress], table: PlacementTable, configuration: ClusterConfiguration) {
         members = peers.sorted { $0.name < $1.name }
         self.table = table
-        self.agreement = agreement
+        self.configuration = configuration
     }
 
     /// Takes the members that the settings name, or this node alone if they name none.
@@ -39,9 +39,9 @@ package struct ClusterMap: Sendable {
         // The order of the quotas is part of the identity file and of the handshake.
         let limits = [settings.maxSessions, settings.maxLocks, settings.maxWaiters, settings.maxMessageBytes]
         var quotas = ([settings.virtualNodes] + limits).map { UInt64($0) }
-        if settings.redis.isMemory { quotas.append(Agreement.redisMemory) }
-        let agreement = Agreement(names: names, copies: UInt32(settings.replicas), quotas: quotas)
-        self.init(peers: peers, table: table, agreement: agreement)
+        if settings.redis.isBackingStore { quotas.append(ClusterConfiguration.redisBackingStore) }
+        let configuration = ClusterConfiguration(names: names, copies: UInt32(settings.replicas), quotas: quotas)
+        self.init(peers: peers, table: table, configuration: configuration)
     }
 
     package func name(of id: NodeID) -> String? { members.first { $0.id == id }?.name }

@@ -32,7 +32,7 @@ struct LoopGauges {
             for figure in metrics.cache.figures { figure.publish(cache, after: lastCache) }
             lastCache = cache
         }
-        if let state = loop.memory?.memory.state {
+        if let state = loop.backingStore?.redis.state {
             set(metrics.cache.losses, [Int(clamping: state.counts.losses)])
             metrics.cache.connected.set(state.isConnected ? 1 : 0)
         }

@@ -98,7 +98,7 @@ extension ShardLoop {
             }
         }
         carryCache(hosted, shard)
-        memory?.carry(hosted, now)
+        backingStore?.carry(hosted, now)
         if let change = hosted.effects.roleChange {
             hosted.isLeader = change.role == .leader
             roleChanged(change, shard)

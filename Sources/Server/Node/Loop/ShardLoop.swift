@@ -57,8 +57,8 @@ package final class ShardLoop: @unchecked Sendable {
     var bodyCache = BodyCache()
     /// Nil: the node does not serve the cache.
     var cache: LoopCache?
-    /// Nil: the memory of the cache is the cluster itself.
-    var memory: LoopMemory?
+    /// Nil: the backing store of the cache is the cluster itself.
+    var backingStore: LoopBackingStore?
 
     init(loop: any EventLoop, index: Int, context: NodeContext, router: Router) {
         self.loop = loop
@@ -141,7 +141,7 @@ package final class ShardLoop: @unchecked Sendable {
         router.tick(now: NodeClock.now(), into: &routerEffects)
         watches.tick(self)
         cache?.tick(NodeClock.now())
-        memory?.tick(NodeClock.now())
+        backingStore?.tick(NodeClock.now())
         if index == 0 {
             context.releaseIdleReaders(now: NodeClock.now())
             watchMemory(NodeClock.now())

@@ -31,7 +31,7 @@ struct DescriptorPlan: Equatable {
         // both directions that are being replaced, and the polls of the loops.
         let own =
             40 + 2 * settings.shards + 4 * settings.peers.count + 3 * (settings.loops + 1) + bodyFiles + handshakes
-            + (settings.redis.isMemory ? 32 : 0) + RESPServerConfiguration.surplus + HTTPConfiguration.surplus
+            + (settings.redis.isBackingStore ? 32 : 0) + RESPServerConfiguration.surplus + HTTPConfiguration.surplus
         let left = max(16, limit - own)
         httpConnections = min(mostHTTP, left / 4)
         clients = min(settings.maxClients, left - httpConnections)

@@ -29,7 +29,7 @@ struct Node: Sendable {
     let http: HTTPGateway
     /// The transport refers to it weakly.
     let relay: PeerRelay
-    let memory: RedisMemory?
+    let redis: RedisBackingStore?
     let logger: Logger
 
     static func build(
@@ -57,7 +57,7 @@ struct Node: Sendable {
         context.adopt(loops)
         try await attachCache(settings, &store, context)
         try await hostShards(settings, &store, context)
-        let memory = try await attachMemory(settings, identity, context)
+        let redis = try await attachBackingStore(settings, identity, context)
         let addresses = MemberAddresses()
         let relay = try await connect(settings, store.directory, descriptors, context, addresses)
         let administrator = NodeAdministrator(context, store.directory, addresses)
@@ -69,7 +69,7 @@ struct Node: Sendable {
             resp: makeRESP(settings, descriptors, group, context, administrator),
             http: makeHTTP(settings, descriptors, context, administrator),
             relay: relay,
-            memory: memory,
+            redis: redis,
             logger: logger
         )
     }
@@ -121,30 +121,30 @@ struct Node: Sendable {
         }
     }
 
-    /// Nil: the memory is the cluster.
-    private static func attachMemory(
+    /// Nil: the backing store is the cluster.
+    private static func attachBackingStore(
         _ settings: Settings,
         _ identity: NodeIdentity,
         _ context: NodeContext
-    ) async throws -> RedisMemory? {
+    ) async throws -> RedisBackingStore? {
         guard let address = settings.redis.address else { return nil }
         let cluster = identity.clusterID.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-        let memory = try RedisMemory(
+        let redis = try RedisBackingStore(
             address,
             cluster: cluster,
             configuration: settings.redis.configuration,
             eventLoop: context.loops[0].loop,
             logger: context.log
         ) { [unowned context] loss in
-            for loop in context.loops { loop.post(.perform { $0.memory?.lost(loss) }) }
+            for loop in context.loops { loop.post(.perform { $0.backingStore?.lost(loss) }) }
         }
         let storeLimit = settings.cacheStoreBytes / settings.shards
         for loop in context.loops {
             try await loop.loop.submit {
-                loop.memory = LoopMemory(loop: loop, memory: memory, storeLimit: storeLimit)
+                loop.backingStore = LoopBackingStore(loop: loop, redis: redis, storeLimit: storeLimit)
             }.get()
         }
-        return memory
+        return redis
     }
 
     private static let cacheLease = Interval.milliseconds(2_500)
@@ -174,7 +174,7 @@ struct Node: Sendable {
                 limits: ShardLimits(
                     locks: limits,
                     queues: queues,
-                    isCacheWrittenBack: settings.redis.isMemory
+                    isCacheWrittenBack: settings.redis.isBackingStore
                 )
             )
             configuration.cacheLease = Self.cacheLease
@@ -198,7 +198,7 @@ struct Node: Sendable {
                 throw NodeStartError.placementDiffers(stored: stored.version)
             }
             let held = replica.state.cache.store.bytes
-            if !settings.redis.isMemory, held > configuration.maxCacheBytes {
+            if !settings.redis.isBackingStore, held > configuration.maxCacheBytes {
                 context.log.warning(
                     "a shard's part of the cache exceeds cache-store-bytes: it takes no more until keys are removed",
                     metadata: ["shard": "\(shard)", "held": "\(held)", "allowed": "\(configuration.maxCacheBytes)"]
@@ -250,8 +250,8 @@ struct Node: Sendable {
             clusterID: identity.clusterID,
             nodeName: identity.nodeName,
             incarnation: identity.incarnation,
-            life: identity.life,
-            agreement: context.map.agreement.hash,
+            nonce: identity.nonce,
+            configuration: context.map.configuration.hash,
             clientAddress: HostPort.text(host, settings.clientPort),
             httpAddress: HostPort.text(host, settings.httpPort),
             shardCount: UInt32(settings.shards)
@@ -264,10 +264,10 @@ struct Node: Sendable {
                 eventLoop: first.loop,
                 own: hello,
                 peers: context.map.members,
-                met: peers.lives,
-                onMet: { life in
+                met: peers.incarnations,
+                onMet: { peer in
                     do throws(StorageError) {
-                        try peers.note(life)
+                        try peers.note(peer)
                     } catch {
                         // Full disks must not keep nodes apart; a later meeting notes it.
                         log.error("a peer's incarnation could not be stored", metadata: ["error": "\(error)"])
@@ -350,7 +350,7 @@ struct Node: Sendable {
     func close() async {
         await context.leaveCache(within: .milliseconds(300))
         for loop in context.loops { try? await loop.loop.submit { loop.stop() }.get() }
-        try? await memory?.stop().get()
+        try? await redis?.stop().get()
         let context = context
         let transport = context.loops[0].loop.flatSubmit { context.transport.shutdown() }
         try? await transport.get()

@@ -157,8 +157,8 @@ extension KeyFigures {
     /// Nil: Redis has the keys.
     fileprivate init?(_ store: CacheStore, stamp: UInt64) {
         guard !store.isWrittenBack else { return nil }
-        let life = Double(store.expirySum) - Double(store.expiringCount) * Double(stamp)
-        self.init(count: UInt64(store.count), expiring: UInt64(store.expiringCount), life: max(0, life))
+        let remaining = Double(store.expirySum) - Double(store.expiringCount) * Double(stamp)
+        self.init(count: UInt64(store.count), expiring: UInt64(store.expiringCount), life: max(0, remaining))
     }
 }
 

@@ -20,7 +20,7 @@ struct NodeStore {
     let snapshots: SnapshotDirectory
     /// For the index of queued messages; nil when the disk has no room for it, and then the heap serves.
     let arena: ColdArena?
-    /// Of the cache's mode `local`, and what an earlier life had put there.
+    /// Of the cache's mode `local`, and what an earlier incarnation had put there.
     let journal: CacheJournal
     var replay: JournalReplay?
     /// By shard number; nil for a shard that has no record yet, or whose replica has taken it over.
@@ -42,7 +42,7 @@ struct NodeStore {
             nodeName: settings.nodeID,
             clusterID: clusterID,
             shardCount: UInt32(settings.shards),
-            agreement: map.agreement,
+            configuration: map.configuration,
             acceptsLoss: settings.acceptDataLoss
         )
         if settings.acceptDataLoss {
@@ -128,8 +128,8 @@ struct NodeStore {
             clusterID: Handshake.noCluster,
             nodeName: settings.nodeID,
             incarnation: 0,
-            life: 0,
-            agreement: 0,
+            nonce: 0,
+            configuration: 0,
             clientAddress: "",
             httpAddress: "",
             shardCount: UInt32(settings.shards)

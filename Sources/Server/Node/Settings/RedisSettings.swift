@@ -6,13 +6,13 @@ import Primitives
 package struct RedisSettings: Sendable {
     let values: SettingsResolution
 
-    package var isMemory: Bool { values.text("memory") == "redis" }
+    package var isBackingStore: Bool { values.text("memory") == "redis" }
     var url: String? { values.text("redis-url") }
     var password: String? { values.text("redis-password") }
 
     /// This is nil if Redis is not the backing store, or if the URL is not valid (see `SettingsContradictions`).
     package var address: RedisAddress? {
-        guard isMemory, var address = url.flatMap({ try? RedisAddress($0) }) else { return nil }
+        guard isBackingStore, var address = url.flatMap({ try? RedisAddress($0) }) else { return nil }
         address.password = password ?? address.password
         return address
     }

@@ -95,7 +95,7 @@ struct SettingsContradictions {
                 "write it as `session:=volatile,price:=replicated`"
             )
         }
-        guard settings.redis.isMemory else {
+        guard settings.redis.isBackingStore else {
             guard settings.redis.url != nil || settings.redis.password != nil else { return }
             let cause = "an address or a password for Redis is set, but the cache's backing store is the cluster"
             return add("memory", cause, "use --memory redis, or leave redis-url and redis-password out")

@@ -4,7 +4,7 @@ package import Primitives
 /// What all nodes of a cluster must see alike and no setting can change later: who holds the shards, because two nodes
 /// that disagree would count majorities differently; and the quotas, because replicas that apply one log under
 /// different ones would differ. Bound to a node's data, and compared in every handshake.
-package struct Agreement: Equatable, Sendable, CustomStringConvertible {
+package struct ClusterConfiguration: Equatable, Sendable, CustomStringConvertible {
     /// Names of the members, sorted.
     package let names: [String]
     /// Nodes that hold each shard.
@@ -24,34 +24,34 @@ package struct Agreement: Equatable, Sendable, CustomStringConvertible {
         return quotas.reduce(StableHash.combine(members, UInt64(copies))) { StableHash.combine($0, $1) }
     }
 
-    /// Behind the quotas of a cluster whose cache has Redis as its memory: its replicas keep other things than those of
-    /// a cluster that is the memory itself.
-    package static let redisMemory: UInt64 = 0x7265_6469_735f_6d65
+    /// Behind the quotas of a cluster whose cache has Redis as its backing store: its replicas keep other things than
+    /// those of a cluster that is the backing store itself.
+    package static let redisBackingStore: UInt64 = 0x7265_6469_735f_6d65
 
     package var description: String {
         var text = "\(names.joined(separator: ", ")) with \(copies) copies of each shard"
-        let limits = quotas.filter { $0 != Self.redisMemory }
+        let limits = quotas.filter { $0 != Self.redisBackingStore }
         if !limits.isEmpty { text += " and quotas \(limits)" }
-        return quotas.contains(Self.redisMemory) ? text + ", memory redis" : text
+        return quotas.contains(Self.redisBackingStore) ? text + ", memory redis" : text
     }
 }
 
-/// One life of a peer's data: which open of its directory, and the number drawn at that open.
-package struct PeerLife: Equatable, Sendable {
+/// One incarnation of a peer's data: which open of its directory, and the number drawn at that open.
+package struct PeerIncarnation: Equatable, Sendable {
     package var node: NodeID
     package var incarnation: UInt64
-    package var life: UInt64
+    package var nonce: UInt64
 
-    package init(node: NodeID, incarnation: UInt64, life: UInt64) {
+    package init(node: NodeID, incarnation: UInt64, nonce: UInt64) {
         self.node = node
         self.incarnation = incarnation
-        self.life = life
+        self.nonce = nonce
     }
 
-    package init(_ hello: Hello) { self.init(node: hello.node, incarnation: hello.incarnation, life: hello.life) }
+    package init(_ hello: Hello) { self.init(node: hello.node, incarnation: hello.incarnation, nonce: hello.nonce) }
 
     /// The peer's data is older than what it had when it was met: an older copy, or begun anew.
-    package func isOlder(than last: PeerLife) -> Bool {
-        incarnation < last.incarnation || (incarnation == last.incarnation && life != last.life)
+    package func isOlder(than last: PeerIncarnation) -> Bool {
+        incarnation < last.incarnation || (incarnation == last.incarnation && nonce != last.nonce)
     }
 }

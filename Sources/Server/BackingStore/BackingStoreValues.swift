@@ -2,10 +2,10 @@
 package import CacheCore
 package import Primitives
 
-package struct MemoryEntry: Sendable, Equatable {
+package struct BackingStoreEntry: Sendable, Equatable {
     package var value: [UInt8]
     package var version: CacheVersion
-    /// Milliseconds from when the memory answered; nil: never expires.
+    /// Milliseconds from when the backing store answered; nil: never expires.
     package var remaining: UInt64?
 
     package init(value: [UInt8], version: CacheVersion, remaining: UInt64? = nil) {
@@ -15,7 +15,7 @@ package struct MemoryEntry: Sendable, Equatable {
     }
 }
 
-package struct MemoryWrite: Sendable, Equatable {
+package struct BackingStoreWrite: Sendable, Equatable {
     package var key: CacheKey
     package var version: CacheVersion
     /// Nil: delete.
@@ -31,7 +31,7 @@ package struct MemoryWrite: Sendable, Equatable {
     }
 }
 
-package struct MemoryFence: Sendable, Equatable {
+package struct BackingStoreFence: Sendable, Equatable {
     /// The epoch before; nil: there was none. Nil or lower than an epoch that this cluster had: data was lost.
     package var previous: UInt64?
     /// Of the data that were met: see `RedisConnection.Info`. Empty when the server does not say.
@@ -43,19 +43,19 @@ package struct MemoryFence: Sendable, Equatable {
     }
 }
 
-package struct MemoryPage: Sendable, Equatable {
+package struct BackingStorePage: Sendable, Equatable {
     package var keys: [CacheKey]
     /// Nil: that was all.
-    package var next: MemoryCursor?
+    package var next: BackingStoreCursor?
 
-    package init(keys: [CacheKey], next: MemoryCursor?) {
+    package init(keys: [CacheKey], next: BackingStoreCursor?) {
         self.keys = keys
         self.next = next
     }
 }
 
 /// Where a walk stands.
-package struct MemoryCursor: Sendable, Equatable {
+package struct BackingStoreCursor: Sendable, Equatable {
     /// As the server gave it: any number.
     package var position: UInt64
     /// The process whose position it is. Another one numbers its keys differently, so there the walk begins anew.
@@ -67,8 +67,8 @@ package struct MemoryCursor: Sendable, Equatable {
     }
 }
 
-/// Shards for which the memory may no longer have what it had acknowledged.
-package struct MemoryLoss: Sendable, Equatable {
+/// Shards for which the backing store may no longer have what it had acknowledged.
+package struct BackingStoreLoss: Sendable, Equatable {
     package enum Cause: Sendable, Equatable {
         /// The fence is gone or lower than this home raised it: what was written is gone too. Everything fails with
         /// `.lost` until the fence is raised anew.

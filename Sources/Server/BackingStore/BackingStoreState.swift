@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How the memory is doing, for metrics and people.
-package struct MemoryState: Sendable, Equatable {
+/// How the backing store is doing, for metrics and people.
+package struct BackingStoreState: Sendable, Equatable {
     package enum Breaker: UInt8, Sendable, Comparable {
         case closed = 0
         /// Connected again; one command finds out whether the others may go.
@@ -32,11 +32,11 @@ package struct MemoryState: Sendable, Equatable {
     package var runID: String?
     package var lastError: String?
     package var servers: [Server]
-    package var counts = MemoryCounts()
+    package var counts = BackingStoreCounts()
 }
 
 /// Since the start, and what is under way.
-package struct MemoryCounts: Sendable, Equatable {
+package struct BackingStoreCounts: Sendable, Equatable {
     package var commands: UInt64 = 0
     /// Commands that ended with an error of any kind.
     package var failures: UInt64 = 0
@@ -45,7 +45,7 @@ package struct MemoryCounts: Sendable, Equatable {
     package var connections: UInt64 = 0
     /// MOVED and ASK.
     package var redirects: UInt64 = 0
-    /// Shards reported as `MemoryLoss`.
+    /// Shards reported as `BackingStoreLoss`.
     package var losses: UInt64 = 0
     package var inFlight: UInt64 = 0
 }

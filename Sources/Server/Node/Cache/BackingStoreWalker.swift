@@ -5,7 +5,7 @@ import Primitives
 import Replica
 
 /// A page of the keys that Redis has of a shard, or their number: of those that the state does not hold.
-struct MemoryWalker: Sendable {
+struct BackingStoreWalker: Sendable {
     private static let pageCount = 1_000
 
     let loop: ShardLoop
@@ -13,7 +13,7 @@ struct MemoryWalker: Sendable {
     let epoch: UInt64
     let walk: BackingStoreWalk
 
-    func begin(_ owner: LoopMemory) {
+    func begin(_ owner: LoopBackingStore) {
         switch walk.kind {
         case .count: count(owner, nil, 0)
         case .scan(let number, let count):
@@ -26,7 +26,7 @@ struct MemoryWalker: Sendable {
     }
 
     /// Exact while nothing changes; a key that SCAN names twice is counted twice.
-    private func count(_ owner: LoopMemory, _ cursor: MemoryCursor?, _ sum: UInt64) {
+    private func count(_ owner: LoopBackingStore, _ cursor: BackingStoreCursor?, _ sum: UInt64) {
         guard let state = owner.state(shard), !state.isBackingStoreToClear else { return end(owner, .count(0)) }
         scan(owner, cursor, Self.pageCount) { owner, page in
             guard let state = owner.state(shard) else { return }
@@ -36,12 +36,12 @@ struct MemoryWalker: Sendable {
     }
 
     private func scan(
-        _ owner: LoopMemory,
-        _ cursor: MemoryCursor?,
+        _ owner: LoopBackingStore,
+        _ cursor: BackingStoreCursor?,
         _ count: Int,
-        then next: @escaping @Sendable (LoopMemory, MemoryPage) -> Void
+        then next: @escaping @Sendable (LoopBackingStore, BackingStorePage) -> Void
     ) {
-        owner.memory.scan(shard, cursor: cursor, count: count) { result in
+        owner.redis.scan(shard, cursor: cursor, count: count) { result in
             loop.later(shard, epoch) { found in
                 switch result {
                 case .success(let page): next(found.owner, page)
@@ -51,7 +51,7 @@ struct MemoryWalker: Sendable {
         }
     }
 
-    private func end(_ owner: LoopMemory, _ result: BackingStoreWalk.Result) {
+    private func end(_ owner: LoopBackingStore, _ result: BackingStoreWalk.Result) {
         owner.step(shard, .walked(walk, result))
     }
 }

@@ -7,23 +7,23 @@ import RaftCore
 import Replica
 import Telemetry
 
-/// What one loop does with Redis: for each shard that it leads there is a `ShardMemory`.
+/// What one loop does with Redis: for each shard that it leads there is a `ShardBackingStore`.
 ///
 /// Confined to its loop, as `ShardLoop` is.
-final class LoopMemory {
+final class LoopBackingStore {
     unowned let loop: ShardLoop
-    let memory: RedisMemory
+    let redis: RedisBackingStore
     /// What the state of one shard may hold, so far as Redis has it.
     let storeLimit: Int
     let log: Logger
-    private(set) var shards: [ShardMemory?]
+    private(set) var shards: [ShardBackingStore?]
     private var toPump: Set<ShardID> = []
     private var counts = CacheStatistics.Memory()
     var walks = WalkPlaces()
 
-    init(loop: ShardLoop, memory: RedisMemory, storeLimit: Int) {
+    init(loop: ShardLoop, redis: RedisBackingStore, storeLimit: Int) {
         self.loop = loop
-        self.memory = memory
+        self.redis = redis
         self.storeLimit = storeLimit
         log = loop.log
         shards = Array(repeating: nil, count: loop.hosted.count)
@@ -40,7 +40,7 @@ final class LoopMemory {
     func step(_ shard: ShardID, _ input: BackingStoreInput) { loop.step(shard, .cache(.backingStore(input))) }
 
     /// Whether this node still leads as it did.
-    func isCurrent(_ found: ShardMemory) -> Bool {
+    func isCurrent(_ found: ShardBackingStore) -> Bool {
         guard let hosted = loop.hosted[Int(found.shard.rawValue)] else { return false }
         return hosted.replica.isReadyLeader && hosted.replica.raft.term.rawValue == found.epoch
     }
@@ -55,10 +55,10 @@ final class LoopMemory {
         guard toPump.insert(shard).inserted, toPump.count == 1 else { return }
         loop.post(
             .perform { loop in
-                guard let memory = loop.memory else { return }
-                let shards = memory.toPump.sorted()
-                memory.toPump = []
-                for shard in shards { memory.pump(shard) }
+                guard let store = loop.backingStore else { return }
+                let shards = store.toPump.sorted()
+                store.toPump = []
+                for shard in shards { store.pump(shard) }
             }
         )
     }
@@ -72,7 +72,7 @@ final class LoopMemory {
         }
     }
 
-    private func current(_ hosted: HostedReplica, _ now: Instant) -> ShardMemory? {
+    private func current(_ hosted: HostedReplica, _ now: Instant) -> ShardBackingStore? {
         let index = Int(hosted.shard.rawValue)
         guard hosted.replica.isReadyLeader else {
             shards[index] = nil
@@ -80,7 +80,7 @@ final class LoopMemory {
         }
         let epoch = hosted.replica.raft.term.rawValue
         if let found = shards[index], found.epoch == epoch { return found }
-        let made = ShardMemory(self, hosted.shard, epoch: epoch)
+        let made = ShardBackingStore(self, hosted.shard, epoch: epoch)
         shards[index] = made
         made.rescan(hosted.replica.state.cache, now)
         made.raise(now)
@@ -95,12 +95,12 @@ final class LoopMemory {
         for fill in effects.cacheFills { found.fill(fill) }
         for key in effects.dirtyKeys { found.queue.note(key, now) }
         for walk in effects.backingStoreWalks {
-            MemoryWalker(loop: loop, shard: hosted.shard, epoch: found.epoch, walk: walk).begin(self)
+            BackingStoreWalker(loop: loop, shard: hosted.shard, epoch: found.epoch, walk: walk).begin(self)
         }
         if !effects.dirtyKeys.isEmpty { pumpLater(hosted.shard) }
     }
 
-    func lost(_ loss: MemoryLoss) {
+    func lost(_ loss: BackingStoreLoss) {
         for shard in loss.shards where Int(shard.rawValue) < shards.count {
             guard let found = shards[Int(shard.rawValue)], isCurrent(found) else { continue }
             found.lost()
@@ -109,7 +109,7 @@ final class LoopMemory {
 
     // MARK: Figures
 
-    func fetched(_ result: Result<MemoryEntry?, MemoryError>, _ time: Interval) {
+    func fetched(_ result: Result<BackingStoreEntry?, BackingStoreError>, _ time: Interval) {
         counts.fetches += 1
         if case .failure = result { counts.fetchFailures += 1 }
         loop.context.metrics.cache.fetchTime.observe(time.nanoseconds)
@@ -137,11 +137,12 @@ final class LoopMemory {
 
 extension ShardLoop {
     /// From any thread: on this loop, unless the leadership has ended.
-    func later(_ shard: ShardID, _ epoch: UInt64, _ body: @escaping @Sendable (ShardMemory) -> Void) {
+    func later(_ shard: ShardID, _ epoch: UInt64, _ body: @escaping @Sendable (ShardBackingStore) -> Void) {
         post(
             .perform { loop in
-                guard let memory = loop.memory, let found = memory.shards[Int(shard.rawValue)], found.epoch == epoch,
-                    memory.isCurrent(found)
+                guard let store = loop.backingStore, let found = store.shards[Int(shard.rawValue)],
+                    found.epoch == epoch,
+                    store.isCurrent(found)
                 else { return }
                 body(found)
             }

@@ -11,14 +11,14 @@ import Telemetry
 /// then reads of what the state does not hold, and writes of what Redis does not have.
 ///
 /// Confined to the shard's loop.
-final class ShardMemory {
+final class ShardBackingStore {
     enum Fence {
         case raising
         case raised
         case failed(until: Instant)
     }
 
-    unowned let owner: LoopMemory
+    unowned let owner: LoopBackingStore
     let shard: ShardID
     /// The Raft term.
     let epoch: UInt64
@@ -33,7 +33,7 @@ final class ShardMemory {
     var said: SaidMark?
     /// Redis has lost data, and that is not on its way to the log yet.
     private var isLossUnsaid = false
-    /// Changes of the memory whose keys the queue knows of.
+    /// Changes of the backing store whose keys the queue knows of.
     var knownChanges: UInt64 = 0
     /// What the state holds and Redis has, longest ago first.
     var clean = CircularBuffer<CacheKeyVersion>()
@@ -61,26 +61,26 @@ final class ShardMemory {
         }
     }
 
-    init(_ owner: LoopMemory, _ shard: ShardID, epoch: UInt64) {
+    init(_ owner: LoopBackingStore, _ shard: ShardID, epoch: UInt64) {
         self.owner = owner
         self.shard = shard
         self.epoch = epoch
         queue = WriteBackQueue(seed: .random(in: .min ... .max))
     }
 
-    var memory: RedisMemory { owner.memory }
+    var redis: RedisBackingStore { owner.redis }
 
     // MARK: The fence
 
     func raise(_ now: Instant) {
         if case .raising = fence { return }
         fence = .raising
-        memory.raiseFence(shard, epoch: epoch) { [loop = owner.loop, shard, epoch] result in
+        redis.raiseFence(shard, epoch: epoch) { [loop = owner.loop, shard, epoch] result in
             loop.later(shard, epoch) { $0.raised(result) }
         }
     }
 
-    private func raised(_ result: Result<MemoryFence, MemoryError>) {
+    private func raised(_ result: Result<BackingStoreFence, BackingStoreError>) {
         let now = NodeClock.now()
         switch result {
         case .success(let met):
@@ -145,12 +145,12 @@ final class ShardMemory {
 
     private func fetch(_ fill: CacheFill) {
         let begun = NodeClock.now()
-        memory.fetch(shard, fill.key) { [loop = owner.loop, shard, epoch] result in
+        redis.fetch(shard, fill.key) { [loop = owner.loop, shard, epoch] result in
             loop.later(shard, epoch) { $0.fetched(fill, result, begun) }
         }
     }
 
-    private func fetched(_ fill: CacheFill, _ result: Result<MemoryEntry?, MemoryError>, _ begun: Instant) {
+    private func fetched(_ fill: CacheFill, _ result: Result<BackingStoreEntry?, BackingStoreError>, _ begun: Instant) {
         owner.fetched(result, NodeClock.now().since(begun))
         switch result {
         case .success(let entry):

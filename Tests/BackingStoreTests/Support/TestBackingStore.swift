@@ -9,15 +9,15 @@ import Primitives
 import Synchronization
 
 /// The memory under test, with its answers to wait for.
-final class TestMemory: Sendable {
+final class TestBackingStore: Sendable {
     static let cluster: UInt64 = 0x00c0_ffee_0000_0001
 
-    let memory: RedisMemory
+    let memory: RedisBackingStore
     private let noted: Losses
 
     init(
         _ url: String,
-        cluster: UInt64 = TestMemory.cluster,
+        cluster: UInt64 = TestBackingStore.cluster,
         _ change: (inout RedisConfiguration) -> Void = { _ in }
     ) throws {
         var configuration = RedisConfiguration(seed: 7)
@@ -28,7 +28,7 @@ final class TestMemory: Sendable {
         change(&configuration)
         let noted = Losses()
         self.noted = noted
-        memory = try RedisMemory(
+        memory = try RedisBackingStore(
             RedisAddress(url),
             cluster: cluster,
             configuration: configuration,
@@ -43,60 +43,64 @@ final class TestMemory: Sendable {
     /// Connected to the server, or all servers of the cluster.
     static func connected(
         _ url: String,
-        cluster: UInt64 = TestMemory.cluster,
+        cluster: UInt64 = TestBackingStore.cluster,
         _ change: (inout RedisConfiguration) -> Void = { _ in }
-    ) async throws -> TestMemory {
-        let memory = try TestMemory(url, cluster: cluster, change)
+    ) async throws -> TestBackingStore {
+        let memory = try TestBackingStore(url, cluster: cluster, change)
         guard await eventually({ memory.state.isConnected }) else {
             throw TestFailure("not connected: \(memory.state)")
         }
         return memory
     }
 
-    var state: MemoryState { memory.state }
+    var state: BackingStoreState { memory.state }
 
-    var losses: [MemoryLoss] { noted.all }
+    var losses: [BackingStoreLoss] { noted.all }
 
-    func raise(_ shard: ShardID, _ epoch: UInt64) async -> Result<MemoryFence, MemoryError> {
+    func raise(_ shard: ShardID, _ epoch: UInt64) async -> Result<BackingStoreFence, BackingStoreError> {
         await withCheckedContinuation { continuation in
             memory.raiseFence(shard, epoch: epoch) { continuation.resume(returning: $0) }
         }
     }
 
-    func fetch(_ shard: ShardID, _ key: CacheKey) async -> Result<MemoryEntry?, MemoryError> {
+    func fetch(_ shard: ShardID, _ key: CacheKey) async -> Result<BackingStoreEntry?, BackingStoreError> {
         await withCheckedContinuation { continuation in
             memory.fetch(shard, key) { continuation.resume(returning: $0) }
         }
     }
 
-    func fetch(_ shard: ShardID, _ key: String) async -> Result<MemoryEntry?, MemoryError> {
+    func fetch(_ shard: ShardID, _ key: String) async -> Result<BackingStoreEntry?, BackingStoreError> {
         await fetch(shard, CacheKey(key))
     }
 
-    func store(_ shard: ShardID, _ epoch: UInt64, _ writes: [MemoryWrite]) async -> [Result<Void, MemoryError>] {
+    func store(_ shard: ShardID, _ epoch: UInt64, _ writes: [BackingStoreWrite]) async -> [Result<
+        Void, BackingStoreError
+    >] {
         await withCheckedContinuation { continuation in
             memory.store(shard, epoch: epoch, writes) { continuation.resume(returning: $0) }
         }
     }
 
     /// One write; nil: it succeeded.
-    func store(_ shard: ShardID, _ epoch: UInt64, _ write: MemoryWrite) async -> MemoryError? {
+    func store(_ shard: ShardID, _ epoch: UInt64, _ write: BackingStoreWrite) async -> BackingStoreError? {
         switch await store(shard, epoch, [write])[0] {
         case .success: nil
         case .failure(let error): error
         }
     }
 
-    func scan(_ shard: ShardID, _ cursor: MemoryCursor?, _ count: Int) async -> Result<MemoryPage, MemoryError> {
+    func scan(_ shard: ShardID, _ cursor: BackingStoreCursor?, _ count: Int) async -> Result<
+        BackingStorePage, BackingStoreError
+    > {
         await withCheckedContinuation { continuation in
             memory.scan(shard, cursor: cursor, count: count) { continuation.resume(returning: $0) }
         }
     }
 
-    func count(_ shards: [ShardID]) async -> Result<[UInt64], MemoryError> {
+    func count(_ shards: [ShardID]) async -> Result<[UInt64], BackingStoreError> {
         var counts: [UInt64] = []
         for shard in shards {
-            var (count, cursor): (UInt64, MemoryCursor?) = (0, nil)
+            var (count, cursor): (UInt64, BackingStoreCursor?) = (0, nil)
             repeat {
                 switch await scan(shard, cursor, 512) {
                 case .failure(let error): return .failure(error)
@@ -108,7 +112,9 @@ final class TestMemory: Sendable {
         return .success(counts)
     }
 
-    func removeAll(_ shard: ShardID, _ epoch: UInt64, _ through: CacheVersion) async -> Result<UInt64, MemoryError> {
+    func removeAll(_ shard: ShardID, _ epoch: UInt64, _ through: CacheVersion) async -> Result<
+        UInt64, BackingStoreError
+    > {
         await withCheckedContinuation { continuation in
             memory.removeAll(shard, epoch: epoch, through: through) { continuation.resume(returning: $0) }
         }
@@ -116,14 +122,14 @@ final class TestMemory: Sendable {
 }
 
 private final class Losses: Sendable {
-    private let noted = Mutex<[MemoryLoss]>([])
+    private let noted = Mutex<[BackingStoreLoss]>([])
 
-    var all: [MemoryLoss] { noted.withLock { $0 } }
+    var all: [BackingStoreLoss] { noted.withLock { $0 } }
 
-    func add(_ loss: MemoryLoss) { noted.withLock { $0.append(loss) } }
+    func add(_ loss: BackingStoreLoss) { noted.withLock { $0.append(loss) } }
 }
 
-extension MemoryWrite {
+extension BackingStoreWrite {
     /// A value of text, or a deletion.
     init(_ key: String, _ version: UInt64, _ text: String?, remaining: UInt64? = nil) {
         self.init(
@@ -135,20 +141,20 @@ extension MemoryWrite {
     }
 }
 
-extension MemoryEntry {
+extension BackingStoreEntry {
     init(_ text: String, _ version: UInt64) {
         self.init(value: Array(text.utf8), version: CacheVersion(index: version))
     }
 }
 
-extension Result where Failure == MemoryError {
-    var error: MemoryError? {
+extension Result where Failure == BackingStoreError {
+    var error: BackingStoreError? {
         if case .failure(let error) = self { return error }
         return nil
     }
 }
 
-extension MemoryError {
+extension BackingStoreError {
     var isDown: Bool {
         if case .down = self { return true }
         return false

@@ -7,7 +7,7 @@ import Primitives
 import Replica
 
 /// What the state holds goes to Redis, and what Redis has may leave the state.
-extension ShardMemory {
+extension ShardBackingStore {
     /// The state as it is when this leader begins, or after Redis lost data: by versions, hence by age.
     func rescan(_ state: CacheState, _ now: Instant) {
         knownChanges = state.backingStoreChanges
@@ -52,7 +52,7 @@ extension ShardMemory {
         guard !entries.isEmpty else { return }
         let stamp = owner.stamp(shard, now)
         let writes = entries.map { entry in
-            MemoryWrite(
+            BackingStoreWrite(
                 key: entry.key,
                 version: entry.version,
                 value: entry.value,
@@ -61,13 +61,13 @@ extension ShardMemory {
         }
         // Each on its own, so that a slow one does not hold up the next write of another key.
         for write in writes {
-            memory.store(shard, epoch: epoch, [write]) { [loop = owner.loop, shard, epoch] results in
+            redis.store(shard, epoch: epoch, [write]) { [loop = owner.loop, shard, epoch] results in
                 loop.later(shard, epoch) { $0.stored(write, results.first, now) }
             }
         }
     }
 
-    private func stored(_ write: MemoryWrite, _ result: Result<Void, MemoryError>?, _ begun: Instant) {
+    private func stored(_ write: BackingStoreWrite, _ result: Result<Void, BackingStoreError>?, _ begun: Instant) {
         let now = NodeClock.now()
         let current = owner.state(shard)?.store.entry(write.key, hash: write.key.hash)
         var failure: WriteBackQueue.Failure?
@@ -138,12 +138,12 @@ extension ShardMemory {
         guard queue.inFlightCount == 0 else { return }
         clearing = .underWay
         let through = CacheVersion(index: state.clearedThrough, minor: .max)
-        memory.removeAll(shard, epoch: epoch, through: through) { [loop = owner.loop, shard, epoch] result in
+        redis.removeAll(shard, epoch: epoch, through: through) { [loop = owner.loop, shard, epoch] result in
             loop.later(shard, epoch) { $0.cleared(result.map { _ in CacheVersion(index: through.index) }) }
         }
     }
 
-    private func cleared(_ result: Result<CacheVersion, MemoryError>) {
+    private func cleared(_ result: Result<CacheVersion, BackingStoreError>) {
         clearing = .waiting(until: NodeClock.now() + .milliseconds(500))
         switch result {
         case .success(let version): owner.step(shard, .cleared(version))
@@ -155,7 +155,7 @@ extension ShardMemory {
 }
 
 extension WriteBackQueue.Failure {
-    init(_ error: MemoryError) {
+    init(_ error: BackingStoreError) {
         switch error {
         case .outOfMemory: self = .full
         case .refused, .tooLarge: self = .entry("\(error)")

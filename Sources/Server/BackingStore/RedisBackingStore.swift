@@ -14,8 +14,8 @@ package import Primitives
 ///
 /// Only the home of a shard writes here, and it has at most one write of a key under way. A deletion is physical and
 /// leaves no version behind by which an older write could be recognised.
-package final class RedisMemory: Sendable {
-    package typealias Completion<Value> = @Sendable (Result<Value, MemoryError>) -> Void
+package final class RedisBackingStore: Sendable {
+    package typealias Completion<Value> = @Sendable (Result<Value, BackingStoreError>) -> Void
 
     struct Settings: Sendable {
         let address: RedisAddress
@@ -23,7 +23,7 @@ package final class RedisMemory: Sendable {
         let configuration: RedisConfiguration
         let tls: NIOSSLContext?
         let logger: Logger
-        let onLoss: @Sendable (MemoryLoss) -> Void
+        let onLoss: @Sendable (BackingStoreLoss) -> Void
     }
 
     private let eventLoop: any EventLoop
@@ -39,7 +39,7 @@ package final class RedisMemory: Sendable {
         configuration: RedisConfiguration,
         eventLoop: any EventLoop,
         logger: Logger,
-        onLoss: @escaping @Sendable (MemoryLoss) -> Void
+        onLoss: @escaping @Sendable (BackingStoreLoss) -> Void
     ) throws(RedisConfigurationError) {
         let settings = Settings(
             address: address,
@@ -68,7 +68,7 @@ package final class RedisMemory: Sendable {
         }
     }
 
-    package var state: MemoryState { board.current }
+    package var state: BackingStoreState { board.current }
 
     /// Every call goes through the loop's queue, so that calls keep their order and no completion comes early.
     private func onLoop<Value>(
@@ -81,12 +81,12 @@ package final class RedisMemory: Sendable {
     }
 
     /// Makes writes of older epochs fail. A new home does this before its first read, and may repeat it.
-    package func raiseFence(_ shard: ShardID, epoch: UInt64, completion: @escaping Completion<MemoryFence>) {
+    package func raiseFence(_ shard: ShardID, epoch: UInt64, completion: @escaping Completion<BackingStoreFence>) {
         onLoop(completion) { $0.raiseFence(shard, epoch: epoch, completion: completion) }
     }
 
     /// Answers nil if the key is absent.
-    package func fetch(_ shard: ShardID, _ key: CacheKey, completion: @escaping Completion<MemoryEntry?>) {
+    package func fetch(_ shard: ShardID, _ key: CacheKey, completion: @escaping Completion<BackingStoreEntry?>) {
         onLoop(completion) { $0.fetch(shard, key, completion: completion) }
     }
 
@@ -94,8 +94,8 @@ package final class RedisMemory: Sendable {
     package func store(
         _ shard: ShardID,
         epoch: UInt64,
-        _ writes: [MemoryWrite],
-        completion: @escaping @Sendable ([Result<Void, MemoryError>]) -> Void
+        _ writes: [BackingStoreWrite],
+        completion: @escaping @Sendable ([Result<Void, BackingStoreError>]) -> Void
     ) {
         let failAll: Completion<Void> = { failure in completion(writes.map { _ in failure }) }
         onLoop(failAll) { $0.store(shard, epoch: epoch, writes, completion: completion) }
@@ -103,8 +103,12 @@ package final class RedisMemory: Sendable {
 
     /// Answers about `count` of the shard's keys, from the beginning if `cursor` is nil. A key may come twice. Every
     /// key that existed throughout has come when the page's `next` is nil.
-    package func scan(_ shard: ShardID, cursor: MemoryCursor?, count: Int, completion: @escaping Completion<MemoryPage>)
-    {
+    package func scan(
+        _ shard: ShardID,
+        cursor: BackingStoreCursor?,
+        count: Int,
+        completion: @escaping Completion<BackingStorePage>
+    ) {
         onLoop(completion) { $0.scan(shard, cursor: cursor, count: count, completion: completion) }
     }
 

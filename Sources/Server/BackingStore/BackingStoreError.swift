@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package enum MemoryError: Error, Sendable, Equatable {
+package enum BackingStoreError: Error, Sendable, Equatable {
     /// Not connected, no answer in time, or the server cannot serve now. Whether a write was done is not known; doing
     /// it again is harmless.
     case down(reason: String)
@@ -21,7 +21,7 @@ package enum MemoryError: Error, Sendable, Equatable {
     /// The key or value is longer than `CacheLimits` allows.
     case tooLarge
 
-    static let stopped = MemoryError.down(reason: "the node is shutting down")
+    static let stopped = BackingStoreError.down(reason: "the node is shutting down")
 
     /// - Parameter reply: the text of an error reply, its code first.
     init(reply: String) {
@@ -34,7 +34,7 @@ package enum MemoryError: Error, Sendable, Equatable {
         self = inner.flatMap { Self.known(code: $0.dropFirst(), reply) } ?? .refused(text: reply)
     }
 
-    private static func known(code: Substring, _ reply: String) -> MemoryError? {
+    private static func known(code: Substring, _ reply: String) -> BackingStoreError? {
         switch code {
         case "OOM": .outOfMemory
         // Only a replica answers these, or a server that has just become one.
@@ -47,7 +47,7 @@ package enum MemoryError: Error, Sendable, Equatable {
     }
 }
 
-extension MemoryError: CustomStringConvertible {
+extension BackingStoreError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .down(let reason), .busy(let reason): reason

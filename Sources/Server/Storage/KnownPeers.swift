@@ -7,15 +7,15 @@ package import Wire
 ///
 /// A peer that comes back with older data, or with none, has forgotten votes it gave and entries it confirmed. Raft
 /// counts on its memory, so it must not be let in as if nothing had happened.
-package final class PeerMemory: Sendable {
+package final class KnownPeers: Sendable {
     private static let format = SealedFormat(magic: "SYNCPEER", version: 1, name: "a file of peers")
     private static let maxPeers = 1024
 
     private let path: String
     private let files: FileSystem
-    private let known: Mutex<[PeerLife]>
+    private let known: Mutex<[PeerIncarnation]>
 
-    package var lives: [PeerLife] { known.withLock { $0 } }
+    package var incarnations: [PeerIncarnation] { known.withLock { $0 } }
 
     init(path: String, files: FileSystem) throws(StorageError) {
         self.path = path
@@ -24,27 +24,27 @@ package final class PeerMemory: Sendable {
     }
 
     /// Durable on return.
-    package func note(_ life: PeerLife) throws(StorageError) {
-        let lives = lives.filter { $0.node != life.node } + [life]
-        let bytes = Self.encode(lives)
+    package func note(_ peer: PeerIncarnation) throws(StorageError) {
+        let incarnations = incarnations.filter { $0.node != peer.node } + [peer]
+        let bytes = Self.encode(incarnations)
         try io { () throws(FileFailure) in try files.replaceFile(path, with: bytes) }
-        known.withLock { $0 = lives }
+        known.withLock { $0 = incarnations }
     }
 
-    private static func encode(_ lives: [PeerLife]) -> [UInt8] {
+    private static func encode(_ incarnations: [PeerIncarnation]) -> [UInt8] {
         format.encode { writer in
-            writer.varint(UInt64(lives.count))
-            for life in lives {
-                writer.u64(life.node.rawValue)
-                writer.u64(life.incarnation)
-                writer.u64(life.life)
+            writer.varint(UInt64(incarnations.count))
+            for peer in incarnations {
+                writer.u64(peer.node.rawValue)
+                writer.u64(peer.incarnation)
+                writer.u64(peer.nonce)
             }
         }
     }
 
-    private static func decode(_ reader: inout ByteReader) throws(DecodingError) -> [PeerLife] {
+    private static func decode(_ reader: inout ByteReader) throws(DecodingError) -> [PeerIncarnation] {
         try (0..<reader.count(limit: maxPeers, "peers")).map { _ throws(DecodingError) in
-            PeerLife(node: NodeID(try reader.u64()), incarnation: try reader.u64(), life: try reader.u64())
+            PeerIncarnation(node: NodeID(try reader.u64()), incarnation: try reader.u64(), nonce: try reader.u64())
         }
     }
 }
