@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package enum BackingStoreError: Error, Sendable, Equatable {
-    /// Not connected, no answer in time, or the server cannot serve now. Whether a write was done is not known; doing
+    /// The server is not connected, is late or cannot serve now. Whether a write was done is not known; doing
     /// it again is harmless.
     case down(reason: String)
     /// Too much is under way; nothing was done.

@@ -28,14 +28,14 @@ package struct BackingStoreState: Sendable, Equatable {
     package var isConnected: Bool
     /// The worst of all servers.
     package var breaker: Breaker
-    /// Of a single server; nil for a cluster.
+    /// This is nil for a Redis Cluster.
     package var runID: String?
     package var lastError: String?
     package var servers: [Server]
     package var counts = BackingStoreCounts()
 }
 
-/// Since the start, and what is under way.
+/// These count from the node's start, except for `inFlight`.
 package struct BackingStoreCounts: Sendable, Equatable {
     package var commands: UInt64 = 0
     /// Commands that ended with an error of any kind.

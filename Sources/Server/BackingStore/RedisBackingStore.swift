@@ -123,7 +123,7 @@ package final class RedisBackingStore: Sendable {
     }
 }
 
-/// What an operator has to mend before there can be a connection.
+/// An operator has to correct this before there can be a connection.
 package enum RedisConfigurationError: Error, Sendable, Equatable, CustomStringConvertible {
     case file(path: String, reason: String)
     case certificateWithoutKey

@@ -10,7 +10,7 @@ package final class BodySegment: Sendable {
     let path: String
     let index: BodyIndex
     private let files: BodyFiles
-    /// Set when the file loses its name.
+    /// This is set when the file loses its name.
     private let pinned = Mutex<SharedFile?>(nil)
 
     init(_ shard: ShardID, _ info: BodySegmentInfo, path: String, index: BodyIndex, files: BodyFiles) {
@@ -173,7 +173,7 @@ final class BodyFiles: Sendable {
         }
     }
 
-    /// To be called before this segment's file is removed: whoever holds it can go on reading it, and nobody finds it
+    /// Call this before the segment's file is removed: whoever holds it can go on reading it, and nobody finds it
     /// here any more.
     func pin(_ shard: ShardID, fileName: String) throws(FileFailure) {
         let key = Key(shard: shard, fileName: fileName)

@@ -39,7 +39,7 @@ enum BodySegmentFormat {
         return writer.bytes
     }
 
-    /// Where the footer is, as the file's last bytes say; nil when they are not a trailer.
+    /// Returns where the footer is, as the file's last bytes say; nil when they are not a trailer.
     static func footer(of trailer: [UInt8]) -> (offset: UInt64, length: UInt32)? {
         guard trailer.count == trailerBytes, trailer[16...].elementsEqual(tailMagic) else { return nil }
         guard var reader = try? ByteReader(sealed: trailer, end: 16) else { return nil }
@@ -62,9 +62,9 @@ struct BodyBlockEntry: Equatable, Sendable {
 
     var firstID: UInt64
     var lastID: UInt64
-    /// In the file.
+    /// The offset counts from the start of the file.
     var offset: Int
-    /// With its header.
+    /// The length includes the block's header.
     var length: Int
     /// Bodies in it.
     var count: Int
@@ -76,7 +76,7 @@ struct BodyIndex: Equatable, Sendable {
     private(set) var blocks: [BodyBlockEntry] = []
     private(set) var messages: UInt64 = 0
     private(set) var messageBytes: UInt64 = 0
-    /// Where the next block, or in the end the footer, begins.
+    /// The next block, or finally the footer, begins here.
     private(set) var blocksEnd = BodySegmentFormat.headerBytes
 
     init() {}

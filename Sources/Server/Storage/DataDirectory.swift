@@ -21,7 +21,7 @@ package final class DataDirectory: Sendable {
     private let currentIdentity: Mutex<NodeIdentity>
     package let peers: KnownPeers
     let files: FileSystem
-    /// Apart from the directory, so that whoever names segments does not keep it locked.
+    /// This is a separate object, so that whoever names segments does not keep the directory locked.
     let segmentNames: BodySegmentNames
 
     package var identity: NodeIdentity { currentIdentity.withLock { $0 } }
@@ -166,6 +166,6 @@ extension NodeIdentity {
 }
 
 extension DataDirectory {
-    /// Whether the directory belongs to a node already; false when it does not exist.
+    /// Tells whether the directory belongs to a node already; false when it does not exist.
     package static func isBound(_ path: String) -> Bool { access(path + "/identity", F_OK) == 0 }
 }

@@ -28,7 +28,7 @@ package struct FileSystemCalls: Sendable {
 
 /// An open file; closed when it goes out of scope.
 struct File: ~Copyable, Sendable {
-    /// For messages.
+    /// Messages name the file by this path.
     private(set) var path: String
     let descriptor: Int32
     private let calls: FileSystemCalls
@@ -130,7 +130,7 @@ struct File: ~Copyable, Sendable {
         _ = ioctl(descriptor, setFlags, &flags)
     }
 
-    /// No retry, not even after EINTR: a sync that failed once may "succeed" the second time with the pages lost.
+    /// This never retries, even after EINTR: a sync that failed once may "succeed" again with the pages lost.
     func syncData() throws(FileFailure) { try check("fdatasync", calls.fdatasync(descriptor)) }
 
     func sync() throws(FileFailure) { try check("fsync", calls.fsync(descriptor)) }
@@ -154,7 +154,7 @@ struct FileSystem: Sendable {
 
     init(_ calls: FileSystemCalls) { self.calls = calls }
 
-    /// Nil when there is no such file.
+    /// Returns nil when there is no such file.
     func readFile(_ path: String) throws(FileFailure) -> [UInt8]? { try readStart(of: path, nil) }
 
     /// The first `limit` bytes, or all; nil when there is no such file.
@@ -183,7 +183,7 @@ struct FileSystem: Sendable {
         try syncDirectory(parent(of: path))
     }
 
-    /// What a disk writes whole or not at all.
+    /// A disk writes this much either whole or not at all.
     private static let sectorBytes = 512
 
     /// Writes over a short file in its own block, which a full disk still allows.
@@ -207,7 +207,7 @@ struct FileSystem: Sendable {
         try directory.sync()
     }
 
-    /// Not durable before the directory is synced.
+    /// The new name is not durable before the directory is synced.
     func rename(_ from: String, to path: String) throws(FileFailure) {
         guard calls.rename(from, path) == 0 else { throw FileFailure(operation: "rename", path: path, code: errno) }
     }
@@ -223,7 +223,7 @@ struct FileSystem: Sendable {
         try syncDirectory(parent(of: path))
     }
 
-    /// Not an error when it is gone already. Not durable before the directory is synced.
+    /// A missing file is not an error. The removal is not durable before the directory is synced.
     func remove(_ path: String) throws(FileFailure) {
         guard calls.unlink(path) == 0 || errno == ENOENT else {
             throw FileFailure(operation: "remove", path: path, code: errno)

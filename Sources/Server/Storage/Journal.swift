@@ -8,13 +8,13 @@ package struct JournalSettings: Sendable {
     package var segmentBytes = 4 << 20
     /// The first record of each new segment.
     package var opening: @Sendable () -> [UInt8]
-    /// Told of every sync: its time in nanoseconds, the write included, and its bytes.
+    /// This is told of every sync: its time in nanoseconds, the write included, and its bytes.
     package var onSync: (@Sendable (_ nanoseconds: UInt64, _ bytes: Int) -> Void)?
 
     package init(opening: @escaping @Sendable () -> [UInt8]) { self.opening = opening }
 }
 
-/// What a node's cache has acknowledged on the strength of this disk alone, until the cluster's log has it too:
+/// Keeps what a node's cache has acknowledged on the strength of this disk alone, until the cluster's log has it too:
 /// records that mean nothing here, in a few small files. Each file is removed as a whole.
 ///
 /// ```
@@ -60,7 +60,7 @@ package final class Journal {
         counts = Dictionary(uniqueKeysWithValues: found.map { ($0.number, $0.count) })
     }
 
-    /// Of all files.
+    /// This is the size of all files.
     var bytes: Int { sizes.values.reduce(0, +) }
 
     /// Writes and syncs the records together.

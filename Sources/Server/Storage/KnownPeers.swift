@@ -23,7 +23,7 @@ package final class KnownPeers: Sendable {
         known = Mutex(try Self.format.read(path, files, Self.decode) ?? [])
     }
 
-    /// Durable on return.
+    /// The note is durable on return.
     package func note(_ peer: PeerIncarnation) throws(StorageError) {
         let incarnations = incarnations.filter { $0.node != peer.node } + [peer]
         let bytes = Self.encode(incarnations)

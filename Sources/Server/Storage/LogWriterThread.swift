@@ -3,7 +3,7 @@ package import Primitives
 package import RaftCore
 import Synchronization
 
-/// What one shard wants on disk.
+/// One shard wants these operations on disk.
 package struct ShardPersist: Sendable {
     package var shard: ShardID
     package var operations: [PersistOperation]
@@ -23,7 +23,7 @@ package struct ShardPersist: Sendable {
 /// A full disk makes it wait, with `board` saying so, until there is room: nothing is dropped, nothing is
 /// acknowledged. A failed write or sync is reported once for everything outstanding, and for whatever comes after.
 package final class LogWriterThread: Sendable {
-    /// Called on the writer's thread with the number of the newest batch concerned: it and all before it are durable,
+    /// The writer's thread calls this with the number of the newest batch concerned: it and all before it are durable,
     /// or will never be known to be.
     package typealias Completion = @Sendable (_ batch: UInt64, _ result: Result<Void, StorageError>) -> Void
 

@@ -2,7 +2,7 @@
 package import Primitives
 package import Wire
 
-/// Whose data a directory holds.
+/// Says whose data a directory holds.
 package struct NodeIdentity: Equatable, Sendable {
     /// Sixteen bytes.
     package var clusterID: [UInt8]
@@ -14,7 +14,7 @@ package struct NodeIdentity: Equatable, Sendable {
     package var nonce: UInt64
     /// No setting can change this after the first start.
     package var configuration: ClusterConfiguration
-    /// Set once the first log segment was made: from then on a missing log is an error, not a new node.
+    /// This is set once the first log segment was made: from then on a missing log is an error, not a new node.
     var hasLog: Bool
 
     package var node: NodeID { NodeID(name: nodeName) }

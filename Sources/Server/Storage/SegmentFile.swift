@@ -3,7 +3,7 @@ import Glibc
 import Primitives
 import Wire
 
-/// Where writing goes on.
+/// Writing continues at this position.
 struct LogPosition: ~Copyable {
     var file: File
     var header: SegmentHeader

@@ -7,7 +7,7 @@ final class SegmentPreparer: Sendable {
         case empty
         case working
         case ready
-        /// Given up, but not renamed yet: making the next one now would put it in the other's place.
+        /// It was given up, but not renamed yet: making the next one now would put it in the other's place.
         case taken
         case failed(FileFailure)
     }

@@ -25,7 +25,7 @@ enum SnapshotFile {
         var reason: String
     }
 
-    /// What a state section holds.
+    /// A state section holds this.
     struct Content {
         var infos: [BodySegmentInfo]
         var state: [UInt8]
@@ -45,7 +45,7 @@ enum SnapshotFile {
         return writer.bytes
     }
 
-    /// Nil when the bytes are not a header of this shard that this version can read.
+    /// Returns nil when the bytes are not a header of this shard that this version can read.
     static func metadata(_ bytes: [UInt8], shard: ShardID) -> SnapshotMetadata? {
         guard bytes.starts(with: magic), var reader = try? ByteReader(sealed: bytes, end: headerBytes) else {
             return nil

@@ -8,7 +8,7 @@ import RaftCore
 struct SnapshotReception: Sendable {
     struct Part: Sendable {
         var info: BodySegmentInfo
-        /// In the stream.
+        /// The part begins at this offset in the stream.
         var start: UInt64
         /// Bytes of it that are here, from its beginning.
         var held: UInt64
@@ -18,12 +18,12 @@ struct SnapshotReception: Sendable {
 
     let metadata: SnapshotMetadata
     private(set) var stateHeld: UInt64
-    /// Nil until the state section is whole.
+    /// This is nil until the state section is whole.
     private(set) var parts: [Part]?
     /// The first byte that is not here.
     private(set) var wanted: UInt64
 
-    /// What the files hold of this snapshot; nil when what they hold is another.
+    /// Returns what the files hold of this snapshot, or nil if they hold another.
     ///
     /// - Throws: `.badChunk` when the state section is whole and names no segments that make up the stream.
     static func resume(

@@ -3,7 +3,7 @@ import Glibc
 package import Primitives
 import Wire
 
-/// What a crash left behind the last complete record and recovery removed. Nobody had been told that it was durable.
+/// A crash left this behind the last complete record, and recovery removed it. Nobody was told that it was durable.
 package struct TornTail: Equatable, Sendable {
     package var path: String
     package var offset: Int
@@ -11,7 +11,7 @@ package struct TornTail: Equatable, Sendable {
 }
 
 package struct LogRecovery: Sendable {
-    /// In the order of their ids; shards without any record are not among them.
+    /// The shards are in the order of their ids. Those without any record are left out.
     package var shards: [RecoveredShard]
     package var tornTail: TornTail?
     package var segments: Int
@@ -103,7 +103,7 @@ struct LogScan {
         return scan
     }
 
-    /// In order, without a gap.
+    /// Returns the numbers in order, and checks that there is no gap.
     private static func segmentNumbers(_ directory: DataDirectory) throws(StorageError) -> [UInt64] {
         let names = try io { () throws(FileFailure) in try directory.files.list(directory.logPath) }
         let numbers = SegmentKind.log.numbers(among: names)

@@ -58,11 +58,11 @@ package struct PulledMetric: Metric {
 
 /// Upper bounds of a histogram's buckets: `smallest`, then each twice the one before it.
 package struct HistogramBuckets: Sendable {
-    /// In whole steps of the unit observed, such as nanoseconds.
+    /// This is in whole steps of the unit observed, such as nanoseconds.
     package let smallest: UInt64
-    /// At most 48, without the last one that has no bound.
+    /// There are at most 48, not counting the last one, which has no bound.
     package let count: Int
-    /// What an observed number is divided by to get the exposed unit.
+    /// An observed number is divided by this to get the exposed unit.
     package let divisor: Double
 
     package init(smallest: UInt64, count: Int, divisor: Double) {

@@ -4,7 +4,7 @@ package import Logging
 package enum LogFormat: String, Sendable, CaseIterable {
     /// One JSON object a line.
     case json
-    /// For people.
+    /// This format is for people.
     case text
 }
 

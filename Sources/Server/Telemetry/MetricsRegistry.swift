@@ -12,7 +12,7 @@ package struct MetricLabel: Hashable, Sendable {
     }
 }
 
-/// What a series is called and what it means. Series of one name form a family and differ in their labels.
+/// Says what a series is called and what it means. Series of one name form a family and differ in their labels.
 package struct MetricDescription: Sendable {
     package enum Kind: String, Sendable {
         case counter, gauge, histogram

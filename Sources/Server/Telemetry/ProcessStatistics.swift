@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
 
-/// What the kernel says about this process (proc(5)); nil where `/proc` is not there.
+/// Reads what the kernel says about this process (proc(5)); nil where `/proc` is not there.
 package enum ProcessStatistics {
     /// Memory held in RAM, in bytes.
     package static func residentBytes() -> Int? { memory()?.resident }

@@ -22,7 +22,7 @@ extension MetricDescription {
 }
 
 enum PrometheusText {
-    /// As Go's ParseFloat reads it; whole numbers without a fraction.
+    /// Writes a number as Go's ParseFloat reads it, and a whole number without a fraction.
     static func number(_ value: Double) -> String {
         if value.isNaN { return "NaN" }
         if value.isInfinite { return value < 0 ? "-Inf" : "+Inf" }

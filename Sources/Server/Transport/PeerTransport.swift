@@ -24,7 +24,7 @@ package final class PeerTransport {
     package weak var delegate: (any PeerTransportDelegate)?
     let metrics: TransportMetrics
     let logger: Logger
-    /// Told of each peer that was met in a new incarnation, before anything is sent to it or taken from it.
+    /// This is told of each peer's new incarnation, before anything is sent to it or taken from it.
     private let onMet: (PeerIncarnation) -> Void
     private(set) var policy: HandshakePolicy
     let encodedHello: [UInt8]
@@ -119,7 +119,7 @@ package final class PeerTransport {
         return connection.send(messages)
     }
 
-    /// True when the links in both directions are up.
+    /// Returns true when the links in both directions are up.
     package func isConnected(_ peer: NodeID) -> Bool { linkOf[peer]?.isConnected ?? false }
 
     /// Bytes that wait for this peer.

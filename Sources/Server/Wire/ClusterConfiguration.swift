@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-/// What all nodes of a cluster must see alike and no setting can change later: who holds the shards, because two nodes
+/// All nodes must agree on this, and no setting can change it later: who holds the shards, because two nodes
 /// that disagree would count majorities differently; and the quotas, because replicas that apply one log under
 /// different ones would differ. Bound to a node's data, and compared in every handshake.
 package struct ClusterConfiguration: Equatable, Sendable, CustomStringConvertible {
@@ -18,13 +18,13 @@ package struct ClusterConfiguration: Equatable, Sendable, CustomStringConvertibl
         self.quotas = quotas
     }
 
-    /// What a hello says of it: FNV-1a over the names, each with a zero byte behind it, combined with the numbers.
+    /// A hello carries this: FNV-1a over the names, each followed by a zero byte, combined with the numbers.
     package var hash: UInt64 {
         let members = StableHash.fnv1a(names.flatMap { Array($0.utf8) + [0] })
         return quotas.reduce(StableHash.combine(members, UInt64(copies))) { StableHash.combine($0, $1) }
     }
 
-    /// Behind the quotas of a cluster whose cache has Redis as its backing store: its replicas keep other things than
+    /// This follows the quotas if Redis is the cache's backing store, because the replicas then keep other things than
     /// those of a cluster that is the backing store itself.
     package static let redisBackingStore: UInt64 = 0x7265_6469_735f_6d65
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-/// What each side of a peer connection says about itself before anything else.
+/// Each side of a peer connection says this about itself before anything else.
 package struct Hello: Equatable, Sendable {
     /// Peer protocol versions that the sender speaks, both inclusive.
     package var minVersion: UInt16
@@ -16,7 +16,7 @@ package struct Hello: Equatable, Sendable {
     package var nonce: UInt64
     /// `ClusterConfiguration.hash`; 0 in the question of a node that does not know its cluster yet.
     package var configuration: UInt64
-    /// Where clients reach the node, `host:port`; empty when it serves none.
+    /// Clients reach the node at this `host:port`. It is empty if the node serves none.
     package var clientAddress: String
     package var httpAddress: String
     package var shardCount: UInt32
@@ -53,7 +53,7 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
     case wrongCluster(own: [UInt8])
     /// The versions that the refusing side speaks.
     case wrongVersion(min: UInt16, max: UInt16)
-    /// Not in the refusing side's list of nodes.
+    /// The node is not in the refusing side's list of nodes.
     case unknownNode(name: String)
     /// The peer calls itself what the refusing side is called.
     case sameNode(name: String)

@@ -65,7 +65,7 @@ extension RedisClient {
         }
     }
 
-    /// What a guarded script answered: whether it went on, and how many keys it removed.
+    /// Reads a guarded script's answer: whether it passed the fence, and how many keys it removed.
     func written(
         _ shard: ShardID,
         _ epoch: UInt64,

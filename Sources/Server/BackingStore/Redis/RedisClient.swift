@@ -24,7 +24,7 @@ final class RedisClient {
     var random: SeededRandom
 
     var servers: [RedisAddress.Host: RedisServer] = [:]
-    /// Empty until a server was asked; not used for a single server.
+    /// This is empty until a server was asked. A single server does not use it.
     var slots = SlotMap()
     var isAskingSlots = false
     var slotsTimer: Scheduled<Void>?
@@ -35,7 +35,7 @@ final class RedisClient {
     var openChecks = 0
     private var heartbeat: Scheduled<Void>?
 
-    /// In the order of their deadlines, since all have the same time.
+    /// The requests are in the order of their deadlines, since all have the same timeout.
     private var open = CircularBuffer<RedisRequest>()
     private var deadlineTimer: Scheduled<Void>?
     private var lastConnection: RedisConnection.ID = 0
@@ -73,7 +73,7 @@ final class RedisClient {
 
     // MARK: Servers
 
-    /// In an order that is always the same.
+    /// The order is always the same.
     var orderedServers: [RedisServer] {
         servers.values.sorted { ($0.host.name, $0.host.port) < ($1.host.name, $1.host.port) }
     }

@@ -7,10 +7,10 @@ import Storage
 import Synchronization
 import Telemetry
 
-/// What this node has acknowledged in mode `local` and the log may lack, on its disk. Writes of all loops share its
+/// Keeps on disk what this node has acknowledged in mode `local` and the log may lack. Writes of all loops share its
 /// syncs; each loop is told when its own are on disk.
 final class CacheJournal: Sendable {
-    /// Of all files. Above it writes go through the log until some can be removed: the homes cannot be reached, or
+    /// When the files exceed this, writes go through the log until some are removed: the homes cannot be reached, or
     /// take less than is written.
     private static let maxBytes = 32 << 20
     private static let maxQueuedBytes = 8 << 20
@@ -21,7 +21,7 @@ final class CacheJournal: Sendable {
     private let counts: Shared<CacheStatistics.Journal>
     private let outstanding = Outstanding<(writes: [JournalledWrite], stripe: CacheStripe, loop: ShardLoop)>()
     private let thread: JournalThread
-    /// No write is taken before.
+    /// No write is taken before this time.
     private let opensAt = Atomic<UInt64>(0)
 
     /// - Parameter onFailure: a write or sync failed: what is on disk is unknown, and the process ends.
@@ -103,7 +103,7 @@ final class CacheJournal: Sendable {
 
     // MARK: Writing
 
-    /// Whether a write may be answered on the strength of this journal now; otherwise it goes through the log.
+    /// While this is false, writes go through the log instead of the journal.
     var isTaking: Bool {
         thread.bytes < Self.maxBytes && thread.queuedBytes < Self.maxQueuedBytes
             && NodeClock.now().nanoseconds >= opensAt.load(ordering: .relaxed)
@@ -144,7 +144,7 @@ final class CacheJournal: Sendable {
 
     var wantsFlush: Bool { ledger.withLock { $0.wantsFlush } }
 
-    /// Due on each tick of one loop.
+    /// One loop calls this on each tick.
     func removeUnneeded() { remove(ledger.withLock { $0.removable(now: NodeClock.now()) }) }
 
     private func remove(_ removals: [JournalLedger.Removal]) {
@@ -181,12 +181,12 @@ extension JournalClock {
 
     static var uptime: UInt64 { NodeClock.now().nanoseconds / 1_000_000 }
 
-    /// What the node's clock and the wall clock show.
+    /// Reads the node's clock and the wall clock.
     static func now() -> JournalClock {
         JournalClock(boot: boot, uptime: uptime, wall: NodeClock.reading().wall / 1_000_000)
     }
 
-    /// Empty where the kernel has no name for the machine's latest start.
+    /// This is empty where the kernel has no name for the machine's latest start.
     private static let boot: [UInt8] = {
         let file = Glibc.open(bootPath, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return [] }

@@ -7,13 +7,13 @@ import RaftCore
 import Replica
 import Telemetry
 
-/// What one loop does with Redis: for each shard that it leads there is a `ShardBackingStore`.
+/// Does one loop's work with Redis, through a `ShardBackingStore` for each shard that it leads.
 ///
 /// Confined to its loop, as `ShardLoop` is.
 final class LoopBackingStore {
     unowned let loop: ShardLoop
     let redis: RedisBackingStore
-    /// What the state of one shard may hold, so far as Redis has it.
+    /// Above this many bytes, a shard's state lets go of values that Redis has.
     let storeLimit: Int
     let log: Logger
     private(set) var shards: [ShardBackingStore?]
@@ -39,7 +39,7 @@ final class LoopBackingStore {
 
     func step(_ shard: ShardID, _ input: BackingStoreInput) { loop.step(shard, .cache(.backingStore(input))) }
 
-    /// Whether this node still leads as it did.
+    /// Tells whether this node still leads in the same epoch.
     func isCurrent(_ found: ShardBackingStore) -> Bool {
         guard let hosted = loop.hosted[Int(found.shard.rawValue)] else { return false }
         return hosted.replica.isReadyLeader && hosted.replica.raft.term.rawValue == found.epoch
@@ -50,7 +50,7 @@ final class LoopBackingStore {
         found.pump(state, NodeClock.now())
     }
 
-    /// After all that has come by now, so that several outcomes make one proposal.
+    /// Pumps after all that has come by now, so that several outcomes make one proposal.
     func pumpLater(_ shard: ShardID) {
         guard toPump.insert(shard).inserted, toPump.count == 1 else { return }
         loop.post(
@@ -136,7 +136,7 @@ final class LoopBackingStore {
 }
 
 extension ShardLoop {
-    /// From any thread: on this loop, unless the leadership has ended.
+    /// Runs `body` on this loop unless the leadership has ended. Any thread may call it.
     func later(_ shard: ShardID, _ epoch: UInt64, _ body: @escaping @Sendable (ShardBackingStore) -> Void) {
         post(
             .perform { loop in

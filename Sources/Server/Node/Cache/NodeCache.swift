@@ -3,7 +3,7 @@ import CacheCore
 import Primitives
 import Synchronization
 
-/// What a node holds of one shard's lines. Its messages are handled on the shard's loop; hits come from any loop, hence
+/// Holds a node's lines of one shard. Its messages are handled on the shard's loop; hits come from any loop, hence
 /// the lock.
 final class CacheStripe: Sendable {
     let shard: ShardID
@@ -15,10 +15,10 @@ final class CacheStripe: Sendable {
     }
 }
 
-/// Which keys are written how when the writer does not say.
+/// Chooses a key's durability when the writer names none.
 struct DurabilityRules: Sendable {
     var standard = CacheDurability.replicated
-    /// By prefix of the key, the longest first.
+    /// The longest prefix comes first.
     var namespaces: [(prefix: [UInt8], durability: CacheDurability)] = []
 
     /// Reads `prefix=mode,…`; nil when it is something else. A prefix may hold neither comma nor equals sign.

@@ -29,13 +29,13 @@ final class ShardBackingStore {
     private var hasServed = false
     /// Reads that wait for the fence.
     private var fills: [CacheFill] = []
-    /// Said in the log, until it is applied.
+    /// This mark was proposed to the log and is not applied yet.
     var said: SaidMark?
     /// Redis has lost data, and that is not on its way to the log yet.
     private var isLossUnsaid = false
     /// Changes of the backing store whose keys the queue knows of.
     var knownChanges: UInt64 = 0
-    /// What the state holds and Redis has, longest ago first.
+    /// Both the state and Redis have these versions. The oldest comes first.
     var clean = CircularBuffer<CacheKeyVersion>()
     var releasing: (entries: [CacheKeyVersion], at: Instant)?
     var clearing = Clearing.no
@@ -44,7 +44,7 @@ final class ShardBackingStore {
     enum Clearing {
         case no
         case underWay
-        /// To be tried, or said, again by then.
+        /// It is tried or proposed again at this time.
         case waiting(until: Instant)
     }
 

@@ -9,12 +9,12 @@ package struct ClusterMap: Sendable {
 
     /// Sorted by name, so that every node computes the same placement from the same `peers` setting.
     package let members: [PeerAddress]
-    /// What the consistent-hash ring proposes, the same on every node: version 1 of the table, which the system shard
+    /// The consistent-hash ring proposes the same on every node: version 1 of the table, which the system shard
     /// keeps from its first leader on.
     package let table: PlacementTable
-    /// For each shard the nodes that hold it; the first is its preferred leader.
+    /// This lists the nodes that hold each shard, with its preferred leader first.
     package var placement: [[NodeID]] { table.assignments }
-    /// What all nodes must see alike.
+    /// All nodes must have the same configuration.
     package let configuration: ClusterConfiguration
 
     init(peers: [PeerAddress], table: PlacementTable, configuration: ClusterConfiguration) {

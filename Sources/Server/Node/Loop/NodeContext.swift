@@ -12,7 +12,7 @@ import Synchronization
 import Telemetry
 import Transport
 
-/// What the loops of one node share. Written before the loops start, read-only afterwards except for the parts that
+/// The loops of one node share this. It is written before they start and read-only afterwards, except for parts that
 /// guard themselves; hence unchecked.
 package final class NodeContext: @unchecked Sendable {
     let node: NodeID
@@ -34,7 +34,7 @@ package final class NodeContext: @unchecked Sendable {
     /// How often a loop has found that the machine stood still: what was said of leases before is void.
     let pauses = Atomic<Int>(0)
     private var nextRelease = Instant.zero
-    /// Set once, before anything runs.
+    /// These are set once, before anything runs.
     var loops: [ShardLoop] = []
     var transport: PeerTransport!
     private var loopOfOrigin: [UInt64: ShardLoop] = [:]

@@ -7,7 +7,7 @@ import RaftCore
 package import Replica
 import Telemetry
 
-/// What arrives from other nodes, on the loop that owns the links.
+/// Handles what arrives from other nodes, on the loop that owns the links.
 extension ShardLoop {
     package func peerMessages(_ messages: [PeerMessage], from node: NodeID) {
         var elsewhere: [ObjectIdentifier: (ShardLoop, [PeerMessage])] = [:]

@@ -121,7 +121,7 @@ struct Node: Sendable {
         }
     }
 
-    /// Nil: the backing store is the cluster.
+    /// Returns nil if the backing store is the cluster.
     private static func attachBackingStore(
         _ settings: Settings,
         _ identity: NodeIdentity,
@@ -148,7 +148,7 @@ struct Node: Sendable {
     }
 
     private static let cacheLease = Interval.milliseconds(2_500)
-    /// In permille; clocks that are disciplined by NTP stay below one.
+    /// The drift is in permille; clocks that are disciplined by NTP stay below one.
     private static let clockDrift: UInt64 = 100
     private static let countedLease = LeaseKeeper.duration(ofLease: cacheLease, drift: clockDrift)
 

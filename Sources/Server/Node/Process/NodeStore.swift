@@ -10,7 +10,7 @@ import Storage
 import Telemetry
 import Wire
 
-/// What a node reads from its disk before anything runs.
+/// A node reads this from its disk before anything runs.
 struct NodeStore {
     /// The process ends with this status, EX_IOERR of sysexits.h, when a write or sync has failed.
     private static let storageFailed: Int32 = 74
@@ -18,12 +18,12 @@ struct NodeStore {
     let directory: DataDirectory
     let writer: LogWriter
     let snapshots: SnapshotDirectory
-    /// For the index of queued messages; nil when the disk has no room for it, and then the heap serves.
+    /// This holds the index of queued messages. If the disk has no room for it, the heap is used instead.
     let arena: ColdArena?
-    /// Of the cache's mode `local`, and what an earlier incarnation had put there.
+    /// The journal serves the cache's mode `local`, and `replay` has what an earlier incarnation wrote to it.
     let journal: CacheJournal
     var replay: JournalReplay?
-    /// By shard number; nil for a shard that has no record yet, or whose replica has taken it over.
+    /// The index is the shard number. An entry is nil if the shard has no record yet or its replica has taken it.
     var recovered: [RecoveredShard?]
 
     static func open(

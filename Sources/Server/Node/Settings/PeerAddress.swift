@@ -76,7 +76,7 @@ enum NodeName {
 }
 
 extension StringProtocol {
-    /// Without spaces, tabs and line ends at either end.
+    /// This is the text without spaces, tabs and line ends at either end.
     var trimmingSpaces: String {
         guard let first = firstIndex(where: { !$0.isWhitespace }), let last = lastIndex(where: { !$0.isWhitespace })
         else {

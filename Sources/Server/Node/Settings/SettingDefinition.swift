@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What values a setting takes, and how its text is read.
+/// Says what values a setting takes, and how its text is read.
 package enum SettingKind: Sendable, Equatable {
     /// A decimal number in this range.
     case integer(ClosedRange<Int>)
@@ -18,7 +18,7 @@ package enum SettingKind: Sendable, Equatable {
     /// `name=host:port,…`
     case peers
 
-    /// For the documentation and for messages.
+    /// The documentation and messages show this.
     var summary: String {
         switch self {
         case .integer(let range): "integer \(range.lowerBound)–\(range.upperBound)"
@@ -48,9 +48,9 @@ package struct SettingDefinition: Sendable, Equatable {
     /// Words joined by dashes, `client-port`.
     package let key: String
     package let kind: SettingKind
-    /// As it would be written; nil when the setting has no value unless given.
+    /// This is written as an operator would write it. It is nil if the setting has no default.
     package let defaultText: String?
-    /// Never printed, and also taken from the file that `SYNCLINE_X_Y_FILE` names.
+    /// A secret is never printed, and may come from the file that `SYNCLINE_X_Y_FILE` names.
     package let isSecret: Bool
     package private(set) var summary = ""
     /// The documentation lists such settings in its second table.
@@ -89,7 +89,7 @@ package struct SettingDefinition: Sendable, Equatable {
     var fixedAtFirstStart: Self { common(summary + " It is fixed at the cluster's first start.") }
 }
 
-/// Where a value came from, strongest first.
+/// Says where a value came from. Earlier cases take precedence.
 package enum SettingOrigin: Sendable, Equatable, CustomStringConvertible {
     case flag(String)
     case environment(String)
@@ -112,11 +112,11 @@ package enum SettingOrigin: Sendable, Equatable, CustomStringConvertible {
 /// A setting's value as text, with its origin.
 package struct ResolvedSetting: Sendable, Equatable {
     package let definition: SettingDefinition
-    /// nil: not set, and there is no default.
+    /// This is nil if the setting is not set and has no default.
     package var text: String?
     package var origin: SettingOrigin
 
-    /// What may be shown to anyone.
+    /// This may be shown to anyone.
     package var shownText: String {
         guard let text else { return "" }
         return definition.isSecret ? "(hidden)" : text

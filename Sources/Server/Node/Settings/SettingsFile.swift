@@ -5,9 +5,9 @@ import Primitives
 /// A settings file's text: a JSON object, or lines of `key = value` with `#` comments.
 package struct SettingsFile: Sendable, Equatable {
     package let path: String
-    /// What was no UTF-8 stands in it as U+FFFD.
+    /// Bytes that were not UTF-8 appear as U+FFFD.
     package let text: String
-    /// Whether there was such a place.
+    /// This is true if there were such bytes.
     private let isRepaired: Bool
 
     package init(path: String, text: String) {
@@ -49,7 +49,7 @@ package struct SettingsFile: Sendable, Equatable {
         }
     }
 
-    /// What the file sets, in its order.
+    /// Returns what the file sets, in its order.
     func entries(table: [SettingDefinition] = SettingDefinition.all) throws(SettingsError) -> [SettingsEntry] {
         let found: [SettingsEntry]
         do throws(SettingsJSON.Failure) {

@@ -2,7 +2,7 @@
 
 /// The settings table as text, for people.
 package enum SettingsReport {
-    /// What `syncline config docs` prints and `docs/CONFIGURATION.md` holds.
+    /// Returns what `syncline config docs` prints and `docs/CONFIGURATION.md` holds.
     package static func markdown() -> String {
         """
         # Settings of a node
@@ -67,7 +67,7 @@ package enum SettingsReport {
         return text
     }
 
-    /// What `syncline config print` prints: key, value and origin in columns, secrets hidden.
+    /// Returns what `syncline config print` prints: key, value and origin in columns, secrets hidden.
     package static func table(_ resolved: [ResolvedSetting]) -> String {
         let keys = (resolved.map { $0.definition.key.count }.max() ?? 0) + 2
         let values = (resolved.map { $0.shownText.count }.max() ?? 0) + 2
