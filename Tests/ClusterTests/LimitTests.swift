@@ -15,6 +15,8 @@ extension RealProcesses {
                 #expect(refusal == nil || refusal?.errorText?.contains("max") == true, "\(String(describing: refusal))")
                 #expect(extra.socket.isClosedByPeer(within: .seconds(5)))
                 for connection in open { #expect(try connection.command("PING") == .simple("PONG")) }
+                let metrics = try node.http("GET", "/metrics").text
+                #expect(metrics.contains("\nsyncline_gateway_refused_connections_total 1\n"))
                 open.removeLast().socket.close()
                 let next = try eventually("the place is free again") {
                     let connection = try node.connect()

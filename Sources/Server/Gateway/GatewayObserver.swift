@@ -22,6 +22,8 @@ package enum CommandFamily: String, Sendable, CaseIterable {
 package protocol GatewayObserver: Sendable {
     func connectionOpened(_ frontEnd: FrontEnd)
     func connectionClosed(_ frontEnd: FrontEnd)
+    /// A connection found no place, because the limit was reached.
+    func connectionRefused()
     /// A command was answered, well or badly, `seconds` after it had arrived.
     func commandFinished(_ family: CommandFamily, frontEnd: FrontEnd, seconds: Double)
     /// The same of several commands that were answered together, each `seconds` after it had arrived.
@@ -31,6 +33,8 @@ package protocol GatewayObserver: Sendable {
 }
 
 extension GatewayObserver {
+    package func connectionRefused() {}
+
     package func commandsFinished(_ family: CommandFamily, count: Int, frontEnd: FrontEnd, seconds: Double) {
         for _ in 0..<count { commandFinished(family, frontEnd: frontEnd, seconds: seconds) }
     }

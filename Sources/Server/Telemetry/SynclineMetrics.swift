@@ -91,7 +91,8 @@ package struct GatewayMetrics: Sendable {
     package let respConnections = connections("resp")
     package let httpConnections = connections("http")
     package let accepted = Counter("gateway_accepted_connections_total", "This many client connections were accepted.")
-    package let refusedConnections = Counter("gateway_refused_connections_total", unrecorded)
+    package let refusedConnections =
+        Counter("gateway_refused_connections_total", "This many client connections were refused at the limit.")
     package let commands = LabelledCounters(
         "gateway_commands_total",
         "This node answered this many commands of each family.",

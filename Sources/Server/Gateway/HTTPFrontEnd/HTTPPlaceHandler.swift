@@ -33,6 +33,7 @@ final class HTTPPlaceHandler: ChannelDuplexHandler, RemovableChannelHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         guard !hasPlace else { return }
+        observer.connectionRefused()
         let channel = context.channel
         deadline = context.eventLoop.scheduleTask(in: Self.patience) { channel.close(promise: nil) }
     }

@@ -237,6 +237,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     /// too many are being refused: closing with input unread would reset the connection and lose the reason.
     private func refuse(_ context: ChannelHandlerContext) {
         isClosing = true
+        services.observer.connectionRefused()
         writer.error("ERR max number of clients reached")
         services.observer.errorReplied(.resp, code: "ERR")
         let channel = context.channel

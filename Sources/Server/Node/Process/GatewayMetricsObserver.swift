@@ -11,6 +11,8 @@ struct GatewayMetricsObserver: GatewayObserver {
         gauge(frontEnd).add(1)
     }
 
+    func connectionRefused() { metrics.refusedConnections.increment() }
+
     func connectionClosed(_ frontEnd: FrontEnd) { gauge(frontEnd).add(-1) }
 
     func commandFinished(_ family: CommandFamily, frontEnd: FrontEnd, seconds: Double) {
