@@ -111,11 +111,11 @@ let inner: [Target] = [
     tests("RaftCoreTests", ["RaftCore", "Primitives"], common + planted),
     tests("LockCoreTests", ["LockCore", "Primitives", "ScriptTesting"], common + planted, data: "Scripts"),
     tests("QueueCoreTests", ["QueueCore", "Primitives", "ScriptTesting"], data: "Scripts"),
-    tests("CacheCoreTests", ["CacheCore", "Primitives"], common + removable),
+    tests("CacheCoreTests", ["CacheCore", "Primitives", "ScriptTesting"], common + removable),
     tests("PlacementCoreTests", ["PlacementCore", "Primitives", "Replica"]),
     tests("ReplicaTests", cores),
     tests("CChecksumTests", ["CChecksum"]),
-    tests("WireTests", cores + ["Wire"]),
+    tests("WireTests", cores + ["Wire", "ScriptTesting"]),
     tests("StorageTests", ["Storage", "Wire", "Primitives", "RaftCore"]),
     tests("SimulationTests", ["Simulator", "CacheCore", "Primitives"]),
 ]

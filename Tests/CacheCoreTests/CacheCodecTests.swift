@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import Primitives
+import ScriptTesting
 import Testing
 
 @Suite("Codecs of the cache")
@@ -123,5 +124,15 @@ struct CacheCodecTests {
             let copy = try CacheState(decoding: &reader)
             #expect(copy.digest == one.digest && other.digest == one.digest)
         }
+    }
+
+    @Test("bytes and bounds are those of the released version") func releasedFormat() {
+        var samples = CacheSamples(seed: 13)
+        let requests = (0..<60).map { _ in samples.request() }
+        #expect(formatPin(requests, HomeRequest.encode, HomeRequest.init(decoding:)) == "f8135956 3321bd26")
+        let notices = (0..<60).map { _ in samples.notice() }
+        #expect(formatPin(notices, CacheNotice.encode, CacheNotice.init(decoding:)) == "99a24a8f 4abcf5bf")
+        let commands = (0..<60).map { _ in samples.command() }
+        #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "5ad2eb26 bc534827")
     }
 }

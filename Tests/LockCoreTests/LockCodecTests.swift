@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import LockCore
 import Primitives
+import ScriptTesting
 import Testing
 
 @Suite("Lock codecs")
@@ -255,5 +256,22 @@ struct LockCodecTests {
         #expect(LockCommand.cancel(RequestID(origin: 1, number: 1)).namespace == .defaultNamespace)
         #expect(LockQuery.session(SessionID("pay/s1")).namespace == "pay")
         #expect(LockQuery.check(namespace: "n", name: "a", token: 1).namespace == "n")
+    }
+
+    @Test("bytes and bounds are those of the released version") func releasedFormat() {
+        #expect(formatPin(Self.commands, LockCommand.encode, LockCommand.init(decoding:)) == "714ca a725f58e")
+        #expect(formatPin(Self.queries, LockQuery.encode, LockQuery.init(decoding:)) == "18df887d 52b93316")
+        #expect(formatPin(Self.responses, LockResponse.encode, LockResponse.init(decoding:)) == "981bdf0b 469e9e7f")
+        // With planted bugs a session has one more field.
+        #if !PLANTED_BUGS
+            var duel = LockDuel(names: ["a", "b", "c", "p", "q"])
+            var random = SeededRandom(seed: 3)
+            let sessions = ["s1", "s2", "s3", "s4"]
+            for session in sessions { _ = duel.play(.open(session)) }
+            for _ in 0..<40 { _ = duel.play(LockDifferentialTests.move(&random, sessions, ["a", "b", "c"], duel)) }
+            #expect(
+                formatPin([duel.world.state], LockState.encode, { try LockState(decoding: &$0) }) == "1c7591f1 bb7ab3dd"
+            )
+        #endif
     }
 }

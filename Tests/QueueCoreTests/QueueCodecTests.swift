@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Primitives
 import QueueCore
+import ScriptTesting
 import Testing
 
 @Suite("Queue codecs")
@@ -267,5 +268,13 @@ struct QueueCodecTests {
             state.apply(.tick(term: Term(9)), context, into: &effects)
             state.checkInvariants()
         }
+    }
+
+    @Test("bytes and bounds are those of the released version") func releasedFormat() {
+        #expect(formatPin(Self.commands, QueueCommand.encode, QueueCommand.init(decoding:)) == "6af8ede9 af2dd145")
+        #expect(formatPin(Self.queries, QueueQuery.encode, QueueQuery.init(decoding:)) == "b1bbef59 b403a289")
+        #expect(formatPin(Self.responses, QueueResponse.encode, QueueResponse.init(decoding:)) == "f7e5d197 983389c1")
+        let state = Self.richWorld().state
+        #expect(formatPin([state], QueueState.encode, { try QueueState(decoding: &$0) }) == "981c37ab 2923bbab")
     }
 }

@@ -10,6 +10,7 @@ extension Simulation {
         if let job = effects.snapshotJob {
             probes.hit(.snapshotTaken)
             let bytes = job.encode()
+            trace.note(15, UInt64(bytes.count), bytes.withUnsafeBytes(StableHash.bytes))
             let metadata = SnapshotMetadata(
                 index: job.index,
                 term: job.term,
