@@ -110,15 +110,6 @@ struct LockCodecTests {
         .refused(.invalid("i")),
         .refused(.cancelled), .refused(.sessionEnded(.expired)), .refused(.staleSequence),
     ]
-    static let events: [LockEvent] = [
-        .granted(namespace: "n", name: "a", session: SessionID("s"), mode: .shared, token: 3),
-        .released(namespace: "n", name: "a", session: SessionID("s")),
-        .queued(namespace: "n", name: "a", session: SessionID("s"), mode: .update),
-        .broken(namespace: "n", name: "a", reason: "r"),
-        .deadlock(namespace: "n", cycle: cycle, victim: RequestID(origin: 1, number: 2)),
-        .sessionOpened(SessionID("s")),
-        .sessionEnded(SessionID("s"), .closed),
-    ]
     static let wait = OwnerWait(
         waiter: "w",
         holder: "h",
@@ -167,10 +158,6 @@ struct LockCodecTests {
         )
     }
 
-    @Test("events", arguments: events) func event(_ value: LockEvent) {
-        check(value, { $0.encode(into: &$1) }, { (reader) throws(DecodingError) in try LockEvent(decoding: &reader) })
-    }
-
     @Test("owner waits") func ownerWait() {
         var writer = ByteWriter()
         Self.wait.encode(into: &writer)
@@ -205,8 +192,6 @@ struct LockCodecTests {
             _ = try? LockResponse(decoding: &reader)
             reader = ByteReader(bytes)
             _ = try? LockQuery(decoding: &reader)
-            reader = ByteReader(bytes)
-            _ = try? LockEvent(decoding: &reader)
             reader = ByteReader(bytes)
             _ = try? OwnerWait(decoding: &reader)
         }

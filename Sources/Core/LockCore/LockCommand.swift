@@ -25,14 +25,14 @@ extension Name {
     package static let defaultNamespace = Name("default")
 }
 
-package enum LockMode: UInt8, Sendable, CaseIterable {
+package enum LockMode: UInt8, ByteCodable, Sendable, CaseIterable {
     case shared = 1
     /// Compatible with shared, not with update or exclusive; converts to exclusive without the upgrade deadlock.
     case update = 2
     case exclusive = 3
 }
 
-package enum ObjectKind: UInt8, Sendable, CaseIterable {
+package enum ObjectKind: UInt8, ByteCodable, Sendable, CaseIterable {
     case lock = 1
     case semaphore = 2
     case election = 3

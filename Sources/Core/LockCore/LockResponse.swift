@@ -16,7 +16,7 @@ package struct HolderView: Sendable, Equatable {
         mode: LockMode,
         token: UInt64,
         count: UInt64,
-        ageMilliseconds: UInt64
+        ageMilliseconds: UInt64 = 0
     ) {
         self.session = session
         self.label = label
@@ -40,8 +40,8 @@ package struct WaiterView: Sendable, Equatable {
         label: String,
         mode: LockMode,
         request: RequestID,
-        isConversion: Bool,
-        ageMilliseconds: UInt64
+        isConversion: Bool = false,
+        ageMilliseconds: UInt64 = 0
     ) {
         self.session = session
         self.label = label
@@ -113,9 +113,9 @@ package struct SessionView: Sendable, Equatable {
         owner: String,
         ttlMilliseconds: UInt64,
         lockDelayMilliseconds: UInt64,
-        held: [Name],
-        waiting: [Name],
-        ageMilliseconds: UInt64,
+        held: [Name] = [],
+        waiting: [Name] = [],
+        ageMilliseconds: UInt64 = 0,
         remainingMilliseconds: UInt64? = nil,
         heldCount: UInt64? = nil
     ) {
@@ -133,7 +133,7 @@ package struct SessionView: Sendable, Equatable {
 }
 
 /// Why a session is no more.
-package enum SessionEnd: UInt8, Sendable {
+package enum SessionEnd: UInt8, ByteCodable, Sendable {
     case closed = 1
     case expired = 2
 }

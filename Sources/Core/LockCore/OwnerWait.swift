@@ -24,8 +24,8 @@ package struct OwnerWait: Sendable, Equatable {
         holder: Name,
         holderSession: SessionID,
         request: RequestID,
-        since: UInt64,
-        priority: Int64,
+        since: UInt64 = 0,
+        priority: Int64 = 0,
         edge: CycleEdge,
         through: [CycleEdge] = []
     ) {

@@ -6,15 +6,11 @@ package import Primitives
 //     format (u8, 1) · version · member count · names in order (text) · shard count
 //     per shard: replica count · for each replica its member's position
 
-extension PlacementTable {
+extension PlacementTable: ByteCodable {
     private static var formatVersion: UInt8 { 1 }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.u8(Self.formatVersion)
-        writer.varint(version)
-        writer.varint(UInt64(members.count))
-        for name in members { writer.text(name.text) }
-        writer.varint(UInt64(assignments.count))
+        writer.put(Byte(Self.formatVersion), version, members, UInt64(assignments.count))
         for replicas in assignments {
             writer.varint(UInt64(replicas.count))
             for node in replicas {

@@ -3,7 +3,7 @@
 /// By which rules the replicas of a shard apply its log. All of them must do the same at the same entry, and an entry
 /// keeps its meaning for ever, so the rules change by an entry of their own. A shard's leader proposes it as soon as it
 /// has met every replica's node in a version that knows them.
-package enum RuleSet: UInt8, Sendable, Comparable {
+package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
     case first = 1
     /// A message's body may be empty. A queue that nobody has declared takes the settings of its first declaration.
     /// A message whose lease ran out goes to the receive that came last.
@@ -15,12 +15,4 @@ package enum RuleSet: UInt8, Sendable, Comparable {
     package var peerVersion: UInt16 { UInt16(rawValue) }
 
     package static func < (one: RuleSet, other: RuleSet) -> Bool { one.rawValue < other.rawValue }
-}
-
-extension ByteReader {
-    package mutating func rules() throws(DecodingError) -> RuleSet {
-        let value = try u8()
-        guard let rules = RuleSet(rawValue: value) else { throw .unknownTag(what: "rules", value: UInt64(value)) }
-        return rules
-    }
 }

@@ -7,17 +7,13 @@ extension ByteWriter {
     /// Slots are written plus one, so that "none" is zero.
     package mutating func slot(_ slot: Slot) { varint(UInt64(UInt32(bitPattern: slot &+ 1))) }
 
-    package mutating func slots(_ slots: [Slot]) {
-        for slot in slots { self.slot(slot) }
-    }
-
-    package mutating func table<Record>(_ table: Slots<Record>, _ encode: (Record, inout ByteWriter) -> Void) {
+    package mutating func table<Record: ByteEncodable>(_ table: Slots<Record>) {
         varint(UInt64(table.end))
         varint(UInt64(table.free.count))
-        slots(table.free)
+        for slot in table.free { self.slot(slot) }
         for slot in 0..<table.end where table.contains(slot) {
             self.slot(slot)
-            encode(table[slot], &self)
+            put(table[slot])
         }
     }
 }
@@ -27,10 +23,8 @@ extension ByteReader {
         Slot(try count(limit: Int(Slot.max), "slot")) - 1
     }
 
-    package mutating func table<Record: SlotRecord>(
-        _ what: String,
-        _ decode: (inout ByteReader) throws(DecodingError) -> Record
-    ) throws(DecodingError) -> Slots<Record> {
+    package mutating func table<Record: SlotRecord & ByteCodable>(_ what: String) throws(DecodingError) -> Slots<Record>
+    {
         let end = try count(limit: Int(Slot.max), what)
         let vacant = try count(limit: end, what)
         // Each live record and each free slot takes at least a byte, so a count cannot ask for more than there is.
@@ -44,7 +38,7 @@ extension ByteReader {
             let slot = try slot()
             guard slot > previous, Int(slot) < end else { throw .invalidValue(what: what) }
             previous = slot
-            records[Int(slot)] = try decode(&self)
+            records[Int(slot)] = try read()
         }
         guard let table = Slots(records: records, free: free) else { throw .invalidValue(what: what) }
         return table

@@ -1,204 +1,152 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-// The encodings stand in the log: a tag, once given out, keeps its meaning for ever.
-//
-// Decoding bounds what it allocates but does not judge: a name too long for `QueueState.validate` still decodes, so
-// that its sender gets a refusal with a reason and not a broken link.
+extension QueueCommand: ByteCodable {
+    static let publishTag: UInt8 = 4
 
-enum DecodeLimit {
-    static let text = 65_536
-    static let entries = 65_536
-    /// A body, or a message with its headers.
-    static let body = 67_108_864
-}
-
-extension ByteWriter {
-    mutating func name(_ value: Name) { text(value.text) }
-
-    mutating func request(_ value: RequestID) {
-        varint(value.origin)
-        varint(value.number)
-    }
-
-    mutating func signed(_ value: Int64) {
-        // Zigzag: small magnitudes of either sign are short.
-        varint(UInt64(bitPattern: (value << 1) ^ (value >> 63)))
-    }
-
-    mutating func receipts(_ values: [Receipt]) {
-        varint(UInt64(values.count))
-        for receipt in values { receipt.encode(into: &self) }
-    }
-}
-
-extension ByteReader {
-    mutating func name() throws(DecodingError) -> Name { Name(try text(limit: DecodeLimit.text, "name")) }
-
-    mutating func request() throws(DecodingError) -> RequestID {
-        RequestID(origin: try varint(), number: try varint())
-    }
-
-    mutating func index() throws(DecodingError) -> LogIndex { LogIndex(try varint()) }
-
-    mutating func message() throws(DecodingError) -> MessageID { MessageID(rawValue: try varint()) }
-
-    mutating func reason() throws(DecodingError) -> String { try text(limit: DecodeLimit.text, "reason") }
-
-    mutating func signed() throws(DecodingError) -> Int64 {
-        let value = try varint()
-        return Int64(bitPattern: value >> 1) ^ -Int64(bitPattern: value & 1)
-    }
-
-    mutating func raw<Value: RawRepresentable>(_ what: String) throws(DecodingError) -> Value
-    where Value.RawValue == UInt8 {
-        let tag = try u8()
-        guard let value = Value(rawValue: tag) else { throw .unknownTag(what: what, value: UInt64(tag)) }
-        return value
-    }
-
-    mutating func returnCause() throws(DecodingError) -> ReturnCause { try raw("return cause") }
-
-    /// Reads a count, then that many elements. Memory grows with what is really there, not with what the count claims.
-    mutating func list<Element>(
-        _ what: String,
-        _ element: (inout ByteReader) throws(DecodingError) -> Element
-    ) throws(DecodingError) -> [Element] {
-        let total = try count(limit: DecodeLimit.entries, what)
-        var elements: [Element] = []
-        elements.reserveCapacity(Swift.min(total, remaining))
-        for _ in 0..<total { elements.append(try element(&self)) }
-        return elements
-    }
-
-    mutating func receipts() throws(DecodingError) -> [Receipt] {
-        try list("receipts") { (reader) throws(DecodingError) in try Receipt(decoding: &reader) }
-    }
-}
-
-extension Receipt {
     package func encode(into writer: inout ByteWriter) {
-        writer.u16(shard.rawValue)
-        writer.u16(lane)
-        writer.u32(tag)
-        writer.varint(message.rawValue)
-        writer.varint(UInt64(delivery))
+        switch self {
+        case .declare(let name, let settings): writer.put(Byte(1), name, settings)
+        case .update(let name, let settings): writer.put(Byte(2), name, settings)
+        case .delete(let name): writer.put(Byte(3), name)
+        case .publish(let publish): writer.put(Byte(Self.publishTag), publish)
+        case .receive(let receive): writer.put(Byte(5), receive)
+        case .settle(let settle): writer.put(Byte(6), settle)
+        case .openConsumer(let open): writer.put(Byte(7), open)
+        case .closeConsumer(let name): writer.put(Byte(8), name)
+        case .resumeConsumer(let name, let receipts): writer.put(Byte(9), name, receipts)
+        case .cancelMessage(let name, let id): writer.put(Byte(10), name, id)
+        case .purge(let name): writer.put(Byte(11), name)
+        case .pause(let name, let side): writer.put(Byte(12), name, side)
+        case .resume(let name, let side): writer.put(Byte(13), name, side)
+        case .redrive(let redrive): writer.put(Byte(14), redrive)
+        case .cancelRedrive(let name): writer.put(Byte(15), name)
+        case .cancelWait(let request): writer.put(Byte(16), request)
+        case .tick(let term): writer.put(Byte(17), term)
+        case .expireConsumer(let name, let opened, let term): writer.put(Byte(18), name, opened, term)
+        }
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        self.init(
-            shard: ShardID(try reader.u16()),
-            lane: try reader.u16(),
-            tag: try reader.u32(),
-            message: try reader.message(),
-            delivery: UInt32(try reader.count(limit: Int(UInt32.max), "delivery"))
+        switch try reader.u8() {
+        case 1: self = try .declare(reader.read(), reader.read())
+        case 2: self = try .update(reader.read(), reader.read())
+        case 3: self = try .delete(reader.read())
+        case Self.publishTag: self = try .publish(reader.read())
+        case 5: self = try .receive(reader.read())
+        case 6: self = try .settle(reader.read())
+        case 7: self = try .openConsumer(reader.read())
+        case 8: self = try .closeConsumer(reader.read())
+        case 9: self = try .resumeConsumer(reader.read(), reader.read())
+        case 10: self = try .cancelMessage(reader.read(), reader.read())
+        case 11: self = try .purge(reader.read())
+        case 12: self = try .pause(reader.read(), reader.read())
+        case 13: self = try .resume(reader.read(), reader.read())
+        case 14: self = try .redrive(reader.read())
+        case 15: self = try .cancelRedrive(reader.read())
+        case 16: self = try .cancelWait(reader.read())
+        case 17: self = try .tick(term: reader.read())
+        case 18: self = try .expireConsumer(reader.read(), opened: reader.read(), term: reader.read())
+        case let tag: throw .unknownTag(what: "queue command", value: UInt64(tag))
+        }
+    }
+}
+
+extension MessageID: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(rawValue) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) { self.init(rawValue: try reader.read()) }
+}
+
+extension Receipt: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(shard)
+        writer.u16(lane)
+        writer.u32(tag)
+        writer.put(message, UInt64(delivery))
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        shard = try reader.read()
+        lane = try reader.u16()
+        tag = try reader.u32()
+        message = try reader.read()
+        delivery = UInt32(try reader.count(limit: Int(UInt32.max), "delivery"))
+    }
+}
+
+extension Receive: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(queue, consumer, count, maxBytes)
+        writer.put(leaseMilliseconds, waitMilliseconds, lanes)
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(
+            queue: reader.read(),
+            consumer: reader.read(),
+            count: reader.read(),
+            maxBytes: reader.read(),
+            leaseMilliseconds: reader.read(),
+            waitMilliseconds: reader.read(),
+            lanes: reader.read()
         )
     }
 }
 
-extension QueueCommand {
-    private enum Tag: UInt8 {
-        case declare = 1
-        case update
-        case delete
-        case publish
-        case receive
-        case settle
-        case openConsumer
-        case closeConsumer
-        case resumeConsumer
-        case cancelMessage
-        case purge
-        case pause
-        case resume
-        case redrive
-        case cancelRedrive
-        case cancelWait
-        case tick
-        case expireConsumer
-    }
+extension Settle: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(queue, receipts, settlement) }
 
-    private var tag: Tag {
-        switch self {
-        case .declare: .declare
-        case .update: .update
-        case .delete: .delete
-        case .publish: .publish
-        case .receive: .receive
-        case .settle: .settle
-        case .openConsumer: .openConsumer
-        case .closeConsumer: .closeConsumer
-        case .resumeConsumer: .resumeConsumer
-        case .cancelMessage: .cancelMessage
-        case .purge: .purge
-        case .pause: .pause
-        case .resume: .resume
-        case .redrive: .redrive
-        case .cancelRedrive: .cancelRedrive
-        case .cancelWait: .cancelWait
-        case .tick: .tick
-        case .expireConsumer: .expireConsumer
-        }
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(queue: reader.read(), receipts: reader.read(), settlement: reader.read())
     }
+}
 
+extension Settlement: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
-        writer.u8(tag.rawValue)
         switch self {
-        case .declare(let name, let settings), .update(let name, let settings):
-            writer.name(name)
-            settings.encode(into: &writer)
-        case .delete(let name), .closeConsumer(let name), .purge(let name), .cancelRedrive(let name):
-            writer.name(name)
-        case .publish(let publish): publish.encode(into: &writer)
-        case .receive(let receive): receive.encode(into: &writer)
-        case .settle(let settle): settle.encode(into: &writer)
-        case .openConsumer(let open): open.encode(into: &writer)
-        case .resumeConsumer(let name, let receipts):
-            writer.name(name)
-            writer.receipts(receipts)
-        case .cancelMessage(let name, let id):
-            writer.name(name)
-            writer.varint(id.rawValue)
-        case .pause(let name, let side), .resume(let name, let side):
-            writer.name(name)
-            writer.u8(side.rawValue)
-        case .redrive(let redrive): redrive.encode(into: &writer)
-        case .cancelWait(let request): writer.request(request)
-        case .tick(let term): writer.varint(term.rawValue)
-        case .expireConsumer(let name, let opened, let term):
-            writer.name(name)
-            writer.varint(opened.rawValue)
-            writer.varint(term.rawValue)
+        case .ack: writer.u8(1)
+        case .nack(let delay, let reason): writer.put(Byte(2), delay, reason)
+        case .giveBack(let delay): writer.put(Byte(3), delay)
+        case .extend(let lease): writer.put(Byte(4), lease)
+        case .reject(let reason): writer.put(Byte(5), reason)
         }
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        let tag: Tag = try reader.raw("queue command")
-        switch tag {
-        case .declare: self = .declare(try reader.name(), try QueueSettings(decoding: &reader))
-        case .update: self = .update(try reader.name(), try QueueSettings(decoding: &reader))
-        case .delete: self = .delete(try reader.name())
-        case .publish: self = .publish(try Publish(decoding: &reader))
-        case .receive: self = .receive(try Receive(decoding: &reader))
-        case .settle: self = .settle(try Settle(decoding: &reader))
-        case .openConsumer: self = .openConsumer(try OpenConsumer(decoding: &reader))
-        case .closeConsumer: self = .closeConsumer(try reader.name())
-        case .resumeConsumer: self = .resumeConsumer(try reader.name(), try reader.receipts())
-        case .cancelMessage: self = .cancelMessage(try reader.name(), try reader.message())
-        case .purge: self = .purge(try reader.name())
-        case .pause: self = .pause(try reader.name(), try reader.raw("side"))
-        case .resume: self = .resume(try reader.name(), try reader.raw("side"))
-        case .redrive: self = .redrive(try Redrive(decoding: &reader))
-        case .cancelRedrive: self = .cancelRedrive(try reader.name())
-        case .cancelWait: self = .cancelWait(try reader.request())
-        case .tick: self = .tick(term: Term(try reader.varint()))
-        case .expireConsumer:
-            self = .expireConsumer(try reader.name(), opened: try reader.index(), term: Term(try reader.varint()))
+        switch try reader.u8() {
+        case 1: self = .ack
+        case 2: self = try .nack(delayMilliseconds: reader.read(), reason: reader.read())
+        case 3: self = try .giveBack(delayMilliseconds: reader.read())
+        case 4: self = try .extend(leaseMilliseconds: reader.read())
+        case 5: self = try .reject(reason: reader.read())
+        case let tag: throw .unknownTag(what: "settlement", value: UInt64(tag))
         }
     }
+}
 
-    /// Whether an encoded command is a publish; the reader then stands behind its tag.
-    static func isPublish(_ reader: inout ByteReader) throws(DecodingError) -> Bool {
-        try reader.u8() == Tag.publish.rawValue
+extension OpenConsumer: FieldList {
+    package static let vacant = Self(id: "", ttlMilliseconds: 0)
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&id)
+        try coder.field(&ttlMilliseconds)
+        try coder.field(&credit)
+        try coder.field(&label)
+    }
+}
+
+extension Redrive: FieldList {
+    package static let vacant = Self(queue: "")
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&queue)
+        try coder.field(&count)
+        try coder.field(&rate)
+        try coder.field(&target)
+        var tag = cause?.rawValue ?? 0
+        try coder.byte(&tag)
+        cause = DeadCause(rawValue: tag)
+        guard tag == 0 || cause != nil else { throw .unknownTag(what: "cause", value: UInt64(tag)) }
     }
 }

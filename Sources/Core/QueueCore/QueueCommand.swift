@@ -195,7 +195,7 @@ package struct OpenConsumer: Sendable, Equatable {
     }
 }
 
-package enum QueueSide: UInt8, Sendable, CaseIterable {
+package enum QueueSide: UInt8, ByteCodable, Sendable, CaseIterable {
     case publish = 1
     case consume = 2
 }
@@ -252,7 +252,7 @@ package enum QueueCommand: Sendable, Equatable {
     case expireConsumer(Name, opened: LogIndex = .zero, term: Term)
 }
 
-package enum MessageState: UInt8, Sendable, CaseIterable {
+package enum MessageState: UInt8, ByteCodable, Sendable, CaseIterable {
     /// Deliverable, or behind another message of its ordering key.
     case ready = 1
     case inFlight = 2

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-import Primitives
+package import Primitives
 
 // The parts of the commands.
 
-extension QueueSettings {
-    func encode(into writer: inout ByteWriter) {
+extension QueueSettings: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
         writer.varint(lanes)
         writer.varint(leaseMilliseconds)
         writer.varint(maxAttempts)
-        writer.name(deadLetter)
+        writer.put(deadLetter)
         writer.varint(maxLength)
         writer.varint(maxBytes)
         writer.u8(overflow.rawValue)
@@ -16,51 +16,49 @@ extension QueueSettings {
         writer.varint(dedupMilliseconds)
     }
 
-    init(decoding reader: inout ByteReader) throws(DecodingError) {
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
         self.init()
         lanes = try reader.varint()
         leaseMilliseconds = try reader.varint()
         maxAttempts = try reader.varint()
-        deadLetter = try reader.name()
+        deadLetter = try reader.read()
         maxLength = try reader.varint()
         maxBytes = try reader.varint()
-        overflow = try reader.raw("overflow")
+        overflow = try reader.read()
         ttlMilliseconds = try reader.varint()
         dedupMilliseconds = try reader.varint()
     }
 }
 
-extension Schedule {
-    fileprivate func encode(into writer: inout ByteWriter) {
+extension DecodeLimit {
+    /// The bound of a body, or of a message with its headers.
+    static let body = 67_108_864
+}
+
+extension Schedule: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
         switch self {
         case .immediately: writer.u8(0)
-        case .after(let milliseconds):
-            writer.u8(1)
-            writer.signed(milliseconds)
-        case .at(let stamp):
-            writer.u8(2)
-            writer.varint(stamp)
+        case .after(let milliseconds): writer.put(Byte(1), milliseconds)
+        case .at(let stamp): writer.put(Byte(2), stamp)
         }
     }
 
-    fileprivate init(decoding reader: inout ByteReader) throws(DecodingError) {
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
         switch try reader.u8() {
         case 0: self = .immediately
-        case 1: self = .after(milliseconds: try reader.signed())
-        case 2: self = .at(stamp: try reader.varint())
+        case 1: self = try .after(milliseconds: reader.read())
+        case 2: self = try .at(stamp: reader.read())
         case let tag: throw .unknownTag(what: "schedule", value: UInt64(tag))
         }
     }
 }
 
-extension ByteReader {
-    fileprivate mutating func headers() throws(DecodingError) -> [MessageHeader] {
-        try list("headers") { (reader) throws(DecodingError) in
-            MessageHeader(
-                name: try reader.text(limit: DecodeLimit.text, "header"),
-                value: try reader.blob(limit: DecodeLimit.body, "header")
-            )
-        }
+extension MessageHeader: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(name, Blob(value)) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(name: reader.read(), value: reader.blob(limit: DecodeLimit.body, "header"))
     }
 }
 
@@ -99,19 +97,13 @@ extension PublishMessage {
         if dedup.byteCount > 0 { fields |= Field.dedup }
         if !headers.isEmpty { fields |= Field.headers }
         writer.u8(fields)
-        if fields & Field.key != 0 { writer.name(key) }
-        if fields & Field.tenant != 0 { writer.name(tenant) }
+        if fields & Field.key != 0 { writer.put(key) }
+        if fields & Field.tenant != 0 { writer.put(tenant) }
         if fields & Field.priority != 0 { writer.u8(priority) }
         if fields & Field.schedule != 0 { schedule.encode(into: &writer) }
         if fields & Field.ttl != 0 { writer.varint(ttlMilliseconds) }
-        if fields & Field.dedup != 0 { writer.name(dedup) }
-        if fields & Field.headers != 0 {
-            writer.varint(UInt64(headers.count))
-            for header in headers {
-                writer.text(header.name)
-                writer.blob(header.value)
-            }
-        }
+        if fields & Field.dedup != 0 { writer.put(dedup) }
+        if fields & Field.headers != 0 { writer.put(headers) }
         writer.blob(body)
     }
 
@@ -119,13 +111,13 @@ extension PublishMessage {
         let fields = try reader.u8()
         guard fields < 128 else { throw .invalidValue(what: "message fields") }
         // Made at once: what is changed after it is whole is copied first.
-        let key = fields & Field.key != 0 ? try reader.name() : ""
-        let tenant = fields & Field.tenant != 0 ? try reader.name() : ""
+        let key = fields & Field.key != 0 ? try Name(decoding: &reader) : ""
+        let tenant = fields & Field.tenant != 0 ? try Name(decoding: &reader) : ""
         let priority = fields & Field.priority != 0 ? try reader.u8() : 0
         let schedule = fields & Field.schedule != 0 ? try Schedule(decoding: &reader) : .immediately
         let ttl = fields & Field.ttl != 0 ? try reader.varint() : 0
-        let dedup = fields & Field.dedup != 0 ? try reader.name() : ""
-        let headers = fields & Field.headers != 0 ? try reader.headers() : []
+        let dedup = fields & Field.dedup != 0 ? try Name(decoding: &reader) : ""
+        let headers = fields & Field.headers != 0 ? try [MessageHeader](decoding: &reader) : []
         self.init(
             body: try reader.blob(limit: DecodeLimit.body, "body"),
             headers: headers,
@@ -139,38 +131,30 @@ extension PublishMessage {
     }
 }
 
-extension Publish {
-    func encode(into writer: inout ByteWriter) {
-        writer.name(queue)
+extension Publish: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(queue)
         writer.u8((producer == nil ? 0 : 1) | (guardedBy == nil ? 0 : 2) | (declares ? 4 : 0))
         writer.varint(lanes)
-        if let producer {
-            writer.name(producer.producer)
-            writer.varint(producer.sequence)
-        }
-        if let guardedBy {
-            writer.name(guardedBy.namespace)
-            writer.name(guardedBy.name)
-            writer.varint(guardedBy.token)
-            writer.bool(guardedBy.isStale)
-        }
+        if let producer { writer.put(producer.producer, producer.sequence) }
+        if let guardedBy { writer.put(guardedBy.namespace, guardedBy.name, guardedBy.token, guardedBy.isStale) }
         writer.varint(UInt64(messages.count))
         for message in messages { message.frame(into: &writer) }
     }
 
     /// All but the messages.
     static func decodeHead(_ reader: inout ByteReader) throws(DecodingError) -> Publish {
-        var publish = Publish(queue: try reader.name(), messages: [])
+        var publish = Publish(queue: try reader.read(), messages: [])
         let fields = try reader.u8()
         guard fields < 8 else { throw .invalidValue(what: "publish fields") }
         publish.lanes = try reader.varint()
         if fields & 1 != 0 {
-            publish.producer = ProducerSequence(producer: try reader.name(), sequence: try reader.varint())
+            publish.producer = ProducerSequence(producer: try reader.read(), sequence: try reader.varint())
         }
         if fields & 2 != 0 {
             publish.guardedBy = LockGuard(
-                namespace: try reader.name(),
-                name: try reader.name(),
+                namespace: try reader.read(),
+                name: try reader.read(),
                 token: try reader.varint(),
                 isStale: try reader.bool()
             )
@@ -179,104 +163,8 @@ extension Publish {
         return publish
     }
 
-    init(decoding reader: inout ByteReader) throws(DecodingError) {
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
         self = try Self.decodeHead(&reader)
-        messages = try reader.list("messages") { (reader) throws(DecodingError) in try PublishMessage(framed: &reader) }
-    }
-}
-
-extension Receive {
-    func encode(into writer: inout ByteWriter) {
-        writer.name(queue)
-        writer.name(consumer)
-        for number in [count, maxBytes, leaseMilliseconds, waitMilliseconds, lanes] { writer.varint(number) }
-    }
-
-    init(decoding reader: inout ByteReader) throws(DecodingError) {
-        self.init(
-            queue: try reader.name(),
-            consumer: try reader.name(),
-            count: try reader.varint(),
-            maxBytes: try reader.varint(),
-            leaseMilliseconds: try reader.varint(),
-            waitMilliseconds: try reader.varint(),
-            lanes: try reader.varint()
-        )
-    }
-}
-
-extension Settle {
-    func encode(into writer: inout ByteWriter) {
-        writer.name(queue)
-        writer.receipts(receipts)
-        switch settlement {
-        case .ack: writer.u8(1)
-        case .nack(let delay, let reason):
-            writer.u8(2)
-            writer.signed(delay)
-            writer.text(reason)
-        case .giveBack(let delay):
-            writer.u8(3)
-            writer.signed(delay)
-        case .extend(let lease):
-            writer.u8(4)
-            writer.varint(lease)
-        case .reject(let reason):
-            writer.u8(5)
-            writer.text(reason)
-        }
-    }
-
-    init(decoding reader: inout ByteReader) throws(DecodingError) {
-        self.init(queue: try reader.name(), receipts: try reader.receipts(), settlement: .ack)
-        switch try reader.u8() {
-        case 1: settlement = .ack
-        case 2: settlement = .nack(delayMilliseconds: try reader.signed(), reason: try reader.reason())
-        case 3: settlement = .giveBack(delayMilliseconds: try reader.signed())
-        case 4: settlement = .extend(leaseMilliseconds: try reader.varint())
-        case 5: settlement = .reject(reason: try reader.reason())
-        case let tag: throw .unknownTag(what: "settlement", value: UInt64(tag))
-        }
-    }
-}
-
-extension OpenConsumer {
-    func encode(into writer: inout ByteWriter) {
-        writer.name(id)
-        writer.varint(ttlMilliseconds)
-        writer.varint(credit)
-        writer.text(label)
-    }
-
-    init(decoding reader: inout ByteReader) throws(DecodingError) {
-        self.init(
-            id: try reader.name(),
-            ttlMilliseconds: try reader.varint(),
-            credit: try reader.varint(),
-            label: try reader.text(limit: DecodeLimit.text, "label")
-        )
-    }
-}
-
-extension Redrive {
-    func encode(into writer: inout ByteWriter) {
-        writer.name(queue)
-        writer.varint(count)
-        writer.varint(rate)
-        writer.name(target)
-        writer.u8(cause?.rawValue ?? 0)
-    }
-
-    init(decoding reader: inout ByteReader) throws(DecodingError) {
-        self.init(
-            queue: try reader.name(),
-            count: try reader.varint(),
-            rate: try reader.varint(),
-            target: try reader.name()
-        )
-        let tag = try reader.u8()
-        guard tag > 0 else { return }
-        guard let cause = DeadCause(rawValue: tag) else { throw .unknownTag(what: "cause", value: UInt64(tag)) }
-        self.cause = cause
+        messages = try reader.list(limit: DecodeLimit.entries, "messages", PublishMessage.init(framed:))
     }
 }

@@ -1,68 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-extension QueueQuery {
-    private enum Tag: UInt8 {
-        case queue = 1
-        case queues
-        case peek
-        case message
-        case consumer
-        case page
-    }
-
+extension QueueQuery: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .queue(let name):
-            writer.u8(Tag.queue.rawValue)
-            writer.name(name)
-        case .queues(let prefix, let after, let limit):
-            writer.u8(Tag.queues.rawValue)
-            writer.text(prefix)
-            writer.name(after)
-            writer.signed(Int64(limit))
-        case .peek(let name, let state, let limit):
-            writer.u8(Tag.peek.rawValue)
-            writer.name(name)
-            writer.u8(state.rawValue)
-            writer.signed(Int64(limit))
-        case .page(let name, let state, let place, let limit):
-            writer.u8(Tag.page.rawValue)
-            writer.name(name)
-            writer.u8(state.rawValue)
-            writer.varint(place.time)
-            writer.varint(place.id.rawValue)
-            writer.signed(Int64(limit))
-        case .message(let name, let id):
-            writer.u8(Tag.message.rawValue)
-            writer.name(name)
-            writer.varint(id.rawValue)
-        case .consumer(let id):
-            writer.u8(Tag.consumer.rawValue)
-            writer.name(id)
+        case .queue(let name): writer.put(Byte(1), name)
+        case .queues(let prefix, let after, let limit): writer.put(Byte(2), prefix, after, limit)
+        case .peek(let name, let state, let limit): writer.put(Byte(3), name, state, limit)
+        case .message(let name, let id): writer.put(Byte(4), name, id)
+        case .consumer(let id): writer.put(Byte(5), id)
+        case .page(let name, let state, let place, let limit): writer.put(Byte(6), name, state, place, limit)
         }
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        let tag: Tag = try reader.raw("queue query")
-        switch tag {
-        case .queue: self = .queue(try reader.name())
-        case .queues:
-            self = .queues(
-                prefix: try reader.text(limit: DecodeLimit.text, "prefix"),
-                after: try reader.name(),
-                limit: Int(try reader.signed())
-            )
-        case .peek: self = .peek(try reader.name(), try reader.raw("state"), limit: Int(try reader.signed()))
-        case .message: self = .message(try reader.name(), try reader.message())
-        case .consumer: self = .consumer(try reader.name())
-        case .page:
-            self = .page(
-                try reader.name(),
-                try reader.raw("state"),
-                after: MessagePlace(time: try reader.varint(), id: try reader.message()),
-                limit: Int(try reader.signed())
-            )
+        switch try reader.u8() {
+        case 1: self = try .queue(reader.read())
+        case 2: self = try .queues(prefix: reader.read(), after: reader.read(), limit: reader.read())
+        case 3: self = try .peek(reader.read(), reader.read(), limit: reader.read())
+        case 4: self = try .message(reader.read(), reader.read())
+        case 5: self = try .consumer(reader.read())
+        case 6: self = try .page(reader.read(), reader.read(), after: reader.read(), limit: reader.read())
+        case let tag: throw .unknownTag(what: "queue query", value: UInt64(tag))
         }
+    }
+}
+
+extension MessagePlace: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(time, id) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(time: reader.read(), id: reader.read())
     }
 }

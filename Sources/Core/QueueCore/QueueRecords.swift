@@ -82,10 +82,7 @@ struct DeadRecord: SlotRecord {
     var next: Slot = noSlot
     var previous: Slot = noSlot
 
-    static let vacant = DeadRecord(
-        extra: noSlot,
-        letter: DeadLetter(cause: .attempts, reason: "", origin: "", attempts: 0, died: 0)
-    )
+    static let vacant = DeadRecord(extra: noSlot, letter: .vacant)
     var isVacant: Bool { extra == noSlot }
 }
 

@@ -1,232 +1,143 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-extension QueueResponse {
-    private enum Tag: UInt8 {
-        case declared = 1
-        case updated
-        case deleted
-        case published
-        case received
-        case settled
-        case consumerOpened
-        case consumerClosed
-        case consumerResumed
-        case messageCancelled
-        case purged
-        case pausedOrResumed
-        case redrive
-        case waitCancelled
-        case noted
-        case renewed
-        case queue
-        case queues
-        case messages
-        case message
-        case consumer
-        case refused
-        case page
-    }
-
-    private var tag: Tag {
-        switch self {
-        case .declared: .declared
-        case .updated: .updated
-        case .deleted: .deleted
-        case .published: .published
-        case .received: .received
-        case .settled: .settled
-        case .consumerOpened: .consumerOpened
-        case .consumerClosed: .consumerClosed
-        case .consumerResumed: .consumerResumed
-        case .messageCancelled: .messageCancelled
-        case .purged: .purged
-        case .pausedOrResumed: .pausedOrResumed
-        case .redrive: .redrive
-        case .waitCancelled: .waitCancelled
-        case .noted: .noted
-        case .renewed: .renewed
-        case .queue: .queue
-        case .queues: .queues
-        case .messages: .messages
-        case .message: .message
-        case .consumer: .consumer
-        case .refused: .refused
-        case .page: .page
-        }
-    }
-
+extension QueueResponse: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
-        writer.u8(tag.rawValue)
         switch self {
-        case .declared(let flag), .waitCancelled(let flag): writer.bool(flag)
-        case .updated, .pausedOrResumed, .noted: break
-        case .deleted(let count), .consumerClosed(let count), .purged(let count), .renewed(let count):
-            writer.varint(count)
-        case .published(let published):
-            writer.varint(UInt64(published.count))
-            for one in published {
-                writer.varint(one.id.rawValue)
-                writer.bool(one.isDuplicate)
-            }
-        case .received(let deliveries):
-            writer.varint(UInt64(deliveries.count))
-            for delivery in deliveries { delivery.encode(into: &writer) }
-        case .settled(let outcomes): writer.outcomes(outcomes)
-        case .consumerOpened(let id, let ttl):
-            writer.name(id)
-            writer.varint(ttl)
-        case .consumerResumed(let outcomes, let returned):
-            writer.outcomes(outcomes)
-            writer.varint(returned)
-        case .messageCancelled(let outcome): writer.u8(outcome.rawValue)
-        case .redrive(let moved, let left):
-            writer.varint(moved)
-            writer.varint(left)
-        case .queue(let view):
-            writer.bool(view != nil)
-            view?.encode(into: &writer)
-        case .queues(let views, let next):
-            writer.varint(UInt64(views.count))
-            for view in views { view.encode(into: &writer) }
-            writer.name(next)
-        case .messages(let views):
-            writer.varint(UInt64(views.count))
-            for view in views { view.encode(into: &writer) }
-        case .message(let view):
-            writer.bool(view != nil)
-            view?.encode(into: &writer)
-        case .consumer(let view):
-            writer.bool(view != nil)
-            view?.encode(into: &writer)
-        case .refused(let error): error.encode(into: &writer)
-        case .page(let views, let next):
-            writer.varint(UInt64(views.count))
-            for view in views { view.encode(into: &writer) }
-            writer.varint(next?.rawValue ?? 0)
-        }
-    }
-
-    package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        let tag: Tag = try reader.raw("queue response")
-        switch tag {
-        case .declared: self = .declared(created: try reader.bool())
-        case .updated: self = .updated
-        case .deleted: self = .deleted(messages: try reader.varint())
-        case .published:
-            self = .published(
-                try reader.list("published") { (reader) throws(DecodingError) in
-                    Published(id: try reader.message(), isDuplicate: try reader.bool())
-                }
-            )
-        case .received:
-            self = .received(
-                try reader.list("deliveries") { (reader) throws(DecodingError) in try Delivery(decoding: &reader) }
-            )
-        case .settled: self = .settled(try reader.outcomes())
-        case .consumerOpened: self = .consumerOpened(try reader.name(), ttlMilliseconds: try reader.varint())
-        case .consumerClosed: self = .consumerClosed(returned: try reader.varint())
-        case .consumerResumed: self = .consumerResumed(try reader.outcomes(), returned: try reader.varint())
-        case .messageCancelled: self = .messageCancelled(try reader.raw("outcome"))
-        case .purged: self = .purged(messages: try reader.varint())
-        case .pausedOrResumed: self = .pausedOrResumed
-        case .redrive: self = .redrive(moved: try reader.varint(), left: try reader.varint())
-        case .waitCancelled: self = .waitCancelled(found: try reader.bool())
-        case .noted: self = .noted
-        case .renewed: self = .renewed(milliseconds: try reader.varint())
-        case .queue: self = .queue(try reader.bool() ? try QueueView(decoding: &reader) : nil)
-        case .queues:
-            let views = try reader.list("queues") { (reader) throws(DecodingError) in try QueueView(decoding: &reader) }
-            self = .queues(views, next: try reader.name())
-        case .messages:
-            self = .messages(
-                try reader.list("messages") { (reader) throws(DecodingError) in try MessageView(decoding: &reader) }
-            )
-        case .message: self = .message(try reader.bool() ? try MessageView(decoding: &reader) : nil)
-        case .consumer: self = .consumer(try reader.bool() ? try ConsumerView(decoding: &reader) : nil)
-        case .refused: self = .refused(try QueueError(decoding: &reader))
-        case .page:
-            let views = try reader.list("messages") { (reader) throws(DecodingError) in
-                try MessageView(decoding: &reader)
-            }
-            let next = try reader.message()
-            self = .page(views, next: next == .zero ? nil : next)
-        }
-    }
-}
-
-extension ByteWriter {
-    fileprivate mutating func outcomes(_ values: [SettleOutcome]) {
-        varint(UInt64(values.count))
-        for outcome in values { u8(outcome.rawValue) }
-    }
-}
-
-extension ByteReader {
-    fileprivate mutating func outcomes() throws(DecodingError) -> [SettleOutcome] {
-        try list("outcomes") { (reader) throws(DecodingError) in try reader.raw("outcome") }
-    }
-}
-
-extension QueueError {
-    package func encode(into writer: inout ByteWriter) {
-        func head(_ tag: UInt8, _ name: Name? = nil) {
-            writer.u8(tag)
-            if let name { writer.name(name) }
-        }
-        switch self {
-        case .noQueue(let name): head(1, name)
-        case .exists(let settings):
-            head(2)
-            settings.encode(into: &writer)
-        case .lanesLowered(let lanes):
-            head(3)
-            writer.varint(lanes)
-        case .emptyBody: head(4)
-        case .tooLarge(let limit):
-            head(5)
-            writer.varint(limit)
-        case .full(let name): head(6, name)
-        case .paused(let side):
-            head(7)
-            writer.u8(side.rawValue)
-        case .fenced: head(8)
-        case .noConsumer(let name): head(9, name)
-        case .consumerExists(let name): head(10, name)
-        case .noCredit(let name): head(11, name)
-        case .staleSequence: head(12)
-        case .redriving: head(13)
-        case .limit(let text): head(14, Name(text))
-        case .invalid(let text): head(15, Name(text))
-        case .cancelled: head(16)
-        case .ended: head(17)
-        case .lanes(let lanes):
-            head(18)
-            writer.varint(lanes)
+        case .declared(let created): writer.put(Byte(1), created)
+        case .updated: writer.u8(2)
+        case .deleted(let messages): writer.put(Byte(3), messages)
+        case .published(let published): writer.put(Byte(4), published)
+        case .received(let deliveries): writer.put(Byte(5), deliveries)
+        case .settled(let outcomes): writer.put(Byte(6), outcomes)
+        case .consumerOpened(let id, let ttl): writer.put(Byte(7), id, ttl)
+        case .consumerClosed(let returned): writer.put(Byte(8), returned)
+        case .consumerResumed(let outcomes, let returned): writer.put(Byte(9), outcomes, returned)
+        case .messageCancelled(let outcome): writer.put(Byte(10), outcome)
+        case .purged(let messages): writer.put(Byte(11), messages)
+        case .pausedOrResumed: writer.u8(12)
+        case .redrive(let moved, let left): writer.put(Byte(13), moved, left)
+        case .waitCancelled(let found): writer.put(Byte(14), found)
+        case .noted: writer.u8(15)
+        case .renewed(let milliseconds): writer.put(Byte(16), milliseconds)
+        case .queue(let view): writer.put(Byte(17), view)
+        case .queues(let views, let next): writer.put(Byte(18), views, next)
+        case .messages(let views): writer.put(Byte(19), views)
+        case .message(let view): writer.put(Byte(20), view)
+        case .consumer(let view): writer.put(Byte(21), view)
+        case .refused(let error): writer.put(Byte(22), error)
+        case .page(let views, let next): writer.put(Byte(23), views, next ?? MessageID.zero)
         }
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         switch try reader.u8() {
-        case 1: self = .noQueue(try reader.name())
-        case 2: self = .exists(try QueueSettings(decoding: &reader))
-        case 3: self = .lanesLowered(from: try reader.varint())
+        case 1: self = try .declared(created: reader.read())
+        case 2: self = .updated
+        case 3: self = try .deleted(messages: reader.read())
+        case 4: self = try .published(reader.read())
+        case 5: self = try .received(reader.read())
+        case 6: self = try .settled(reader.read())
+        case 7: self = try .consumerOpened(reader.read(), ttlMilliseconds: reader.read())
+        case 8: self = try .consumerClosed(returned: reader.read())
+        case 9: self = try .consumerResumed(reader.read(), returned: reader.read())
+        case 10: self = try .messageCancelled(reader.read())
+        case 11: self = try .purged(messages: reader.read())
+        case 12: self = .pausedOrResumed
+        case 13: self = try .redrive(moved: reader.read(), left: reader.read())
+        case 14: self = try .waitCancelled(found: reader.read())
+        case 15: self = .noted
+        case 16: self = try .renewed(milliseconds: reader.read())
+        case 17: self = try .queue(reader.read())
+        case 18: self = try .queues(reader.read(), next: reader.read())
+        case 19: self = try .messages(reader.read())
+        case 20: self = try .message(reader.read())
+        case 21: self = try .consumer(reader.read())
+        case 22: self = try .refused(reader.read())
+        case 23:
+            let views: [MessageView] = try reader.read()
+            let next: MessageID = try reader.read()
+            self = .page(views, next: next == .zero ? nil : next)
+        case let tag: throw .unknownTag(what: "queue response", value: UInt64(tag))
+        }
+    }
+}
+
+extension QueueError: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .noQueue(let name): writer.put(Byte(1), name)
+        case .exists(let settings): writer.put(Byte(2), settings)
+        case .lanesLowered(let lanes): writer.put(Byte(3), lanes)
+        case .emptyBody: writer.u8(4)
+        case .tooLarge(let limit): writer.put(Byte(5), limit)
+        case .full(let name): writer.put(Byte(6), name)
+        case .paused(let side): writer.put(Byte(7), side)
+        case .fenced: writer.u8(8)
+        case .noConsumer(let name): writer.put(Byte(9), name)
+        case .consumerExists(let name): writer.put(Byte(10), name)
+        case .noCredit(let name): writer.put(Byte(11), name)
+        case .staleSequence: writer.u8(12)
+        case .redriving: writer.u8(13)
+        case .limit(let text): writer.put(Byte(14), text)
+        case .invalid(let text): writer.put(Byte(15), text)
+        case .cancelled: writer.u8(16)
+        case .ended: writer.u8(17)
+        case .lanes(let lanes): writer.put(Byte(18), lanes)
+        }
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        switch try reader.u8() {
+        case 1: self = try .noQueue(reader.read())
+        case 2: self = try .exists(reader.read())
+        case 3: self = try .lanesLowered(from: reader.read())
         case 4: self = .emptyBody
-        case 5: self = .tooLarge(limit: try reader.varint())
-        case 6: self = .full(try reader.name())
-        case 7: self = .paused(try reader.raw("side"))
+        case 5: self = try .tooLarge(limit: reader.read())
+        case 6: self = try .full(reader.read())
+        case 7: self = try .paused(reader.read())
         case 8: self = .fenced
-        case 9: self = .noConsumer(try reader.name())
-        case 10: self = .consumerExists(try reader.name())
-        case 11: self = .noCredit(try reader.name())
+        case 9: self = try .noConsumer(reader.read())
+        case 10: self = try .consumerExists(reader.read())
+        case 11: self = try .noCredit(reader.read())
         case 12: self = .staleSequence
         case 13: self = .redriving
-        case 14: self = .limit(try reader.reason())
-        case 15: self = .invalid(try reader.reason())
+        case 14: self = try .limit(reader.read())
+        case 15: self = try .invalid(reader.read())
         case 16: self = .cancelled
         case 17: self = .ended
-        case 18: self = .lanes(try reader.varint())
+        case 18: self = try .lanes(reader.read())
         case let tag: throw .unknownTag(what: "queue error", value: UInt64(tag))
         }
+    }
+}
+
+extension Published: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(id, isDuplicate) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(id: reader.read(), isDuplicate: reader.read())
+    }
+}
+
+extension Delivery: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(id, receipt, attempt, key, Byte(priority))
+        writer.put(published, bytes, leaseMilliseconds, cause, deadLetter)
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(
+            id: reader.read(),
+            receipt: reader.read(),
+            attempt: reader.read(),
+            key: reader.read(),
+            priority: reader.u8(),
+            published: reader.read(),
+            bytes: reader.read(),
+            leaseMilliseconds: reader.read(),
+            cause: reader.read(),
+            deadLetter: reader.read()
+        )
     }
 }

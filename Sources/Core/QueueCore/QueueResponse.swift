@@ -2,7 +2,7 @@
 package import Primitives
 
 /// Why a message had been in flight before and came back.
-package enum ReturnCause: UInt8, Sendable, CaseIterable {
+package enum ReturnCause: UInt8, ByteCodable, Sendable, CaseIterable {
     /// It had not been in flight.
     case none = 0
     case nacked = 1
@@ -16,7 +16,7 @@ package enum ReturnCause: UInt8, Sendable, CaseIterable {
 }
 
 /// Why a message became a dead letter.
-package enum DeadCause: UInt8, Sendable, CaseIterable {
+package enum DeadCause: UInt8, ByteCodable, Sendable, CaseIterable {
     /// Too many failed attempts.
     case attempts = 1
     /// A consumer rejected it.
@@ -98,7 +98,7 @@ package struct Published: Sendable, Equatable {
 }
 
 /// What became of one receipt.
-package enum SettleOutcome: UInt8, Sendable, CaseIterable {
+package enum SettleOutcome: UInt8, ByteCodable, Sendable, CaseIterable {
     case done = 1
     /// The message is no more: acked before (an ack is idempotent), expired, purged or dropped.
     case gone = 2
@@ -110,7 +110,7 @@ package enum SettleOutcome: UInt8, Sendable, CaseIterable {
     case forged = 5
 }
 
-package enum CancelOutcome: UInt8, Sendable, CaseIterable {
+package enum CancelOutcome: UInt8, ByteCodable, Sendable, CaseIterable {
     case cancelled = 1
     case notFound = 2
     /// A consumer has it.

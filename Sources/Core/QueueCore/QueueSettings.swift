@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-package enum Overflow: UInt8, Sendable, CaseIterable {
+package enum Overflow: UInt8, ByteCodable, Sendable, CaseIterable {
     /// A publish that does not fit is refused whole.
     case reject = 1
     /// The oldest ready messages make room; what is in flight or delayed does not.

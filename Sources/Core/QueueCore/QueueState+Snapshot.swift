@@ -9,25 +9,20 @@ extension QueueState {
     private static var formatVersion: UInt8 { 1 }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.u8(Self.formatVersion)
-        writer.u16(shard.rawValue)
-        writer.u64(digest)
-        writer.varint(stamp)
-        writer.varint(term.rawValue)
-        writer.varint(leaseFloor)
-        writer.varint(turn)
-        totals.encode(into: &writer)
-        writer.table(consumers) { $0.encode(into: &$1) }
+        writer.put(Byte(Self.formatVersion), shard, Fixed(digest))
+        writer.put(stamp, term, leaseFloor, turn, totals)
+        writer.table(consumers)
         #if PLANTED_BUGS
-            let isForgetful = limits.plantedBug == .dedupNotInSnapshot
-            writer.table(queues) { isForgetful ? $0.withoutDedup.encode(into: &$1) : $0.encode(into: &$1) }
-        #else
-            writer.table(queues) { $0.encode(into: &$1) }
+            var queues = queues
+            for slot in 0..<queues.end where limits.plantedBug == .dedupNotInSnapshot {
+                queues[slot].dedup = DedupWindow()
+            }
         #endif
-        writer.table(store.groups) { $0.encode(into: &$1) }
-        writer.table(store.extras) { $0.encode(into: &$1) }
-        writer.table(deads) { $0.encode(into: &$1) }
-        writer.table(waits) { $0.encode(into: &$1) }
+        writer.table(queues)
+        writer.table(store.groups)
+        writer.table(store.extras)
+        writer.table(deads)
+        writer.table(waits)
         store.table.encode(into: &writer)
     }
 
@@ -60,13 +55,13 @@ extension QueueState {
         term = Term(try reader.varint())
         leaseFloor = try reader.varint()
         turn = try reader.varint()
-        totals = try QueueTotals(&reader)
-        consumers = try reader.table("consumers") { (reader) throws(DecodingError) in try ConsumerRecord(&reader) }
-        queues = try reader.table("queues") { (reader) throws(DecodingError) in try QueueRecord(&reader) }
-        store.groups = try reader.table("groups") { (reader) throws(DecodingError) in try GroupRecord(&reader) }
-        store.extras = try reader.table("extras") { (reader) throws(DecodingError) in try ExtraRecord(&reader) }
-        deads = try reader.table("deads") { (reader) throws(DecodingError) in try DeadRecord(&reader) }
-        waits = try reader.table("waits") { (reader) throws(DecodingError) in try WaitRecord(&reader) }
+        totals = try reader.read()
+        consumers = try reader.table("consumers")
+        queues = try reader.table("queues")
+        store.groups = try reader.table("groups")
+        store.extras = try reader.table("extras")
+        deads = try reader.table("deads")
+        waits = try reader.table("waits")
         guard queues.end <= Slot(UInt16.max), turn < UInt64.max / 2, leaseFloor <= UInt64.max / 2,
             stamp <= QueueLimits.stamp
         else {
@@ -150,141 +145,81 @@ extension QueueState {
     }
 }
 
-extension ByteReader {
-    fileprivate mutating func int32() throws(DecodingError) -> Int32 {
-        Int32(try count(limit: Int(Int32.max), "count"))
-    }
-
-    fileprivate mutating func uint32() throws(DecodingError) -> UInt32 {
-        UInt32(try count(limit: Int(UInt32.max), "number"))
-    }
-
-    /// A count or stamp: far below where sums of two would overflow.
-    fileprivate mutating func amount() throws(DecodingError) -> UInt64 {
-        let value = try varint()
-        guard value < 1 << 62 else { throw .limitExceeded(what: "amount") }
-        return value
-    }
-}
-
-extension ConsumerRecord {
-    fileprivate func encode(into writer: inout ByteWriter) {
-        writer.name(id)
-        writer.text(label)
-        for number in [UInt64(ttlMilliseconds), UInt64(credit), opened.rawValue, since] { writer.varint(number) }
-        writer.slots([firstInFlight, lastInFlight, firstWait])
-        writer.varint(UInt64(inFlight))
-        writer.varint(UInt64(waits))
-    }
-
-    fileprivate init(_ reader: inout ByteReader) throws(DecodingError) {
-        self.init(
-            id: try reader.name(),
-            label: try reader.text(limit: DecodeLimit.text, "label"),
-            ttlMilliseconds: try reader.uint32(),
-            credit: try reader.uint32(),
-            opened: try reader.index(),
-            since: try reader.amount()
-        )
-        firstInFlight = try reader.slot()
-        lastInFlight = try reader.slot()
-        firstWait = try reader.slot()
-        inFlight = try reader.int32()
-        waits = try reader.int32()
+extension ConsumerRecord: FieldList {
+    mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&id)
+        try coder.field(&label)
+        try coder.number(&ttlMilliseconds)
+        try coder.number(&credit)
+        try coder.field(&opened)
+        try coder.amount(&since)
+        try coder.link(&firstInFlight)
+        try coder.link(&lastInFlight)
+        try coder.link(&firstWait)
+        try coder.number(&inFlight)
+        try coder.number(&waits)
     }
 }
 
-extension GroupRecord {
-    fileprivate func encode(into writer: inout ByteWriter) {
-        writer.name(key)
-        writer.slots([queue, first, last, blocker])
-        writer.varint(UInt64(ready))
-        writer.varint(readyBytes)
-        writer.varint(UInt64(live))
-    }
-
-    fileprivate init(_ reader: inout ByteReader) throws(DecodingError) {
-        self.init(key: try reader.name(), queue: try reader.slot())
-        first = try reader.slot()
-        last = try reader.slot()
-        blocker = try reader.slot()
-        ready = try reader.int32()
-        readyBytes = try reader.amount()
-        live = try reader.int32()
+extension GroupRecord: FieldList {
+    mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&key)
+        try coder.link(&queue)
+        try coder.link(&first)
+        try coder.link(&last)
+        try coder.link(&blocker)
+        try coder.number(&ready)
+        try coder.amount(&readyBytes)
+        try coder.number(&live)
     }
 }
 
-extension ExtraRecord {
-    fileprivate func encode(into writer: inout ByteWriter) {
-        for number in [id, due, expires, delivered] { writer.varint(number) }
-        for number in [bytes, deliveries, failures, returns] { writer.varint(UInt64(number)) }
-        writer.slots([
-            consumer, nextOfConsumer, previousOfConsumer, nextInFlight, previousInFlight, group, nextInGroup,
-            previousInGroup, dead,
-        ])
-        writer.u8(cause.rawValue)
-    }
-
-    fileprivate init(_ reader: inout ByteReader) throws(DecodingError) {
-        self = .vacant
-        id = try reader.varint()
-        due = try reader.amount()
-        expires = try reader.amount()
-        delivered = try reader.amount()
-        bytes = try reader.uint32()
-        deliveries = try reader.uint32()
-        failures = try reader.uint32()
-        returns = try reader.uint32()
-        consumer = try reader.slot()
-        nextOfConsumer = try reader.slot()
-        previousOfConsumer = try reader.slot()
-        nextInFlight = try reader.slot()
-        previousInFlight = try reader.slot()
-        group = try reader.slot()
-        nextInGroup = try reader.slot()
-        previousInGroup = try reader.slot()
-        dead = try reader.slot()
-        cause = try reader.returnCause()
+extension ExtraRecord: FieldList {
+    mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&id)
+        try coder.amount(&due)
+        try coder.amount(&expires)
+        try coder.amount(&delivered)
+        try coder.number(&bytes)
+        try coder.number(&deliveries)
+        try coder.number(&failures)
+        try coder.number(&returns)
+        try coder.link(&consumer)
+        try coder.link(&nextOfConsumer)
+        try coder.link(&previousOfConsumer)
+        try coder.link(&nextInFlight)
+        try coder.link(&previousInFlight)
+        try coder.link(&group)
+        try coder.link(&nextInGroup)
+        try coder.link(&previousInGroup)
+        try coder.link(&dead)
+        try coder.field(&cause)
     }
 }
 
-extension DeadRecord {
-    fileprivate func encode(into writer: inout ByteWriter) {
-        writer.slots([extra, next, previous])
-        writer.bool(isListed)
-        letter.encode(into: &writer)
-    }
-
-    fileprivate init(_ reader: inout ByteReader) throws(DecodingError) {
-        self = .vacant
-        extra = try reader.slot()
-        next = try reader.slot()
-        previous = try reader.slot()
-        isListed = try reader.bool()
-        letter = try DeadLetter(decoding: &reader)
+extension DeadRecord: FieldList {
+    mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.link(&extra)
+        try coder.link(&next)
+        try coder.link(&previous)
+        try coder.field(&isListed)
+        try coder.field(&letter)
     }
 }
 
-extension WaitRecord {
-    fileprivate func encode(into writer: inout ByteWriter) {
-        writer.request(request)
-        writer.slots([queue, consumer, next, previous, nextOfConsumer, previousOfConsumer])
-        for number in [count, maxBytes, leaseMilliseconds, deadline, index] { writer.varint(number) }
-    }
-
-    fileprivate init(_ reader: inout ByteReader) throws(DecodingError) {
-        self = .vacant
-        request = try reader.request()
-        queue = try reader.slot()
-        consumer = try reader.slot()
-        next = try reader.slot()
-        previous = try reader.slot()
-        nextOfConsumer = try reader.slot()
-        previousOfConsumer = try reader.slot()
-        count = try reader.amount()
-        maxBytes = try reader.varint()
-        leaseMilliseconds = try reader.amount()
-        deadline = try reader.amount()
-        index = try reader.varint()
+extension WaitRecord: FieldList {
+    mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&request)
+        try coder.link(&queue)
+        try coder.link(&consumer)
+        try coder.link(&next)
+        try coder.link(&previous)
+        try coder.link(&nextOfConsumer)
+        try coder.link(&previousOfConsumer)
+        try coder.amount(&count)
+        try coder.field(&maxBytes)
+        try coder.amount(&leaseMilliseconds)
+        try coder.amount(&deadline)
+        try coder.field(&index)
     }
 }

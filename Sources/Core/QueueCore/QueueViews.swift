@@ -119,7 +119,7 @@ package struct ConsumerView: Sendable, Equatable {
         credit: UInt64,
         inFlight: UInt64,
         waiting: UInt64,
-        ageMilliseconds: UInt64,
+        ageMilliseconds: UInt64 = 0,
         remainingMilliseconds: UInt64? = nil
     ) {
         self.id = id

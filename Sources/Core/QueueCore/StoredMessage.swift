@@ -16,6 +16,12 @@ package struct StoredMessage: Sendable, Hashable {
     }
 }
 
+extension StoredMessage: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.blob(bytes) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) { bytes = try reader.blob("message") }
+}
+
 extension QueueCommand {
     /// The message of an encoded publish that has this ordinal, without decoding the others: how the log serves a body.
     /// Throws `invalidValue` when the command is no publish or has fewer messages.
@@ -50,7 +56,7 @@ extension QueueCommand {
         _ reader: inout ByteReader,
         _ body: (Int, Int, inout ByteReader) throws(DecodingError) -> Bool
     ) throws(DecodingError) {
-        guard try isPublish(&reader) else { return }
+        guard try reader.u8() == publishTag else { return }
         _ = try Publish.decodeHead(&reader)
         let total = try reader.count(limit: MessageID.perEntry, "messages")
         for number in 0..<total {

@@ -2,7 +2,7 @@
 package import Primitives
 
 /// What an entry of the log carries.
-package enum EntryKind: UInt8, Sendable {
+package enum EntryKind: UInt8, ByteCodable, Sendable {
     /// Appended by a new leader so that it can commit entries of earlier terms (Raft §8).
     case noop = 0
     /// A command of the shard's state machine.

@@ -46,7 +46,7 @@ package enum RaftInput: Sendable {
     case stoodStill
 }
 
-package enum ReadMode: UInt8, Sendable {
+package enum ReadMode: UInt8, ByteCodable, Sendable {
     /// A quorum round begun after the read arrived.
     case readIndex
     /// The leader's lease where `leaseReads` is on and it is valid; otherwise as `readIndex`.

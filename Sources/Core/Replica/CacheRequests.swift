@@ -24,51 +24,6 @@ package enum CacheInquiry: Sendable, Equatable {
     /// All cursors are below two to this.
     package static let cursorBits = CacheStore.cursorBits + 1
     package static let maxScanCount: UInt32 = 10_000
-
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .lease(let member):
-            writer.u8(1)
-            member.encode(into: &writer)
-        case .suspect(let member):
-            writer.u8(2)
-            member.encode(into: &writer)
-        case .count: writer.u8(3)
-        case .scan(let cursor, let count):
-            writer.u8(4)
-            writer.varint(cursor)
-            writer.u32(count)
-        case .removeAll: writer.u8(5)
-        case .stored(let key, let version):
-            writer.u8(6)
-            writer.blob(key.bytes)
-            version.encode(into: &writer)
-        case .leave(let member):
-            writer.u8(7)
-            member.encode(into: &writer)
-        }
-    }
-
-    package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        switch try reader.u8() {
-        case 1: self = .lease(try CacheMember(decoding: &reader))
-        case 2: self = .suspect(try CacheMember(decoding: &reader))
-        case 3: self = .count
-        case 4:
-            let cursor = try reader.varint()
-            let count = try reader.u32()
-            guard count <= Self.maxScanCount else { throw .limitExceeded(what: "scanned keys") }
-            self = .scan(cursor: cursor, count: count)
-        case 5: self = .removeAll
-        case 6:
-            self = .stored(
-                CacheKey(try reader.blob(limit: CacheLimits.keyBytes, "key")),
-                try CacheVersion(decoding: &reader)
-            )
-        case 7: self = .leave(try CacheMember(decoding: &reader))
-        case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
-        }
-    }
 }
 
 package enum CacheInformation: Sendable, Equatable {
@@ -77,54 +32,72 @@ package enum CacheInformation: Sendable, Equatable {
     case count(UInt64)
     case page([CacheKey], next: UInt64)
     case done
+}
 
+extension CacheInquiry: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .lease(let isGranted, let view):
-            writer.u8(1)
-            writer.bool(isGranted)
-            view.encode(into: &writer)
-        case .count(let count):
-            writer.u8(2)
-            writer.varint(count)
-        case .page(let keys, let next):
-            writer.u8(3)
-            writer.varint(UInt64(keys.count))
-            for key in keys { writer.blob(key.bytes) }
-            writer.varint(next)
+        case .lease(let member): writer.put(Byte(1), member)
+        case .suspect(let member): writer.put(Byte(2), member)
+        case .count: writer.u8(3)
+        case .scan(let cursor, let count):
+            writer.put(Byte(4), cursor)
+            writer.u32(count)
+        case .removeAll: writer.u8(5)
+        case .stored(let key, let version): writer.put(Byte(6), key, version)
+        case .leave(let member): writer.put(Byte(7), member)
+        }
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        switch try reader.u8() {
+        case 1: self = try .lease(reader.read())
+        case 2: self = try .suspect(reader.read())
+        case 3: self = .count
+        case 4:
+            let cursor = try reader.varint()
+            let count = try reader.u32()
+            guard count <= Self.maxScanCount else { throw .limitExceeded(what: "scanned keys") }
+            self = .scan(cursor: cursor, count: count)
+        case 5: self = .removeAll
+        case 6: self = try .stored(reader.read(), reader.read())
+        case 7: self = try .leave(reader.read())
+        case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
+        }
+    }
+}
+
+extension CacheInformation: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .lease(let isGranted, let view): writer.put(Byte(1), isGranted, view)
+        case .count(let count): writer.put(Byte(2), count)
+        case .page(let keys, let next): writer.put(Byte(3), keys, next)
         case .done: writer.u8(4)
         }
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         switch try reader.u8() {
-        case 1: self = .lease(isGranted: try reader.bool(), try CacheView(decoding: &reader))
-        case 2: self = .count(try reader.varint())
-        case 3:
-            var keys: [CacheKey] = []
-            for _ in 0..<(try reader.count(limit: reader.remaining, "keys")) {
-                keys.append(CacheKey(try reader.blob(limit: CacheLimits.keyBytes, "key")))
-            }
-            self = .page(keys, next: try reader.varint())
+        case 1: self = try .lease(isGranted: reader.read(), reader.read())
+        case 2: self = try .count(reader.read())
+        case 3: self = try .page(reader.elements(), next: reader.read())
         case 4: self = .done
         case let tag: throw .unknownTag(what: "cache information", value: UInt64(tag))
         }
     }
 }
 
-extension LineInspection {
+extension LineInspection: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
-        writer.u8(state.rawValue)
-        writer.bool(version != nil)
-        version?.encode(into: &writer)
+        writer.put(state, version)
         writer.varint(leaseRemaining.map { $0 &+ 1 } ?? 0)
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        let raw = try reader.u8()
-        guard let state = LineState(rawValue: raw) else { throw .unknownTag(what: "line state", value: UInt64(raw)) }
-        let version = try reader.bool() ? try CacheVersion(decoding: &reader) : nil
+        state = try reader.read()
+        version = try reader.read()
         let left = try reader.varint()
-        self.init(state: state, version: version, leaseRemaining: left == 0 ? nil : left - 1)
+        leaseRemaining = left == 0 ? nil : left - 1
     }
 }

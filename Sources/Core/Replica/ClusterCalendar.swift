@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-import Primitives
+package import Primitives
 
 /// What the leaders' wall clocks said at some stamps of cluster time. That time stands still while nobody leads, so
 /// what a stamp means to people follows from the last mark before it.
-package struct ClusterCalendar: Sendable, Equatable {
+package struct ClusterCalendar: ByteCodable, Sendable, Equatable {
     private struct Mark: Equatable {
         var stamp: UInt64
         /// Milliseconds since 1970.
@@ -54,7 +54,7 @@ package struct ClusterCalendar: Sendable, Equatable {
 }
 
 extension ClusterCalendar {
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         writer.varint(UInt64(marks.count))
         for mark in marks {
             writer.varint(mark.stamp)
@@ -62,7 +62,7 @@ extension ClusterCalendar {
         }
     }
 
-    init(decoding reader: inout ByteReader) throws(DecodingError) {
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
         for _ in 0..<(try reader.count(limit: Self.limit, "marks of the calendar")) {
             let mark = Mark(stamp: try reader.varint(), date: try reader.varint())
             guard mark.stamp < Self.bound, mark.date < Self.bound else { throw .invalidValue(what: "date") }

@@ -36,13 +36,8 @@ package struct CommandEnvelope: Sendable, Equatable {
     }
 
     func encode(_ encoded: EncodedCommand = EncodedCommand(), into writer: inout ByteWriter) {
-        writer.u8(Self.version)
-        writer.varint(stamp)
-        writer.u64(request.origin)
-        writer.varint(request.number)
-        writer.varint(acknowledgedBelow)
-        writer.varint(UInt64(acknowledged.count))
-        for number in acknowledged { writer.varint(number) }
+        writer.put(Byte(Self.version), stamp, Fixed(request.origin), request.number)
+        writer.put(acknowledgedBelow, acknowledged)
         command.encode(encoded, into: &writer)
     }
 
@@ -61,11 +56,7 @@ package struct CommandEnvelope: Sendable, Equatable {
         let stamp = try reader.varint()
         let request = RequestID(origin: try reader.u64(), number: try reader.varint())
         let below = try reader.varint()
-        let count = try reader.count(limit: RoutedRequest.maxAcknowledged, "acknowledged requests")
-        var acknowledged: [UInt64] = []
-        acknowledged.reserveCapacity(count)
-        for _ in 0..<count { acknowledged.append(try reader.varint()) }
-        return (stamp, request, below, acknowledged)
+        return (stamp, request, below, try reader.list(limit: RoutedRequest.maxAcknowledged, "acknowledged"))
     }
 
     /// The queue command in an entry's payload, still encoded; nil when it is another's.

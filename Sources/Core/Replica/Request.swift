@@ -79,7 +79,7 @@ package enum Request: Sendable, Equatable {
 }
 
 /// What became of a request that got no answer from the state machine (the three-outcomes rule).
-package enum Outcome: UInt8, Sendable {
+package enum Outcome: UInt8, ByteCodable, Sendable {
     /// Certainly nothing changed.
     case notDone = 0
     /// It may or may not have been carried out.

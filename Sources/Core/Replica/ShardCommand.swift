@@ -20,31 +20,15 @@ package enum ShardCommand: Sendable, Equatable {
 
     private static let lockTag: UInt8 = 1
     private static let queueTag: UInt8 = 2
-    private static let placementTag: UInt8 = 3
-    private static let cacheTag: UInt8 = 4
-    private static let rulesTag: UInt8 = 5
-    private static let dateTag: UInt8 = 6
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .lock(let command):
-            writer.u8(Self.lockTag)
-            command.encode(into: &writer)
-        case .queue(let command):
-            writer.u8(Self.queueTag)
-            command.encode(into: &writer)
-        case .placement(let table):
-            writer.u8(Self.placementTag)
-            table.encode(into: &writer)
-        case .cache(let command):
-            writer.u8(Self.cacheTag)
-            command.encode(into: &writer)
-        case .rules(let rules):
-            writer.u8(Self.rulesTag)
-            writer.u8(rules.rawValue)
-        case .date(let milliseconds):
-            writer.u8(Self.dateTag)
-            writer.varint(milliseconds)
+        case .lock(let command): writer.put(Byte(Self.lockTag), command)
+        case .queue(let command): writer.put(Byte(Self.queueTag), command)
+        case .placement(let table): writer.put(Byte(3), table)
+        case .cache(let command): writer.put(Byte(4), command)
+        case .rules(let rules): writer.put(Byte(5), rules)
+        case .date(let milliseconds): writer.put(Byte(6), milliseconds)
         }
     }
 
@@ -62,10 +46,10 @@ package enum ShardCommand: Sendable, Equatable {
         switch try reader.u8() {
         case Self.lockTag: self = .lock(try LockCommand(decoding: &reader))
         case Self.queueTag: self = .queue(try QueueCommand(decoding: &reader))
-        case Self.placementTag: self = .placement(try PlacementTable(decoding: &reader))
-        case Self.cacheTag: self = .cache(try CacheCommand(decoding: &reader))
-        case Self.rulesTag: self = .rules(try reader.rules())
-        case Self.dateTag: self = .date(try reader.varint())
+        case 3: self = .placement(try PlacementTable(decoding: &reader))
+        case 4: self = .cache(try CacheCommand(decoding: &reader))
+        case 5: self = .rules(try reader.read())
+        case 6: self = .date(try reader.varint())
         case let tag: throw .unknownTag(what: "shard command", value: UInt64(tag))
         }
     }
@@ -113,15 +97,9 @@ package enum ShardAnswer: Sendable, Equatable {
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .lock(let response):
-            writer.u8(1)
-            response.encode(into: &writer)
-        case .queue(let response):
-            writer.u8(2)
-            response.encode(into: &writer)
-        case .cache(let response):
-            writer.u8(3)
-            response.encode(into: &writer)
+        case .lock(let response): writer.put(Byte(1), response)
+        case .queue(let response): writer.put(Byte(2), response)
+        case .cache(let response): writer.put(Byte(3), response)
         }
     }
 

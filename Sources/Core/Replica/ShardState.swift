@@ -148,19 +148,13 @@ extension ShardState {
     package func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 4096)
         writer.u8(rules == .first ? Self.plainVersion : Self.version)
-        writer.varint(stamp)
-        writer.varint(applied.rawValue)
-        writer.u64(history)
+        writer.put(stamp, applied, Fixed(history))
         requests.encode(into: &writer)
         locks.encode(into: &writer)
         queues.encode(into: &writer)
         cache.encode(into: &writer)
-        writer.bool(placement != nil)
-        placement?.encode(into: &writer)
-        if rules > .first {
-            writer.u8(rules.rawValue)
-            calendar.encode(into: &writer)
-        }
+        writer.put(placement)
+        if rules > .first { writer.put(rules, calendar) }
         return writer.bytes
     }
 
@@ -186,9 +180,9 @@ extension ShardState {
         guard cache.store.isWrittenBack == limits.isCacheWrittenBack else {
             throw .invalidValue(what: "memory of the cache")
         }
-        placement = try reader.bool() ? try PlacementTable(decoding: &reader) : nil
+        placement = try reader.read()
         if version == Self.version {
-            rules = try reader.rules()
+            rules = try reader.read()
             calendar = try ClusterCalendar(decoding: &reader)
         }
         queues.rules = rules

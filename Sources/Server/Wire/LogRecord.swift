@@ -30,77 +30,37 @@ package enum LogRecord: Equatable, Sendable {
     case closed
 }
 
-extension LogRecord {
-    private enum Tag {
-        static let hardState: UInt8 = 1
-        static let entries: UInt8 = 2
-        static let snapshot: UInt8 = 3
-        static let checkpoint: UInt8 = 4
-        static let closed: UInt8 = 5
-        static let reset: UInt8 = 6
-    }
-
+extension LogRecord: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .hardState(let shard, let state):
-            writer.u8(Tag.hardState)
-            writer.shard(shard)
-            state.encode(into: &writer)
+        case .hardState(let shard, let state): writer.put(Byte(1), shard, state)
         case .entries(let shard, let entries):
-            writer.u8(Tag.entries)
-            writer.shard(shard)
+            writer.put(Byte(2), shard)
             Entry.encode(entries, into: &writer)
-        case .snapshot(let shard, let metadata):
-            writer.u8(Tag.snapshot)
-            writer.shard(shard)
-            metadata.encode(into: &writer)
-        case .reset(let shard, let metadata):
-            writer.u8(Tag.reset)
-            writer.shard(shard)
-            metadata.encode(into: &writer)
-        case .checkpoint(let shards):
-            writer.u8(Tag.checkpoint)
-            writer.varint(UInt64(shards.count))
-            for shard in shards {
-                writer.shard(shard.shard)
-                shard.hardState.encode(into: &writer)
-                writer.bool(shard.snapshot != nil)
-                shard.snapshot?.encode(into: &writer)
-            }
-        case .closed:
-            writer.u8(Tag.closed)
+        case .snapshot(let shard, let metadata): writer.put(Byte(3), shard, metadata)
+        case .checkpoint(let shards): writer.put(Byte(4), shards)
+        case .closed: writer.u8(5)
+        case .reset(let shard, let metadata): writer.put(Byte(6), shard, metadata)
         }
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        let tag = try reader.u8()
-        switch tag {
-        case Tag.hardState:
-            let shard = try reader.shard()
-            self = .hardState(shard, try HardState(decoding: &reader))
-        case Tag.entries:
-            let shard = try reader.shard()
-            self = .entries(shard, try Entry.decodeList(&reader))
-        case Tag.snapshot:
-            let shard = try reader.shard()
-            self = .snapshot(shard, try SnapshotMetadata(decoding: &reader))
-        case Tag.reset:
-            let shard = try reader.shard()
-            self = .reset(shard, try SnapshotMetadata(decoding: &reader))
-        case Tag.checkpoint:
-            let count = try reader.count(limit: Int(UInt16.max) + 1, "shards")
-            var shards: [ShardCheckpoint] = []
-            for _ in 0..<count {
-                let shard = try reader.shard()
-                let state = try HardState(decoding: &reader)
-                let snapshot = try reader.bool() ? try SnapshotMetadata(decoding: &reader) : nil
-                shards.append(ShardCheckpoint(shard: shard, hardState: state, snapshot: snapshot))
-            }
-            self = .checkpoint(shards)
-        case Tag.closed:
-            self = .closed
-        default:
-            throw .unknownTag(what: "log record", value: UInt64(tag))
+        switch try reader.u8() {
+        case 1: self = try .hardState(reader.read(), reader.read())
+        case 2: self = try .entries(reader.read(), Entry.decodeList(&reader))
+        case 3: self = try .snapshot(reader.read(), reader.read())
+        case 4: self = try .checkpoint(reader.list(limit: Int(UInt16.max) + 1, "shards"))
+        case 5: self = .closed
+        case 6: self = try .reset(reader.read(), reader.read())
+        case let tag: throw .unknownTag(what: "log record", value: UInt64(tag))
         }
+    }
+}
+
+extension ShardCheckpoint: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(shard, hardState, snapshot) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(shard: reader.read(), hardState: reader.read(), snapshot: reader.read())
     }
 }

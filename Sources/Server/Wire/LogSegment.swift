@@ -98,7 +98,7 @@ package struct SegmentHeader: Equatable, Sendable {
             guard version <= Self.version else {
                 throw DecodingError.unknownTag(what: "format version", value: UInt64(version))
             }
-            guard firstSequence < positionLimit, number < positionLimit else {
+            guard firstSequence <= DecodeLimit.amount, number <= DecodeLimit.amount else {
                 throw DecodingError.invalidValue(what: "position")
             }
         } catch .unknownTag(_, let version) {

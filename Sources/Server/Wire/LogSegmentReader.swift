@@ -106,7 +106,8 @@ package struct LogSegmentReader: Sendable {
         let sequence = UInt64(word32(start + 8)) | UInt64(word32(start + 12)) << 32
         let place = UInt64(word32(start + 16))
         // Cheap tests first: a scan through damaged bytes must not checksum at every step.
-        guard sequence >= nextSequence, sequence < positionLimit, place <= sequence, word32(start + 20) == 0 else {
+        guard sequence >= nextSequence, sequence <= DecodeLimit.amount, place <= sequence, word32(start + 20) == 0
+        else {
             return nil
         }
         let end = start + padded

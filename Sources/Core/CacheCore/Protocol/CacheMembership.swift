@@ -3,7 +3,7 @@ package import Primitives
 
 /// One incarnation of a node's cache. A node that lost its lease, or was restarted, comes back as another one with an
 /// empty cache.
-package struct CacheMember: Hashable, Comparable, Sendable, CustomStringConvertible {
+package struct CacheMember: ByteCodable, Hashable, Comparable, Sendable, CustomStringConvertible {
     package var node: NodeID
     package var incarnation: UInt64
 
@@ -18,10 +18,7 @@ package struct CacheMember: Hashable, Comparable, Sendable, CustomStringConverti
 
     package var description: String { "\(node)/\(incarnation)" }
 
-    package func encode(into writer: inout ByteWriter) {
-        writer.u64(node.rawValue)
-        writer.varint(incarnation)
-    }
+    package func encode(into writer: inout ByteWriter) { writer.put(node, incarnation) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         self.init(node: NodeID(try reader.u64()), incarnation: try reader.varint())
@@ -30,7 +27,7 @@ package struct CacheMember: Hashable, Comparable, Sendable, CustomStringConverti
 
 /// Who may hold lines, as the system shard's log has it. Views are totally ordered by their version; a member that is
 /// not in a later view has lost its lease for certain.
-package struct CacheView: Sendable, Equatable {
+package struct CacheView: ByteCodable, Sendable, Equatable {
     package private(set) var version: UInt64 = 0
     /// Ascending; one incarnation of each node at most.
     package private(set) var members: [CacheMember] = []
@@ -67,11 +64,7 @@ package struct CacheView: Sendable, Equatable {
         return true
     }
 
-    package func encode(into writer: inout ByteWriter) {
-        writer.varint(version)
-        writer.varint(UInt64(members.count))
-        for member in members { member.encode(into: &writer) }
-    }
+    package func encode(into writer: inout ByteWriter) { writer.put(version, members) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         version = try reader.varint()
@@ -85,7 +78,7 @@ package struct CacheView: Sendable, Equatable {
 }
 
 /// One period of service of a home: the Raft term it leads in, and which time in that term it began anew.
-package struct CacheEpoch: Hashable, Comparable, Sendable, CustomStringConvertible {
+package struct CacheEpoch: ByteCodable, Hashable, Comparable, Sendable, CustomStringConvertible {
     package var term: UInt64
     package var round: UInt64
 
@@ -102,10 +95,7 @@ package struct CacheEpoch: Hashable, Comparable, Sendable, CustomStringConvertib
 
     package var description: String { "\(term).\(round)" }
 
-    package func encode(into writer: inout ByteWriter) {
-        writer.varint(term)
-        writer.varint(round)
-    }
+    package func encode(into writer: inout ByteWriter) { writer.put(term, round) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         self.init(term: try reader.varint(), round: try reader.varint())

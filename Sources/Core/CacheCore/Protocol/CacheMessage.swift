@@ -18,7 +18,7 @@ package struct LineData: Sendable, Equatable {
 
 /// What the sender of a write holds of the key. A write from a shared line that is not kept is sent as `nothing`, after
 /// the line was dropped (PutReq).
-package enum HeldLine: UInt8, Sendable {
+package enum HeldLine: UInt8, ByteCodable, Sendable {
     case nothing = 0
     /// Upgrade.
     case shared = 1
@@ -82,7 +82,7 @@ package struct CacheWrite: Sendable, Equatable {
     package static let maxGroupBytes = 64 << 10
 }
 
-package enum PutReason: UInt8, Sendable {
+package enum PutReason: UInt8, ByteCodable, Sendable {
     /// The line has left the sender.
     case evict = 0
     /// The sender stays the owner.

@@ -12,18 +12,9 @@ package enum JournalRecord: Sendable, Equatable {
     package func encoded() -> [UInt8] {
         var writer = ByteWriter()
         switch self {
-        case .clock(let clock):
-            writer.u8(1)
-            writer.blob(clock.boot)
-            writer.u64(clock.uptime)
-            writer.u64(clock.wall)
+        case .clock(let clock): writer.put(Byte(1), Blob(clock.boot), Fixed(clock.uptime), Fixed(clock.wall))
         case .write(let key, let value, let version, let expiresAt):
-            writer.u8(2)
-            writer.blob(key.bytes)
-            writer.optionalBlob(value)
-            version.encode(into: &writer)
-            writer.bool(expiresAt != nil)
-            if let expiresAt { writer.u64(expiresAt) }
+            writer.put(Byte(2), key, value.map(Blob.init), version, expiresAt.map(Fixed.init))
         }
         return writer.bytes
     }
@@ -41,7 +32,7 @@ package enum JournalRecord: Sendable, Equatable {
             )
         case 2:
             self = .write(
-                try reader.cacheKey(),
+                try CacheKey(decoding: &reader),
                 value: try reader.optionalCacheValue(),
                 try CacheVersion(decoding: &reader),
                 expiresAt: try reader.bool() ? try reader.u64() : nil

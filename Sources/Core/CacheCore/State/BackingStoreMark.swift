@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-import Primitives
+package import Primitives
 
 /// What a shard's replicas know of the backing store (Redis) that they write back to.
-package struct BackingStoreMark: Sendable, Equatable {
+package struct BackingStoreMark: ByteCodable, Sendable, Equatable {
     /// The latest epoch whose fence the backing store is known to have had; zero: none yet.
     package var epoch: UInt64
     /// Of the process that answered then, and of its data if it was a replica before; empty when it does not say.
@@ -46,12 +46,9 @@ package struct BackingStoreMark: Sendable, Equatable {
 
     private static let runIDLimit = 256
 
-    func encode(into writer: inout ByteWriter) {
-        writer.varint(epoch)
-        writer.blob(runID)
-    }
+    package func encode(into writer: inout ByteWriter) { writer.put(epoch, Blob(runID)) }
 
-    init(decoding reader: inout ByteReader) throws(DecodingError) {
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
         epoch = try reader.varint()
         runID = try reader.blob(limit: Self.runIDLimit, "run id")
     }

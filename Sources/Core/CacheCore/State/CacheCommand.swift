@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-package import Primitives
 
 /// A change of a shard's cache state, in its log. All but `join` and `remove` are proposed by the shard's home.
 package enum CacheCommand: Sendable, Equatable {
@@ -83,77 +82,6 @@ package enum CacheResponse: Sendable, Equatable {
 }
 
 extension CacheCommand {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .write(let key, let payload):
-            writer.u8(1)
-            writer.blob(key.bytes)
-            writer.earlier(payload.earlier)
-            payload.operation.encode(into: &writer)
-            writer.bool(payload.data != nil)
-            payload.data?.encode(into: &writer)
-            writer.varint(payload.token)
-        case .persist(let entries):
-            writer.u8(2)
-            writer.varint(UInt64(entries.count))
-            for entry in entries {
-                writer.blob(entry.key.bytes)
-                entry.data.encode(into: &writer)
-            }
-        case .expire(let entries):
-            writer.u8(3)
-            writer.keyVersions(entries)
-        case .removeAll: writer.u8(4)
-        case .flushed(let entries):
-            writer.u8(5)
-            writer.keyVersions(entries)
-        case .join(let member):
-            writer.u8(6)
-            member.encode(into: &writer)
-        case .remove(let member):
-            writer.u8(7)
-            member.encode(into: &writer)
-        case .released(let entries):
-            writer.u8(8)
-            writer.keyVersions(entries)
-        case .backingStoreChanged(let mark):
-            writer.u8(9)
-            mark.encode(into: &writer)
-        case .backingStoreCleared(let version):
-            writer.u8(10)
-            version.encode(into: &writer)
-        case .backingStoreFenced(let mark):
-            writer.u8(11)
-            mark.encode(into: &writer)
-        }
-    }
-
-    package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        switch try reader.u8() {
-        case 1:
-            let key = try reader.cacheKey()
-            let earlier = try reader.earlierOperations()
-            self = .write(
-                key,
-                earlier: earlier,
-                try CacheOperation(decoding: &reader),
-                data: try reader.bool() ? try LineData(decoding: &reader) : nil,
-                token: try reader.token(after: earlier)
-            )
-        case 2: self = .persist(try reader.keyData())
-        case 3: self = .expire(try reader.keyVersions())
-        case 4: self = .removeAll
-        case 5: self = .flushed(try reader.keyVersions())
-        case 6: self = .join(try CacheMember(decoding: &reader))
-        case 7: self = .remove(try CacheMember(decoding: &reader))
-        case 8: self = .released(try reader.keyVersions())
-        case 9: self = .backingStoreChanged(try BackingStoreMark(decoding: &reader))
-        case 10: self = .backingStoreCleared(try CacheVersion(decoding: &reader))
-        case 11: self = .backingStoreFenced(try BackingStoreMark(decoding: &reader))
-        case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
-        }
-    }
-
     /// Whether a full disk refuses it.
     package var needsRoom: Bool {
         switch self {
@@ -163,59 +91,5 @@ extension CacheCommand {
             .remove:
             false
         }
-    }
-}
-
-extension CacheResponse {
-    package func encode(into writer: inout ByteWriter) {
-        switch self {
-        case .written(let answer, let version, let earlier):
-            writer.u8(1)
-            answer.encode(into: &writer)
-            version.encode(into: &writer)
-            writer.earlier(earlier)
-        case .done: writer.u8(2)
-        }
-    }
-
-    package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        switch try reader.u8() {
-        case 1:
-            self = .written(
-                try CacheAnswer(decoding: &reader),
-                try CacheVersion(decoding: &reader),
-                earlier: try reader.earlierOutcomes()
-            )
-        case 2: self = .done
-        case let tag: throw .unknownTag(what: "cache response", value: UInt64(tag))
-        }
-    }
-}
-
-extension ByteWriter {
-    fileprivate mutating func keyVersions(_ entries: [CacheKeyVersion]) {
-        varint(UInt64(entries.count))
-        for entry in entries {
-            blob(entry.key.bytes)
-            entry.version.encode(into: &self)
-        }
-    }
-}
-
-extension ByteReader {
-    fileprivate mutating func keyVersions() throws(DecodingError) -> [CacheKeyVersion] {
-        var entries: [CacheKeyVersion] = []
-        for _ in 0..<(try count(limit: CacheCommand.maxBatch, "cache entries")) {
-            entries.append(CacheKeyVersion(try cacheKey(), try CacheVersion(decoding: &self)))
-        }
-        return entries
-    }
-
-    fileprivate mutating func keyData() throws(DecodingError) -> [CacheKeyData] {
-        var entries: [CacheKeyData] = []
-        for _ in 0..<(try count(limit: CacheCommand.maxBatch, "cache entries")) {
-            entries.append(CacheKeyData(try cacheKey(), try LineData(decoding: &self)))
-        }
-        return entries
     }
 }

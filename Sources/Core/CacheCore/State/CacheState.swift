@@ -230,7 +230,7 @@ extension CacheState {
         store = try CacheStore(decoding: &reader)
         view = try CacheView(decoding: &reader)
         for _ in 0..<(try reader.count(limit: Self.maxFences, "fences")) {
-            let key = try reader.cacheKey()
+            let key = try CacheKey(decoding: &reader)
             if let last = fences.last, last.key >= key { throw .invalidValue(what: "order of fences") }
             fences[key] = try reader.varint()
         }

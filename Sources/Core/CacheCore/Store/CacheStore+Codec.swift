@@ -50,7 +50,7 @@ extension CacheStore {
         guard marks <= dirtyMark | tombstoneMark, marks == 0 || isWrittenBack else {
             throw .invalidValue(what: "marks of a cache entry")
         }
-        let key = try reader.cacheKey()
+        let key = try CacheKey(decoding: &reader)
         let version = try CacheVersion(decoding: &reader)
         let expiresAt = try reader.varint()
         let isTombstone = marks & tombstoneMark != 0

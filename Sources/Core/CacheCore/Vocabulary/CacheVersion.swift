@@ -4,7 +4,7 @@ package import Primitives
 /// Orders the values that a key has had. `index` is the log index of the latest logged change. `minor` counts on from
 /// the first change of that entry: further ones that shared it, and what the key's owner has written since without the
 /// log (modes local and volatile).
-package struct CacheVersion: Hashable, Comparable, Sendable {
+package struct CacheVersion: ByteCodable, Hashable, Comparable, Sendable {
     package var index: UInt64
     package var minor: UInt32
 
@@ -19,10 +19,7 @@ package struct CacheVersion: Hashable, Comparable, Sendable {
         left.index == right.index ? left.minor < right.minor : left.index < right.index
     }
 
-    package func encode(into writer: inout ByteWriter) {
-        writer.varint(index)
-        writer.varint(UInt64(minor))
-    }
+    package func encode(into writer: inout ByteWriter) { writer.put(index, UInt64(minor)) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         index = try reader.varint()

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Primitives
+
+extension CacheCommand: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .write(let key, let payload):
+            writer.put(Byte(1), key)
+            writer.put(payload.earlier, payload.operation, payload.data, payload.token)
+        case .persist(let entries): writer.put(Byte(2), entries)
+        case .expire(let entries): writer.put(Byte(3), entries)
+        case .removeAll: writer.u8(4)
+        case .flushed(let entries): writer.put(Byte(5), entries)
+        case .join(let member): writer.put(Byte(6), member)
+        case .remove(let member): writer.put(Byte(7), member)
+        case .released(let entries): writer.put(Byte(8), entries)
+        case .backingStoreChanged(let mark): writer.put(Byte(9), mark)
+        case .backingStoreCleared(let version): writer.put(Byte(10), version)
+        case .backingStoreFenced(let mark): writer.put(Byte(11), mark)
+        }
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        switch try reader.u8() {
+        case 1:
+            let key: CacheKey = try reader.read()
+            let earlier: [CacheOperation] = try reader.earlier()
+            self = try .write(
+                key,
+                earlier: earlier,
+                reader.read(),
+                data: reader.read(),
+                token: reader.token(after: earlier)
+            )
+        case 2: self = try .persist(reader.list(limit: Self.maxBatch, "cache entries"))
+        case 3: self = try .expire(reader.list(limit: Self.maxBatch, "cache entries"))
+        case 4: self = .removeAll
+        case 5: self = try .flushed(reader.list(limit: Self.maxBatch, "cache entries"))
+        case 6: self = try .join(reader.read())
+        case 7: self = try .remove(reader.read())
+        case 8: self = try .released(reader.list(limit: Self.maxBatch, "cache entries"))
+        case 9: self = try .backingStoreChanged(reader.read())
+        case 10: self = try .backingStoreCleared(reader.read())
+        case 11: self = try .backingStoreFenced(reader.read())
+        case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
+        }
+    }
+}
+
+extension CacheResponse: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .written(let answer, let version, let earlier): writer.put(Byte(1), answer, version, earlier)
+        case .done: writer.u8(2)
+        }
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        switch try reader.u8() {
+        case 1: self = try .written(reader.read(), reader.read(), earlier: reader.earlier())
+        case 2: self = .done
+        case let tag: throw .unknownTag(what: "cache response", value: UInt64(tag))
+        }
+    }
+}
+
+extension CacheKeyData: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(key, data) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        key = try reader.read()
+        data = try reader.read()
+    }
+}
+
+extension CacheKeyVersion: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(key, version) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        key = try reader.read()
+        version = try reader.read()
+    }
+}
