@@ -4,17 +4,16 @@ package import Primitives
 /// The leases of all caches, in the memory of the system shard's leader: one per node, over all its lines and its homes
 /// (volume leases; Yin, Alvisi, Dahlin, Lin, TKDE 1999). Renewals are not logged; removals are.
 package struct CacheTimekeeper: Sendable {
-    private struct Lease: Sendable {
+    private struct Grant: Sendable {
         var member: CacheMember
-        var end: Instant
-        var isExpiring = false
+        var lease: Lease
         /// It renews, but does not answer a home: it is renewed no longer.
         var isSuspected = false
     }
 
     /// Counted here from the answer to a renewal; a node counts from the sending of its request, and less.
     package let duration: Interval
-    private var leases = OrderedMap<NodeID, Lease>()
+    private var leases = OrderedMap<NodeID, Grant>()
     #if PLANTED_BUGS
         package var plantedBug: PlantedCacheBug?
     #endif
@@ -24,7 +23,7 @@ package struct CacheTimekeeper: Sendable {
     /// A new leader does not know how long its predecessor's grants last, so everybody gets a full one.
     package mutating func lead(_ view: CacheView, now: Instant) {
         leases = OrderedMap()
-        for member in view.members { leases[member.node] = Lease(member: member, end: now + duration) }
+        observe(view, now: now)
     }
 
     package mutating func stopLeading() { leases = OrderedMap() }
@@ -33,18 +32,14 @@ package struct CacheTimekeeper: Sendable {
     package mutating func observe(_ view: CacheView, now: Instant) {
         for node in leases.keys where view.member(node) != leases[node]?.member { leases[node] = nil }
         for member in view.members where leases[member.node] == nil {
-            leases[member.node] = Lease(member: member, end: now + duration)
+            leases[member.node] = Grant(member: member, lease: Lease(duration, now: now))
         }
     }
 
     /// Called under leadership that was confirmed after the request came. False: the lease is not prolonged.
     package mutating func renew(_ member: CacheMember, now: Instant) -> Bool {
-        guard var lease = leases[member.node], lease.member == member, !lease.isExpiring, !lease.isSuspected else {
-            return false
-        }
-        lease.end = now + duration
-        leases[member.node] = lease
-        return true
+        guard let grant = leases[member.node], grant.member == member, !grant.isSuspected else { return false }
+        return leases[member.node]?.lease.renew(now: now) == true
     }
 
     package mutating func suspect(_ member: CacheMember) {
@@ -53,24 +48,22 @@ package struct CacheTimekeeper: Sendable {
 
     /// The member holds nothing any more: its lease need not run out.
     package mutating func giveBack(_ member: CacheMember, now: Instant) {
-        leases.modify(member.node) { if $0.member == member { $0.end = min($0.end, now) } }
+        leases.modify(member.node) { if $0.member == member { $0.lease.giveBack(now: now) } }
     }
 
     /// Whose lease has certainly run out; each is named once.
     package mutating func due(_ now: Instant) -> [CacheMember] {
         var due: [CacheMember] = []
-        for node in leases.keys {
-            guard var lease = leases[node], !lease.isExpiring, lease.end <= now + earliness else { continue }
-            lease.isExpiring = true
-            leases[node] = lease
-            due.append(lease.member)
+        for (node, grant) in leases where !grant.lease.isExpiring && grant.lease.deadline <= now + earliness {
+            leases[node]?.lease.isExpiring = true
+            due.append(grant.member)
         }
         return due
     }
 
     /// The removal was not taken into the log: to be proposed again.
     package mutating func retry(_ member: CacheMember) {
-        leases.modify(member.node) { if $0.member == member { $0.isExpiring = false } }
+        leases.modify(member.node) { if $0.member == member { $0.lease.isExpiring = false } }
     }
 
     /// Zero, without a planted bug.
@@ -82,8 +75,4 @@ package struct CacheTimekeeper: Sendable {
         #endif
     }
 
-    package func remaining(_ node: NodeID, now: Instant) -> Interval? {
-        guard let lease = leases[node], lease.end > now else { return nil }
-        return lease.end.since(now)
-    }
 }

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Time that a leader has granted, by its own clock. A lease is kept in the leader's memory and is never replicated.
+package struct Lease: Sendable {
+    package let duration: Interval
+    package private(set) var deadline: Instant
+    /// Its expiry has been proposed and is not applied yet, so it can no longer be renewed.
+    package var isExpiring = false
+
+    package init(_ duration: Interval, now: Instant) {
+        self.duration = duration
+        deadline = now + duration
+    }
+
+    /// Grants the whole duration from `now` on, unless the lease is expiring. The caller must have confirmed its
+    /// leadership for a moment not before the renewal came in.
+    package mutating func renew(now: Instant) -> Bool {
+        if !isExpiring { deadline = max(deadline, now + duration) }
+        return !isExpiring
+    }
+
+    package mutating func giveBack(now: Instant) { deadline = min(deadline, now) }
+
+    package func remaining(now: Instant) -> Interval { isExpiring ? .zero : deadline.since(now) }
+}
+
+/// Holds a leader's leases and says which have run out (the scheme is Chubby's, OSDI'06 §2.8).
+///
+/// Time running out changes nothing by itself: the leader proposes a command. Until the lease is ended it is named
+/// again every second, because a proposal can get lost; applying one twice does no harm.
+///
+/// Renewing costs one table write: the heap keeps the old deadline and is put right when that comes up.
+package struct LeaseTable<Key: Hashable & Sendable>: Sendable {
+    package static var retryInterval: Interval { .milliseconds(1_000) }
+    private static var shortestTrim: Int { 1_024 }
+
+    /// The log index at which a lease began tells it from an earlier one under the same key.
+    private var leases = LookupTable<Key, (lease: Lease, began: LogIndex)>()
+    private var heap = TimerHeap<(key: Key, began: LogIndex)>()
+    private var trimAt = Self.shortestTrim
+
+    package init() {}
+
+    package subscript(key: Key) -> Lease? { leases[key]?.lease }
+
+    /// The number of entries in the heap, those of ended leases included.
+    package var heapCount: Int { heap.count }
+
+    /// When `popDue` may have something to say; it may turn out to have nothing.
+    package var nextDeadline: Instant? { heap.earliest }
+
+    package mutating func grant(_ key: Key, began: LogIndex, milliseconds: UInt64, now: Instant) {
+        let lease = Lease(.milliseconds(milliseconds), now: now)
+        leases[key] = (lease, began)
+        heap.insert((key, began), at: lease.deadline)
+        guard heap.count >= trimAt else { return }
+        // An ended lease would stay in the heap until its deadline, which may be days away.
+        heap.filter { [leases] in leases[$0.key]?.began == $0.began }
+        trimAt = max(Self.shortestTrim, heap.count * 2)
+    }
+
+    package mutating func end(_ key: Key) { leases.removeValue(forKey: key) }
+
+    /// Returns the milliseconds that were granted. It returns nil when the key is unknown, and while the lease is
+    /// expiring: the caller then waits for what comes of that before it answers.
+    package mutating func renew(_ key: Key, now: Instant) -> UInt64? {
+        leases[key]?.lease.renew(now: now) == true ? self[key]?.duration.milliseconds : nil
+    }
+
+    /// Returns the next lease whose expiry is to be proposed, and marks it as expiring.
+    package mutating func popDue(_ now: Instant) -> (key: Key, began: LogIndex)? {
+        while let timer = heap.popDue(now) {
+            guard let (lease, began) = leases[timer.key], began == timer.began else { continue }
+            if lease.remaining(now: now) > .zero {
+                heap.insert(timer, at: lease.deadline)
+                continue
+            }
+            leases[timer.key]?.lease.isExpiring = true
+            heap.insert(timer, at: now + Self.retryInterval)
+            return timer
+        }
+        return nil
+    }
+}
