@@ -77,7 +77,7 @@ final class HTTPQueueBackend: Sendable {
             }
         }
         var effects = QueueEffects()
-        let context = QueueContext(index: entry, term: Term(1), stamp: state.stamp, request: request)
+        let context = ApplyContext(index: entry, term: Term(1), stamp: state.stamp, request: request)
         state.queues.apply(command, context, into: &effects)
         return effects.responses.first { $0.request == request }?.response
     }

@@ -130,7 +130,7 @@ final class QueuePort: RequestPort {
     private func apply(_ command: QueueCommand, _ shard: Int, _ request: RequestID) {
         index += 1
         stamp += 1
-        let context = QueueContext(index: LogIndex(index), term: Term(1), stamp: stamp, request: request)
+        let context = ApplyContext(index: LogIndex(index), term: Term(1), stamp: stamp, request: request)
         if case .publish(let publish) = command {
             var writer = ByteWriter()
             command.encode(into: &writer)

@@ -259,7 +259,7 @@ struct QueueCodecTests {
             state.checkInvariants()
             // Lawful means that it goes on.
             var effects = QueueEffects()
-            let context = QueueContext(
+            let context = ApplyContext(
                 index: LogIndex(1 << 40),
                 term: Term(9),
                 stamp: 200_000,

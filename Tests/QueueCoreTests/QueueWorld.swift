@@ -29,7 +29,7 @@ struct QueueWorld {
         index += 1
         let request = isInternal ? RequestID.internal : Self.request(index)
         var effects = QueueEffects()
-        let context = QueueContext(index: LogIndex(index), term: term, stamp: stamp, request: request)
+        let context = ApplyContext(index: LogIndex(index), term: term, stamp: stamp, request: request)
         state.apply(command, context, into: &effects)
         if checksInvariants { state.checkInvariants() }
         if checksSnapshots { checkSnapshot() }

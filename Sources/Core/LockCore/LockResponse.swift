@@ -139,7 +139,7 @@ package enum SessionEnd: UInt8, ByteCodable, Sendable {
 }
 
 /// A domain refusal: a reply value, never a thrown error (the rule of four kinds of error). Nothing has changed.
-package enum Refusal: Sendable, Equatable {
+package enum Refusal: Error, Sendable, Equatable {
     /// Unknown, closed or expired.
     case noSession(SessionID)
     /// Open already with other settings.
@@ -222,22 +222,5 @@ package struct LockEffects: Sendable {
         responses.removeAll(keepingCapacity: true)
         events.removeAll(keepingCapacity: true)
         timers.removeAll(keepingCapacity: true)
-    }
-}
-
-/// Where in the log a command stands.
-package struct ApplyContext: Sendable {
-    /// Becomes the fencing token of every grant this command causes.
-    package var index: LogIndex
-    package var term: Term
-    /// The leader's stamp in milliseconds of cluster time: the only time apply sees. Never falls.
-    package var stamp: UInt64
-    package var request: RequestID
-
-    package init(index: LogIndex, term: Term, stamp: UInt64, request: RequestID) {
-        self.index = index
-        self.term = term
-        self.stamp = stamp
-        self.request = request
     }
 }

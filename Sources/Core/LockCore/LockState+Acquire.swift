@@ -56,7 +56,7 @@ extension LockState {
         var fresh = 0
         for item in command.items {
             switch standing(of: session, item, command) {
-            case .failure(let refusal): return .refused(refusal.refusal)
+            case .failure(let refusal): return .refused(refusal)
             case .success(let standing):
                 standings.append(standing)
                 if case .free(nil) = standing { fresh += 1 }
@@ -76,30 +76,25 @@ extension LockState {
         return nil
     }
 
-    private struct Refused: Error {
-        var refusal: Refusal
-        init(_ refusal: Refusal) { self.refusal = refusal }
-    }
-
-    private func standing(of session: Slot, _ item: AcquireItem, _ command: Acquire) -> Result<Standing, Refused> {
+    private func standing(of session: Slot, _ item: AcquireItem, _ command: Acquire) -> Result<Standing, Refusal> {
         guard let object = findObject(sessions[session].namespace, item.name) else { return .success(.free(nil)) }
         guard objects[object].kind == command.kind else {
-            return .failure(Refused(.wrongKind(item.name, objects[object].kind)))
+            return .failure(.wrongKind(item.name, objects[object].kind))
         }
         if command.kind == .semaphore {
             let limit = details[objects[object].detail].limit
             guard limit == command.limit else {
-                return .failure(Refused(.invalid("the semaphore's limit is \(limit), not \(command.limit)")))
+                return .failure(.invalid("the semaphore's limit is \(limit), not \(command.limit)"))
             }
         }
         if waits(session, on: object) {
-            return .failure(Refused(.reentry("the session waits for \(item.name) already")))
+            return .failure(.reentry("the session waits for \(item.name) already"))
         }
         if command.kind != .semaphore, let hold = hold(of: session, on: object) {
             guard holds[hold].mode.covers(item.mode) else {
-                return .failure(Refused(.reentry("the session holds \(item.name) in a weaker mode: use CONVERT")))
+                return .failure(.reentry("the session holds \(item.name) in a weaker mode: use CONVERT"))
             }
-            guard holds[hold].count < .max else { return .failure(Refused(.limit("holds of one lock"))) }
+            guard holds[hold].count < .max else { return .failure(.limit("holds of one lock")) }
             return .success(.held(hold))
         }
         if hasWaiters(object) { return .success(.blocked(object)) }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import Primitives
+package import Primitives
 
 /// The lock table, wait queues and sessions of one shard: a deterministic state machine fed by its log.
 ///

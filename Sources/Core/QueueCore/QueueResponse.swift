@@ -236,20 +236,3 @@ package struct QueueEffects: Sendable {
         deadBodies.removeAll(keepingCapacity: true)
     }
 }
-
-/// Where in the log a command stands.
-package struct QueueContext: Sendable {
-    /// The high part of the ids of the messages that this entry publishes.
-    package var index: LogIndex
-    package var term: Term
-    /// The leader's stamp in milliseconds of cluster time: the only time apply sees. Never falls.
-    package var stamp: UInt64
-    package var request: RequestID
-
-    package init(index: LogIndex, term: Term, stamp: UInt64, request: RequestID) {
-        self.index = index
-        self.term = term
-        self.stamp = stamp
-        self.request = request
-    }
-}

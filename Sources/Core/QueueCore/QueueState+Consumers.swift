@@ -2,7 +2,7 @@
 import Primitives
 
 extension QueueState {
-    mutating func openConsumer(_ open: OpenConsumer, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func openConsumer(_ open: OpenConsumer, _ context: ApplyContext, into effects: inout QueueEffects) {
         if let consumer = consumerIndex[open.id] {
             guard settings(of: consumer) == open else {
                 return respond(.refused(.consumerExists(open.id)), context, into: &effects)
@@ -30,7 +30,7 @@ extension QueueState {
     }
 
     /// The new position makes an expiry that was proposed before miss its consumer.
-    private mutating func renew(_ consumer: Slot, _ context: QueueContext, into effects: inout QueueEffects) {
+    private mutating func renew(_ consumer: Slot, _ context: ApplyContext, into effects: inout QueueEffects) {
         consumers[consumer].opened = context.index
         effects.timers.append(
             .consumerOpened(
@@ -50,7 +50,7 @@ extension QueueState {
         )
     }
 
-    mutating func closeConsumer(_ id: Name, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func closeConsumer(_ id: Name, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard let consumer = consumerIndex[id] else {
             return respond(.refused(.noConsumer(id)), context, into: &effects)
         }
@@ -64,7 +64,7 @@ extension QueueState {
         _ id: Name,
         opened: LogIndex,
         term: Term,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         defer { respond(.noted, context, into: &effects) }
@@ -77,7 +77,7 @@ extension QueueState {
     private mutating func end(
         _ consumer: Slot,
         _ end: ConsumerEnd,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> UInt64 {
         while consumers[consumer].firstWait != noSlot {
@@ -109,7 +109,7 @@ extension QueueState {
     mutating func resumeConsumer(
         _ id: Name,
         _ receipts: [Receipt],
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         guard let consumer = consumerIndex[id] else {

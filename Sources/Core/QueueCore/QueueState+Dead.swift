@@ -8,7 +8,7 @@ extension QueueState {
         _ id: UInt64,
         _ cause: DeadCause,
         _ reason: String,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         let record = record(id)
@@ -56,7 +56,7 @@ extension QueueState {
     /// Made if it is not there; nil when there is to be none, or there are too many queues.
     mutating func deadLetterQueue(
         of queue: Slot,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> Slot? {
         let settings = queues[queue].settings
@@ -85,7 +85,7 @@ extension QueueState {
     mutating func move(
         _ id: UInt64,
         to target: Slot,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> Bool {
         let record = record(id)
@@ -150,7 +150,7 @@ extension QueueState {
 
     // MARK: Redrive
 
-    mutating func startRedrive(_ redrive: Redrive, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func startRedrive(_ redrive: Redrive, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard let queue = queueIndex[redrive.queue] else {
             return respond(.refused(.noQueue(redrive.queue)), context, into: &effects)
         }
@@ -171,7 +171,7 @@ extension QueueState {
         respond(.redrive(moved: job.moved, left: job.left), context, into: &effects)
     }
 
-    mutating func cancelRedrive(_ name: Name, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func cancelRedrive(_ name: Name, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard let queue = queueIndex[name] else {
             return respond(.refused(.noQueue(name)), context, into: &effects)
         }
@@ -189,7 +189,7 @@ extension QueueState {
         _ queue: Slot,
         _ quota: Int,
         _ report: inout RedriveJob,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> Int {
         guard var job = queues[queue].redrive else { return 0 }
@@ -219,7 +219,7 @@ extension QueueState {
         _ dead: Slot,
         of queue: Slot,
         _ redrive: Redrive,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> Bool {
         let letter = deads[dead].letter

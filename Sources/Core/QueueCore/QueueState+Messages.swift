@@ -134,7 +134,7 @@ extension QueueState {
 
     // MARK: In flight
 
-    mutating func enterInFlight(_ id: UInt64, consumer: Slot, due: UInt64, _ context: QueueContext) {
+    mutating func enterInFlight(_ id: UInt64, consumer: Slot, due: UInt64, _ context: ApplyContext) {
         let position = position(id)
         store.table[position].state = .inFlight
         let queue = Slot(store.table[position].queue)

@@ -2,7 +2,7 @@
 import Primitives
 
 extension QueueState {
-    mutating func publish(_ publish: Publish, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func publish(_ publish: Publish, _ context: ApplyContext, into effects: inout QueueEffects) {
         if let refusal = store(publish, context, into: &effects) {
             dropBodies(publish, context, into: &effects)
             respond(.refused(refusal), context, into: &effects)
@@ -10,7 +10,7 @@ extension QueueState {
     }
 
     /// The bodies of a publish that was not stored are of no use from the start.
-    func dropBodies(_ publish: Publish, _ context: QueueContext, into effects: inout QueueEffects) {
+    func dropBodies(_ publish: Publish, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard !publish.messages.isEmpty else { return }
         effects.deadBodies.append(
             BodyRange(
@@ -28,7 +28,7 @@ extension QueueState {
     /// Nil when it was answered.
     private mutating func store(
         _ publish: Publish,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> QueueError? {
         if publish.guardedBy?.isStale ?? false { return .fenced }
@@ -64,7 +64,7 @@ extension QueueState {
     private mutating func admit(
         _ publish: Publish,
         _ queue: Slot,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> QueueError? {
         let ids = identify(publish, queue, context)
@@ -116,7 +116,7 @@ extension QueueState {
     }
 
     /// Producers and tenants are bounded too.
-    private mutating func admitNames(_ publish: Publish, _ queue: Slot, _ context: QueueContext) -> QueueError? {
+    private mutating func admitNames(_ publish: Publish, _ queue: Slot, _ context: ApplyContext) -> QueueError? {
         var strangers: [Name] = []
         for message in publish.messages where message.tenant.byteCount > 0 {
             guard queues[queue].tenantIndex[message.tenant] == nil, !strangers.contains(message.tenant) else {
@@ -143,7 +143,7 @@ extension QueueState {
     }
 
     /// The id of each message: its own, or that of the earlier one with the same application id.
-    private func identify(_ publish: Publish, _ queue: Slot, _ context: QueueContext) -> [Published] {
+    private func identify(_ publish: Publish, _ queue: Slot, _ context: ApplyContext) -> [Published] {
         let remembers = queues[queue].settings.dedupMilliseconds > 0
         var own = LookupTable<Name, MessageID>()
         var ids: [Published] = []
@@ -168,7 +168,7 @@ extension QueueState {
         _ message: PublishMessage,
         _ id: MessageID,
         _ queue: Slot,
-        _ context: QueueContext
+        _ context: ApplyContext
     ) {
         guard let tenant = makeTenant(message.tenant, in: queue) else {
             invariantFailure("a tenant that was admitted has no place")

@@ -5,7 +5,7 @@ extension QueueState {
     mutating func declare(
         _ name: Name,
         _ settings: QueueSettings,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         if let queue = queueIndex[name] {
@@ -29,7 +29,7 @@ extension QueueState {
     private mutating func configure(
         _ queue: Slot,
         _ settings: QueueSettings,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         queues[queue].settings = settings
@@ -49,7 +49,7 @@ extension QueueState {
     mutating func makeUndeclaredQueue(
         _ name: Name,
         lanes: UInt64 = 1,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> Slot? {
         var settings = QueueSettings()
@@ -62,7 +62,7 @@ extension QueueState {
     private mutating func makeQueue(
         _ name: Name,
         _ settings: QueueSettings,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> Slot? {
         guard queues.count < min(limits.queues, Int(UInt16.max)) else { return nil }
@@ -76,7 +76,7 @@ extension QueueState {
     mutating func update(
         _ name: Name,
         _ settings: QueueSettings,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         guard let queue = queueIndex[name] else {
@@ -96,7 +96,7 @@ extension QueueState {
         respond(.updated, context, into: &effects)
     }
 
-    mutating func delete(_ name: Name, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func delete(_ name: Name, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard let queue = queueIndex[name] else {
             return respond(.refused(.noQueue(name)), context, into: &effects)
         }
@@ -113,7 +113,7 @@ extension QueueState {
     }
 
     /// The name goes to a new record with the queue's settings and counts; the old one keeps only the messages.
-    mutating func purge(_ name: Name, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func purge(_ name: Name, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard let old = queueIndex[name] else {
             return respond(.refused(.noQueue(name)), context, into: &effects)
         }
@@ -208,7 +208,7 @@ extension QueueState {
         _ name: Name,
         _ side: QueueSide,
         _ isPaused: Bool,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         guard let queue = queueIndex[name] else {
@@ -226,7 +226,7 @@ extension QueueState {
     mutating func cancelMessage(
         _ name: Name,
         _ id: MessageID,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         guard let queue = queueIndex[name] else {

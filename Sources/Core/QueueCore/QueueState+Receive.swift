@@ -2,7 +2,7 @@
 import Primitives
 
 extension QueueState {
-    mutating func receive(_ receive: Receive, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func receive(_ receive: Receive, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard let queue = queueIndex[receive.queue] else {
             return respond(.refused(.noQueue(receive.queue)), context, into: &effects)
         }
@@ -60,7 +60,7 @@ extension QueueState {
     }
 
     /// Hands what can be delivered to the receives that wait, first come first served but for `nextWait`.
-    mutating func serve(_ queue: Slot, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func serve(_ queue: Slot, _ context: ApplyContext, into effects: inout QueueEffects) {
         while queues[queue].firstWait != noSlot, canServe(queue) {
             let slot = nextWait(queue)
             let wait = waits[slot]
@@ -90,7 +90,7 @@ extension QueueState {
     /// Delivers to a receive what there is for it.
     private mutating func take(
         _ wait: WaitRecord,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> [Delivery] {
         var deliveries: [Delivery] = []
@@ -146,7 +146,7 @@ extension QueueState {
         _ id: UInt64,
         _ consumer: Slot,
         _ leaseMilliseconds: UInt64,
-        _ context: QueueContext
+        _ context: ApplyContext
     ) -> Delivery {
         let extra = makeExtra(id)
         leaveReady(id, blocks: true)
@@ -225,7 +225,7 @@ extension QueueState {
         effects.responses.append((wait.request, response))
     }
 
-    mutating func cancelWait(_ request: RequestID, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func cancelWait(_ request: RequestID, _ context: ApplyContext, into effects: inout QueueEffects) {
         let slot = waitIndex[request]
         if let slot { endWait(slot, .refused(.cancelled), into: &effects) }
         respond(.waitCancelled(found: slot != nil), context, into: &effects)

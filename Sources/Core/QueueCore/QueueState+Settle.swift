@@ -2,7 +2,7 @@
 import Primitives
 
 extension QueueState {
-    mutating func settle(_ settle: Settle, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func settle(_ settle: Settle, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard let queue = queueIndex[settle.queue] else {
             return respond(.refused(.noQueue(settle.queue)), context, into: &effects)
         }
@@ -26,7 +26,7 @@ extension QueueState {
     }
 
     /// Whether the delivery that this receipt was given for is under way.
-    func judge(_ receipt: Receipt, _ context: QueueContext) -> SettleOutcome {
+    func judge(_ receipt: Receipt, _ context: ApplyContext) -> SettleOutcome {
         guard receipt.shard == shard else { return .foreign }
         guard receipt.message.entry < context.index, receipt.delivery > 0 else { return .forged }
         guard let position = store.table.find(receipt.message.rawValue) else { return .gone }
@@ -51,7 +51,7 @@ extension QueueState {
     private mutating func carryOut(
         _ settlement: Settlement,
         _ id: UInt64,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         let record = record(id)
@@ -95,7 +95,7 @@ extension QueueState {
         _ cause: ReturnCause,
         delay: UInt64 = 0,
         reason: String = "",
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         let record = record(id)

@@ -4,7 +4,7 @@ import Primitives
 extension QueueState {
     /// Carries out what the stamp has made due, a bounded share of each queue in turn. What is left stays due, so the
     /// leader proposes another tick; commands of other queues come in between.
-    mutating func tick(_ term: Term, _ context: QueueContext, into effects: inout QueueEffects) {
+    mutating func tick(_ term: Term, _ context: ApplyContext, into effects: inout QueueEffects) {
         defer {
             effects.timers.append(.ticked)
             respond(.noted, context, into: &effects)
@@ -27,7 +27,7 @@ extension QueueState {
     private mutating func work(
         _ queue: Slot,
         _ quota: Int,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) -> Int {
         mark(queue)
@@ -53,7 +53,7 @@ extension QueueState {
     }
 
     /// A delayed message is due, or its lifetime ran out first.
-    private mutating func wake(_ node: DeadlineHeap.Node, _ context: QueueContext, into effects: inout QueueEffects) {
+    private mutating func wake(_ node: DeadlineHeap.Node, _ context: ApplyContext, into effects: inout QueueEffects) {
         let expires = store.extras[node.slot].expires
         if expires > 0, expires <= context.stamp { return expire(node.order, into: &effects) }
         leaveDelayed(node.order)
@@ -64,7 +64,7 @@ extension QueueState {
     }
 
     /// When a tick has something to do in the queue; nil when it has not.
-    private func due(of queue: Slot, _ context: QueueContext) -> UInt64? {
+    private func due(of queue: Slot, _ context: ApplyContext) -> UInt64? {
         if queues[queue].isDoomed { return context.stamp }
         var due = UInt64.max
         if let lease = queues[queue].leases.first { due = min(due, max(lease.due, leaseFloor)) }
@@ -82,7 +82,7 @@ extension QueueState {
 
     /// Puts the queue's place among those that are due right. A queue that is due already keeps its place, so that a
     /// busy one does not put itself off; one that has had its turn goes behind the others.
-    mutating func updateDue(_ queue: Slot, _ context: QueueContext, takesTurn: Bool) {
+    mutating func updateDue(_ queue: Slot, _ context: ApplyContext, takesTurn: Bool) {
         let stands = queues[queue].heapPlace >= 0
         guard let due = due(of: queue, context) else {
             if stands { dueQueues.remove(at: queues[queue].heapPlace, &queues) }

@@ -90,7 +90,7 @@ package struct QueueState: Sendable {
     /// Carries out one command of the log. Total: whatever the command says, it changes the state lawfully or not at
     /// all, and answers `context.request` exactly once: now, or when the wait that it began ends. Commands of
     /// `RequestID.internal` get no answer.
-    package mutating func apply(_ command: QueueCommand, _ context: QueueContext, into effects: inout QueueEffects) {
+    package mutating func apply(_ command: QueueCommand, _ context: ApplyContext, into effects: inout QueueEffects) {
         var context = context
         context.stamp = max(stamp, min(context.stamp, QueueLimits.stamp))
         stamp = context.stamp
@@ -121,7 +121,7 @@ package struct QueueState: Sendable {
         digest = StableHash.combine(digest, UInt64(store.table.count) ^ totals.delivered << 32)
     }
 
-    private mutating func beginCommand(_ context: QueueContext) {
+    private mutating func beginCommand(_ context: ApplyContext) {
         budget = limits.deliveriesPerCommand
         guard context.term > term else { return }
         // Before the first command of all there was nobody to protect.
@@ -131,7 +131,7 @@ package struct QueueState: Sendable {
 
     private mutating func carryOut(
         _ command: QueueCommand,
-        _ context: QueueContext,
+        _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         switch command {
@@ -157,7 +157,7 @@ package struct QueueState: Sendable {
         }
     }
 
-    func respond(_ response: QueueResponse, _ context: QueueContext, into effects: inout QueueEffects) {
+    func respond(_ response: QueueResponse, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard context.request != .internal else { return }
         effects.responses.append((context.request, response))
     }
@@ -169,7 +169,7 @@ package struct QueueState: Sendable {
         dirty.append(queue)
     }
 
-    private mutating func settleDirty(_ context: QueueContext, into effects: inout QueueEffects) {
+    private mutating func settleDirty(_ context: ApplyContext, into effects: inout QueueEffects) {
         var next = 0
         // Serving one may change another: a consumer whose credit is used up leaves its other wait queues.
         while next < dirty.count {

@@ -163,7 +163,8 @@ extension Replica {
                 emitHome(now, &effects)
             }
         // In the order in which they came: a lease that is asked for before is not granted after.
-        case .lease, .leave, .count, .scan, .stored: read(.inquiry(inquiry, id, from: from), .readIndex, now, &effects)
+        case .lease, .leave, .count, .scan, .stored:
+            read(.request(.cache(inquiry), id, from: from), .readIndex, now, &effects)
         }
     }
 

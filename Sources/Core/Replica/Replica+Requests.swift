@@ -7,13 +7,9 @@ import RaftCore
 
 /// A request that waits until leadership is confirmed for it.
 enum PendingRead: Sendable {
-    case query(LockQuery, RequestID, from: NodeID)
-    case renew(SessionID, RequestID, from: NodeID)
-    case queueQuery(QueueQuery, RequestID, from: NodeID)
-    case renewConsumer(Name, RequestID, from: NodeID)
+    case request(Request, RequestID, from: NodeID)
     /// The deadlock detector's question whether these waits still stand.
     case confirmWaits(UInt64, [RequestID], from: NodeID)
-    case inquiry(CacheInquiry, RequestID, from: NodeID)
     /// The home's own: whether this replica still leads, for the member that the node is.
     case confirmHome(HomeTicket)
 }
@@ -114,11 +110,9 @@ extension Replica {
         _ effects: inout ReplicaEffects
     ) {
         switch routed.request {
-        case .query(let query, let mode): read(.query(query, routed.id, from: from), mode, now, &effects)
-        case .renew(let session): read(.renew(session, routed.id, from: from), .readIndex, now, &effects)
-        case .queueQuery(let query, let mode): read(.queueQuery(query, routed.id, from: from), mode, now, &effects)
-        case .renewConsumer(let consumer):
-            read(.renewConsumer(consumer, routed.id, from: from), .readIndex, now, &effects)
+        case .query(_, let mode), .queueQuery(_, let mode):
+            read(.request(routed.request, routed.id, from: from), mode, now, &effects)
+        case .renew, .renewConsumer: read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
         case .cache(let inquiry): inquire(inquiry, routed.id, from: from, now, &effects)
         case .command, .queue: break
         }
@@ -181,9 +175,7 @@ extension Replica {
         switch result {
         case .lost(let id):
             switch reads.removeValue(forKey: id) {
-            case .query(_, let request, let from), .renew(_, let request, let from),
-                .queueQuery(_, let request, let from), .renewConsumer(_, let request, let from),
-                .inquiry(_, let request, let from):
+            case .request(_, let request, let from):
                 reply(.notLeader(hint: raft.leader), request, to: from, &effects)
             case .confirmHome: isConfirmingHome = false
             case .confirmWaits, nil: break
@@ -199,19 +191,20 @@ extension Replica {
 
     private mutating func answer(_ read: PendingRead, _ now: Instant, _ effects: inout ReplicaEffects) {
         switch read {
-        case .query(let query, let id, let from):
+        case .request(.query(let query, _), let id, let from):
             let response = withRemainingTime(state.locks.query(query, stamp: stampBase.stamp(at: now)), now)
             reply(.answer(.lock(response)), id, to: from, &effects)
-        case .renew(let session, let id, let from): renew(session, id, from: from, now, &effects)
-        case .queueQuery(let query, let id, let from):
+        case .request(.renew(let session), let id, let from): renew(session, id, from: from, now, &effects)
+        case .request(.queueQuery(let query, _), let id, let from):
             var response = state.queues.query(query, stamp: stampBase.stamp(at: now))
             if case .consumer(.some(var view)) = response {
                 view.remainingMilliseconds = queueTimekeeper.remaining(view.id, now: now)?.milliseconds
                 response = .consumer(view)
             }
             reply(.queue(response), id, to: from, &effects)
-        case .renewConsumer(let consumer, let id, let from): renew(consumer, id, from: from, now, &effects)
-        case .inquiry(let inquiry, let id, let from): answer(inquiry, id, from: from, now, &effects)
+        case .request(.renewConsumer(let consumer), let id, let from): renew(consumer, id, from: from, now, &effects)
+        case .request(.cache(let inquiry), let id, let from): answer(inquiry, id, from: from, now, &effects)
+        case .request(.command, _, _), .request(.queue, _, _): invariantFailure("a change was taken for a read")
         case .confirmHome(let ticket): homeIsConfirmed(ticket, now, &effects)
         case .confirmWaits(let query, let requests, let from):
             // Whole and ahead of the answer, also to the asker itself: an earlier report may be lost, or be on its way

@@ -85,16 +85,15 @@ package struct ShardState: Sendable {
             }
         }
         if envelope.command.mayWait { requests.noteWaiting(id) }
+        let context = ApplyContext(index: entry.index, term: entry.term, stamp: stamp, request: id)
         switch envelope.command {
         case .lock(let command):
-            let context = ApplyContext(index: entry.index, term: entry.term, stamp: stamp, request: id)
             let first = effects.locks.responses.count
             locks.apply(command, context, into: &effects.locks)
             for (request, response) in effects.locks.responses[first...] {
                 finish(request, .lock(response), into: &effects)
             }
         case .queue(let command):
-            let context = QueueContext(index: entry.index, term: entry.term, stamp: stamp, request: id)
             let first = effects.queues.responses.count
             queues.apply(command, context, into: &effects.queues)
             for (request, response) in effects.queues.responses[first...] {
