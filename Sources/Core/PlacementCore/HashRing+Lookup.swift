@@ -56,12 +56,7 @@ extension HashRing {
     /// The first point at or after `position`, or the first of all. The ring must not be empty.
     func pointIndex(at position: UInt64) -> Int {
         points.withUnsafeBufferPointer { points in
-            var low = 0
-            var high = points.count
-            while low < high {
-                let middle = (low &+ high) >> 1
-                if points[middle].position < position { low = middle &+ 1 } else { high = middle }
-            }
+            let low = partitionPoint(to: points.count) { points[$0].position < position }
             return low == points.count ? 0 : low
         }
     }

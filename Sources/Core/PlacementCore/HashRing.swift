@@ -156,13 +156,7 @@ package struct HashRing: Sendable, Equatable {
     // MARK: Checks
 
     private func insertionIndex(of name: Name) -> Int {
-        var low = 0
-        var high = members.count
-        while low < high {
-            let middle = (low + high) / 2
-            if members[middle].name < name { low = middle + 1 } else { high = middle }
-        }
-        return low
+        partitionPoint(to: members.count) { members[$0].name < name }
     }
 
     private func index(of name: Name) throws(PlacementError) -> Int {

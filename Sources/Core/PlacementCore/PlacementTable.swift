@@ -72,12 +72,7 @@ package struct PlacementTable: Sendable, Equatable {
 
     /// Position in `members`.
     func position(of node: NodeID) -> Int? {
-        var low = 0
-        var high = index.count
-        while low < high {
-            let middle = (low + high) / 2
-            if index[middle].id < node { low = middle + 1 } else { high = middle }
-        }
+        let low = partitionPoint(to: index.count) { index[$0].id < node }
         return low < index.count && index[low].id == node ? index[low].member : nil
     }
 }

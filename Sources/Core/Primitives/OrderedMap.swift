@@ -31,16 +31,12 @@ package struct OrderedMap<Key: Comparable, Value> {
     package func position(of key: Key) -> Int { index(of: key) - head }
 
     private func index(of key: Key) -> Int {
-        var low = head
-        var high = entries.count
+        let low = head
+        let high = entries.count
         // What comes last or has waited longest is asked for most.
         guard low < high, entries[low].key < key else { return low }
         if entries[high - 1].key < key { return high }
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].key < key { low = middle + 1 } else { high = middle }
-        }
-        return low
+        return partitionPoint(from: low, to: high) { entries[$0].key < key }
     }
 
     private func find(_ key: Key) -> Int? {
@@ -71,11 +67,6 @@ package struct OrderedMap<Key: Comparable, Value> {
     package mutating func modify<Result>(_ key: Key, _ body: (inout Value) -> Result) -> Result? {
         guard let index = find(key) else { return nil }
         return body(&entries[index].value!)
-    }
-
-    /// Changes every value in place, in key order.
-    package mutating func modifyEach(_ body: (Key, inout Value) -> Void) {
-        for index in head..<entries.count { body(entries[index].key, &entries[index].value!) }
     }
 
     @discardableResult

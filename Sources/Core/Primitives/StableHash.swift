@@ -42,3 +42,9 @@ package enum StableHash {
         return combine(mix(hash ^ tail), UInt64(truncatingIfNeeded: bytes.count))
     }
 }
+
+extension StableHash {
+    /// A name's place on the 64-bit circle: FNV-1a of its UTF-8 bytes, spread by SplitMix64's finaliser. FNV-1a alone
+    /// leaves names that differ in their last byte close together.
+    package static func point(of name: Name) -> UInt64 { mix(fnv1a(name.text.utf8)) }
+}

@@ -24,7 +24,7 @@ package struct LaneMap: Sendable, Equatable {
     package var names: [Name] { (0..<lanes).map { name(of: $0) } }
 
     package func lane(forKey key: Name) -> Int {
-        JumpHash.bucket(for: StableHash.mix(StableHash.fnv1a(key.text.utf8)), count: lanes)
+        JumpHash.bucket(for: StableHash.point(of: key), count: lanes)
     }
 
     /// The lane of a message without a key: `turn` is the publisher's own running number.

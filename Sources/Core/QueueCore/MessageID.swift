@@ -89,7 +89,7 @@ package struct Receipt: Hashable, Sendable, CustomStringConvertible {
 
     /// The tag of a lane's name: a receipt shown to another queue is known by it.
     package static func tag(of lane: Name) -> UInt32 {
-        UInt32(truncatingIfNeeded: StableHash.mix(StableHash.fnv1a(lane.text.utf8)))
+        UInt32(truncatingIfNeeded: StableHash.point(of: lane))
     }
 
     private static let textBytes = 40

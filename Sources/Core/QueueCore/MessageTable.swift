@@ -99,12 +99,7 @@ struct MessageTable: Sendable {
 
     private static func lowerBound(_ id: UInt64, _ records: [MessageRecord]) -> Int {
         records.withUnsafeBufferPointer { records in
-            var low = 0
-            var high = records.count
-            while low < high {
-                let middle = (low + high) / 2
-                if records[middle].id < id { low = middle + 1 } else { high = middle }
-            }
+            let low = partitionPoint(to: records.count) { records[$0].id < id }
             return low
         }
     }
@@ -121,13 +116,7 @@ struct MessageTable: Sendable {
         return chunks.withUnsafeBufferPointer { chunks in
             // New messages are asked for most.
             if let base = chunks.baseAddress, base[chunks.count - 1].first <= id { return chunks.count - 1 }
-            var low = 0
-            var high = chunks.count
-            while low < high {
-                let middle = (low + high) / 2
-                if chunks[middle].first <= id { low = middle + 1 } else { high = middle }
-            }
-            return low - 1
+            return partitionPoint(to: chunks.count) { chunks[$0].first <= id } - 1
         }
     }
 
@@ -309,14 +298,14 @@ extension MessageTable {
         }
     }
 
-    /// Bytes reserved for records, and how many of them are in blocks.
-    var reservedBytes: (all: Int, inBlocks: Int) {
+    /// Bytes reserved for records.
+    var reservedBytes: Int {
         let blocks = chunks.reduce(0) { $0 + ($1.packed?.count ?? 0) }
         let objects = chunks.reduce(0) { objects, chunk in
             objects + ((chunk.packed == nil ? 0 : 1) + (chunk.records.capacity == 0 ? 0 : 1)) * Self.objectBytes
         }
         let records = chunks.reduce(0) { $0 + $1.records.capacity * MemoryLayout<MessageRecord>.stride }
-        return (blocks + objects + records + chunks.capacity * MemoryLayout<Chunk>.stride, blocks)
+        return blocks + objects + records + chunks.capacity * MemoryLayout<Chunk>.stride
     }
 
     /// About what the header of an array or block takes on the heap.

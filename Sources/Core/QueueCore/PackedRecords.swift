@@ -72,13 +72,7 @@ struct PackedRecords {
 
     /// The place of the first id that is not below this one; `count` when there is none.
     func lowerBound(_ id: UInt64) -> Int {
-        var low = 0
-        var high = count
-        while low < high {
-            let middle = (low + high) / 2
-            if self.id(at: middle) < id { low = middle + 1 } else { high = middle }
-        }
-        return low
+        partitionPoint(to: count) { self.id(at: $0) < id }
     }
 
     func record(at index: Int) -> MessageRecord { fields.record(at: index) }

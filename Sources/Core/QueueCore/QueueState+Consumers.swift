@@ -146,12 +146,7 @@ extension QueueState {
     }
 
     private static func contains(_ sorted: [UInt64], _ id: UInt64) -> Bool {
-        var low = 0
-        var high = sorted.count
-        while low < high {
-            let middle = (low + high) / 2
-            if sorted[middle] < id { low = middle + 1 } else { high = middle }
-        }
+        let low = partitionPoint(to: sorted.count) { sorted[$0] < id }
         return low < sorted.count && sorted[low] == id
     }
 }

@@ -396,20 +396,10 @@ extension QueueState {
     }
 
     /// Bytes reserved for records and ready lists: what a plain queued message costs. Time proportional to the chunks.
-    package var indexBytes: Int { reservedBytes.all }
-
-    /// What of them is in blocks, which may live outside the heap.
-    package var indexBlockBytes: Int { reservedBytes.inBlocks }
-
-    private var reservedBytes: (all: Int, inBlocks: Int) {
+    package var indexBytes: Int {
         var bytes = store.table.reservedBytes
         for queue in 0..<queues.end where queues.contains(queue) {
-            for tenant in queues[queue].tenants {
-                for list in tenant.lists {
-                    let more = list.reservedBytes
-                    bytes = (bytes.all + more.all, bytes.inBlocks + more.inBlocks)
-                }
-            }
+            for list in queues[queue].tenants.flatMap(\.lists) { bytes += list.reservedBytes }
         }
         return bytes
     }

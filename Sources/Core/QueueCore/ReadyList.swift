@@ -114,12 +114,12 @@ struct ReadyList: Sendable {
         return result
     }
 
-    /// Bytes reserved, and how many of them are in blocks.
-    var reservedBytes: (all: Int, inBlocks: Int) {
+    /// Bytes reserved.
+    var reservedBytes: Int {
         let blocks = stretches.reduce(0) { $0 + ($1.bits?.count ?? 0) }
         let objects = stretches.reduce(0) { $0 + ($1.bits == nil ? 0 : MessageTable.objectBytes) }
         let arrays = (heap.capacity + tail.capacity) * 8 + stretches.capacity * MemoryLayout<Stretch>.stride
-        return (blocks + objects + arrays, blocks)
+        return blocks + objects + arrays
     }
 
     private func stored(at place: Int, of stretch: Int) -> UInt64 {

@@ -67,11 +67,6 @@ package enum PersistOperation: Sendable, Equatable {
 package struct Envelope: Sendable, Equatable {
     package var to: NodeID
     package var message: RaftMessage
-
-    package init(to: NodeID, message: RaftMessage) {
-        self.to = to
-        self.message = message
-    }
 }
 
 package enum Role: UInt8, Sendable {
@@ -110,23 +105,11 @@ package struct SnapshotRead: Sendable, Equatable {
     package var snapshot: SnapshotMetadata
     package var offset: UInt64
     package var limit: Int
-
-    package init(to: NodeID, snapshot: SnapshotMetadata, offset: UInt64, limit: Int) {
-        self.to = to
-        self.snapshot = snapshot
-        self.offset = offset
-        self.limit = limit
-    }
 }
 
 package struct SnapshotStore: Sendable, Equatable {
     package var from: NodeID
     package var chunk: SnapshotChunk
-
-    package init(from: NodeID, chunk: SnapshotChunk) {
-        self.from = from
-        self.chunk = chunk
-    }
 }
 
 /// What a step asks of its caller. The order of the fields is the order of the duties: `persist` may be delayed and

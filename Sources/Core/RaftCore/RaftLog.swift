@@ -64,12 +64,7 @@ struct RaftLog: Sendable {
     /// so this is a binary search.
     func lastIndex(notAbove bound: LogIndex, term: Term) -> LogIndex {
         guard bound > baseIndex else { return baseIndex }
-        var low = 0
-        var high = bound < lastIndex ? offset(bound) + 1 : entries.count
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].term <= term { low = middle + 1 } else { high = middle }
-        }
+        let low = partitionPoint(to: bound < lastIndex ? offset(bound) + 1 : entries.count) { entries[$0].term <= term }
         return baseIndex + UInt64(low)
     }
 

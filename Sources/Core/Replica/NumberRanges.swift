@@ -14,13 +14,7 @@ struct NumberRanges: Sendable, Equatable {
 
     /// The position of the first range that does not end before `number`.
     private func position(of number: UInt64) -> Int {
-        var low = 0
-        var high = spans.count
-        while low < high {
-            let middle = (low + high) / 2
-            if spans[middle].last < number { low = middle + 1 } else { high = middle }
-        }
-        return low
+        partitionPoint(to: spans.count) { spans[$0].last < number }
     }
 
     func contains(_ number: UInt64) -> Bool {

@@ -60,13 +60,7 @@ package struct RequestTable: Sendable {
 
     /// Of the first origin whose id is not below this one.
     private func position(of origin: UInt64) -> Int {
-        var low = 0
-        var high = origins.count
-        while low < high {
-            let middle = (low + high) / 2
-            if origins[middle].id < origin { low = middle + 1 } else { high = middle }
-        }
-        return low
+        partitionPoint(to: origins.count) { origins[$0].id < origin }
     }
 
     private func find(_ origin: UInt64) -> Int? {

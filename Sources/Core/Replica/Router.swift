@@ -130,9 +130,10 @@ package struct Router: Sendable {
 
     package func shard(for namespace: Name) -> ShardID { Self.shard(for: namespace, count: shards.count) }
 
-    /// The shard of a namespace: FNV-1a of its name, spread by SplitMix64's finaliser, modulo the shard count.
+    /// A name's shard is its hash modulo the shard count, which is fixed at bootstrap. Data on disk depends on this, so
+    /// it must never change.
     package static func shard(for namespace: Name, count: Int) -> ShardID {
-        ShardID(UInt16(truncatingIfNeeded: StableHash.mix(StableHash.fnv1a(namespace.text.utf8)) % UInt64(count)))
+        ShardID(UInt16(truncatingIfNeeded: StableHash.point(of: namespace) % UInt64(count)))
     }
 
     package func leader(of shard: ShardID) -> NodeID? {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Primitives
 
 /// All buckets, in pages: what is copied when a copy of the store lives and one of them changes is a list of pages, a
 /// page and the bucket, so that no write waits for long.
@@ -93,11 +94,7 @@ struct CacheBucket: Sendable {
                 step *= 2
             }
         }
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].hash < hash { low = middle + 1 } else { high = middle }
-        }
-        return low
+        return partitionPoint(from: low, to: high) { entries[$0].hash < hash }
     }
 
     /// Changes an entry where it stands. - Returns: its figures before and after.

@@ -99,8 +99,6 @@ struct ReplicaShadow {
     /// How much of the current effects has been looked at.
     var persistSeen = 0
     var repliesSeen = 0
-    /// Last index when this replica became leader of `term`.
-    var leaderFrom = LogIndex.zero
 }
 
 extension Entry {

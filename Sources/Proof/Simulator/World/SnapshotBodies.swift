@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Primitives
 
 /// The messages beside a snapshot's state, ascending by id.
 struct SnapshotBodies: Equatable {
@@ -11,12 +12,7 @@ struct SnapshotBodies: Equatable {
     }
 
     func find(_ id: UInt64) -> [UInt8]? {
-        var low = 0
-        var high = ids.count
-        while low < high {
-            let middle = (low + high) / 2
-            if ids[middle] < id { low = middle + 1 } else { high = middle }
-        }
+        let low = partitionPoint(to: ids.count) { ids[$0] < id }
         return low < ids.count && ids[low] == id ? bodies[low] : nil
     }
 }
