@@ -64,7 +64,7 @@ struct RequestorTests {
     @Test("writes that wait for the home are bounded in bytes; one is always let in, and room comes back")
     func waitingBytes() {
         let pair = LinePair { $0.maxCallBytes = 10 }
-        let refusal = CacheCallResult.failed(.busy(reason: "too many bytes wait for the shard's home"))
+        let refusal = CacheCallResult.failed(.busy(reason: "too many bytes are waiting for the shard's home"))
         pair.untaken = [nil]
         #expect(pair.set("a", "longer than the limit", .replicated) == nil)
         #expect(pair.set("b", "1", .replicated) == refusal)

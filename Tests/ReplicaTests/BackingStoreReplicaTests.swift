@@ -118,7 +118,7 @@ struct BackingStoreReplicaTests {
                     BackingStoreShard.key,
                     number: 1,
                     isWrite: false,
-                    .backingStoreDown(reason: "the memory does not answer")
+                    .backingStoreDown(reason: "the backing store does not answer")
                 )
             ]
         )

@@ -20,7 +20,7 @@ extension LockState {
                 ?? check(text: reason, "reason", limit: LockLimits.reasonBytes)
         case .abortWait(_, let cycle):
             cycle.count <= LockLimits.reportedCycle
-                ? nil : .invalid("a cycle has at most \(LockLimits.reportedCycle) edges")
+                ? nil : .invalid("a cycle may have at most \(LockLimits.reportedCycle) edges")
         case .cancel, .expireSession, .timeoutWait, .endLockDelay: nil
         }
     }
@@ -29,10 +29,10 @@ extension LockState {
         if let refusal = check(open.id) { return refusal }
         let ttl = LockLimits.ttlMilliseconds
         guard ttl.contains(open.ttlMilliseconds) else {
-            return .invalid("TTL must be \(ttl.lowerBound) to \(ttl.upperBound) milliseconds")
+            return .invalid("the TTL must be \(ttl.lowerBound) to \(ttl.upperBound) milliseconds")
         }
         guard open.lockDelayMilliseconds <= LockLimits.lockDelayMilliseconds else {
-            return .invalid("lock-delay must be at most \(LockLimits.lockDelayMilliseconds) milliseconds")
+            return .invalid("the lock-delay must be at most \(LockLimits.lockDelayMilliseconds) milliseconds")
         }
         return check(text: open.label, "label", limit: LockLimits.labelBytes)
             ?? check(text: open.owner, "owner", limit: LockLimits.ownerBytes)
@@ -43,25 +43,27 @@ extension LockState {
             return refusal
         }
         guard !acquire.items.isEmpty, acquire.items.count <= LockLimits.items else {
-            return .invalid("an acquire names 1 to \(LockLimits.items) objects")
+            return .invalid("an acquire must name 1 to \(LockLimits.items) objects")
         }
         guard acquire.kind == .lock || acquire.items.count == 1 else {
-            return .invalid("only locks can be acquired several at once")
+            return .invalid("only locks can be acquired together in one request")
         }
         guard acquire.value.count <= LockLimits.valueBytes else {
-            return .invalid("value is longer than \(LockLimits.valueBytes) bytes")
+            return .invalid("the value is longer than \(LockLimits.valueBytes) bytes")
         }
         for (position, item) in acquire.items.enumerated() {
             if let refusal = check(name: item.name) { return refusal }
             for other in acquire.items[..<position] where other.name == item.name {
-                return .invalid("a name stands twice in one acquire")
+                return .invalid("an acquire must not name the same lock twice")
             }
         }
         guard acquire.kind == .semaphore else { return nil }
         guard acquire.limit >= 1, acquire.limit <= LockLimits.semaphoreLimit else {
             return .invalid("a semaphore's limit must be 1 to \(LockLimits.semaphoreLimit)")
         }
-        guard acquire.permits <= acquire.limit else { return .invalid("more permits wanted than the limit") }
+        guard acquire.permits <= acquire.limit else {
+            return .invalid("the request asks for more permits than the limit allows")
+        }
         return check(permits: acquire.permits)
     }
 
@@ -72,7 +74,7 @@ extension LockState {
 
     private func check(_ wait: Wait) -> Refusal? {
         guard case .milliseconds(let count) = wait, count > LockLimits.waitMilliseconds else { return nil }
-        return .invalid("a wait is at most \(LockLimits.waitMilliseconds) milliseconds")
+        return .invalid("a wait may be at most \(LockLimits.waitMilliseconds) milliseconds")
     }
 
     private func check(sequence: UInt64?) -> Refusal? {
@@ -81,29 +83,29 @@ extension LockState {
 
     private func check(name: Name) -> Refusal? {
         (1...LockLimits.nameBytes).contains(name.byteCount)
-            ? nil : .invalid("a name has 1 to \(LockLimits.nameBytes) bytes")
+            ? nil : .invalid("a name must have 1 to \(LockLimits.nameBytes) bytes")
     }
 
     private func check(namespace: Name) -> Refusal? {
         guard (1...LockLimits.namespaceBytes).contains(namespace.byteCount) else {
-            return .invalid("a namespace has 1 to \(LockLimits.namespaceBytes) bytes")
+            return .invalid("a namespace must have 1 to \(LockLimits.namespaceBytes) bytes")
         }
-        return namespace.text.utf8.contains(UInt8(ascii: "/")) ? .invalid("a namespace contains no slash") : nil
+        return namespace.text.utf8.contains(UInt8(ascii: "/")) ? .invalid("a namespace must not contain a slash") : nil
     }
 
     private func check(_ session: SessionID) -> Refusal? {
         guard (1...LockLimits.nameBytes).contains(session.name.byteCount) else {
-            return .invalid("a session id has 1 to \(LockLimits.nameBytes) bytes")
+            return .invalid("a session id must have 1 to \(LockLimits.nameBytes) bytes")
         }
         guard let slash = session.name.text.utf8.firstIndex(of: UInt8(ascii: "/")) else { return nil }
         let prefix = session.name.text.utf8[..<slash].count
         guard (1...LockLimits.namespaceBytes).contains(prefix) else {
-            return .invalid("a session id's namespace has 1 to \(LockLimits.namespaceBytes) bytes")
+            return .invalid("a session id's namespace must have 1 to \(LockLimits.namespaceBytes) bytes")
         }
-        return prefix + 1 < session.name.byteCount ? nil : .invalid("a session id does not end with its first slash")
+        return prefix + 1 < session.name.byteCount ? nil : .invalid("a session id must not end with its first slash")
     }
 
     private func check(text: String, _ what: String, limit: Int) -> Refusal? {
-        text.utf8.count <= limit ? nil : .invalid("\(what) is longer than \(limit) bytes")
+        text.utf8.count <= limit ? nil : .invalid("the \(what) is longer than \(limit) bytes")
     }
 }

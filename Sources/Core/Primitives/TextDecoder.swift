@@ -100,5 +100,5 @@ package struct TextDecoder: Sendable {
 package struct BrokenText: Error, Equatable, CustomStringConvertible {
     package let bits: Int
 
-    package var description: String { "it begins as UTF-\(bits) and does not go on so" }
+    package var description: String { "it begins as UTF-\(bits) but continues in another encoding" }
 }

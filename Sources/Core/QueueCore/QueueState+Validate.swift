@@ -30,7 +30,7 @@ extension QueueState {
         guard (1...QueueLimits.nameBytes).contains(name.byteCount) else {
             return .invalid("a queue's name has 1 to \(QueueLimits.nameBytes) bytes")
         }
-        return LaneMap.parse(name) == nil ? .invalid("what follows # in a queue's name is its lane") : nil
+        return LaneMap.parse(name) == nil ? .invalid("only a lane number may follow # in a queue's name") : nil
     }
 
     private func check(_ settings: QueueSettings) -> QueueError? {
@@ -73,15 +73,15 @@ extension QueueState {
     }
 
     private func check(delay milliseconds: Int64) -> QueueError? {
-        guard milliseconds >= 0 else { return .invalid("a delay is not negative") }
+        guard milliseconds >= 0 else { return .invalid("a delay must not be negative") }
         return UInt64(milliseconds) <= QueueLimits.delayMilliseconds
-            ? nil : .invalid("a delay is at most \(QueueLimits.delayMilliseconds) milliseconds")
+            ? nil : .invalid("a delay may be at most \(QueueLimits.delayMilliseconds) milliseconds")
     }
 
     private func check(_ publish: Publish, by rules: RuleSet) -> QueueError? {
         if let refusal = check(publish.queue) { return refusal }
         guard (1...MessageID.perEntry).contains(publish.messages.count) else {
-            return .invalid("a publish has 1 to \(MessageID.perEntry) messages")
+            return .invalid("a publish must have 1 to \(MessageID.perEntry) messages")
         }
         var bytes = 0
         for message in publish.messages {
@@ -91,14 +91,14 @@ extension QueueState {
         guard bytes <= limits.publishBytes else { return .tooLarge(limit: UInt64(limits.publishBytes)) }
         if let key = publish.producer {
             guard (1...QueueLimits.dedupBytes).contains(key.producer.byteCount) else {
-                return .invalid("a producer's id has 1 to \(QueueLimits.dedupBytes) bytes")
+                return .invalid("a producer's id must have 1 to \(QueueLimits.dedupBytes) bytes")
             }
             guard key.sequence > 0 else { return .invalid("sequence numbers start at 1") }
         }
         if let lock = publish.guardedBy {
             guard (1...QueueLimits.nameBytes).contains(lock.name.byteCount),
                 (1...QueueLimits.nameBytes).contains(lock.namespace.byteCount)
-            else { return .invalid("a lock's name has 1 to \(QueueLimits.nameBytes) bytes") }
+            else { return .invalid("a lock's name must have 1 to \(QueueLimits.nameBytes) bytes") }
         }
         return nil
     }
@@ -107,23 +107,23 @@ extension QueueState {
         guard !message.body.isEmpty || rules > .first else { return .emptyBody }
         guard message.body.count <= limits.bodyBytes else { return .tooLarge(limit: UInt64(limits.bodyBytes)) }
         guard message.headers.count <= QueueLimits.headers else {
-            return .invalid("a message has at most \(QueueLimits.headers) headers")
+            return .invalid("a message may have at most \(QueueLimits.headers) headers")
         }
         let headers = message.headers.reduce(0) { $0 + $1.name.utf8.count + $1.value.count }
         guard headers <= QueueLimits.headerBytes, message.headers.allSatisfy({ !$0.name.isEmpty }) else {
-            return .invalid("headers have names, and at most \(QueueLimits.headerBytes) bytes together")
+            return .invalid("headers must have names and may have at most \(QueueLimits.headerBytes) bytes together")
         }
         guard message.key.byteCount <= QueueLimits.keyBytes else {
-            return .invalid("an ordering key has at most \(QueueLimits.keyBytes) bytes")
+            return .invalid("an ordering key may have at most \(QueueLimits.keyBytes) bytes")
         }
         guard message.tenant.byteCount <= QueueLimits.tenantBytes else {
-            return .invalid("a tenant has at most \(QueueLimits.tenantBytes) bytes")
+            return .invalid("a tenant may have at most \(QueueLimits.tenantBytes) bytes")
         }
         guard message.dedup.byteCount <= QueueLimits.dedupBytes else {
-            return .invalid("a dedup id has at most \(QueueLimits.dedupBytes) bytes")
+            return .invalid("a dedup id may have at most \(QueueLimits.dedupBytes) bytes")
         }
         guard Int(message.priority) < QueueLimits.priorities else {
-            return .invalid("a priority is 0 to \(QueueLimits.priorities - 1)")
+            return .invalid("a priority must be 0 to \(QueueLimits.priorities - 1)")
         }
         if case .after(let milliseconds) = message.schedule, let refusal = check(delay: milliseconds) { return refusal }
         return check(ttl: message.ttlMilliseconds)
@@ -133,17 +133,17 @@ extension QueueState {
         if let refusal = check(receive.queue) { return refusal }
         if receive.consumer.byteCount > 0, let refusal = check(consumer: receive.consumer) { return refusal }
         guard (1...QueueLimits.receiveCount).contains(receive.count) else {
-            return .invalid("a receive asks for 1 to \(QueueLimits.receiveCount) messages")
+            return .invalid("a receive must ask for 1 to \(QueueLimits.receiveCount) messages")
         }
         guard receive.waitMilliseconds <= QueueLimits.waitMilliseconds else {
-            return .invalid("a wait is at most \(QueueLimits.waitMilliseconds) milliseconds")
+            return .invalid("a wait may be at most \(QueueLimits.waitMilliseconds) milliseconds")
         }
         return receive.leaseMilliseconds == 0 ? nil : check(lease: receive.leaseMilliseconds)
     }
 
     private func check(_ receipts: [Receipt], isEmptyAllowed: Bool) -> QueueError? {
         guard receipts.count <= QueueLimits.receipts, isEmptyAllowed || !receipts.isEmpty else {
-            return .invalid("one command names 1 to \(QueueLimits.receipts) receipts")
+            return .invalid("a command must name 1 to \(QueueLimits.receipts) receipts")
         }
         return nil
     }
@@ -160,31 +160,31 @@ extension QueueState {
 
     private func check(reason: String) -> QueueError? {
         reason.utf8.count <= QueueLimits.reasonBytes
-            ? nil : .invalid("a reason has at most \(QueueLimits.reasonBytes) bytes")
+            ? nil : .invalid("a reason may have at most \(QueueLimits.reasonBytes) bytes")
     }
 
     private func check(consumer id: Name) -> QueueError? {
         (1...QueueLimits.consumerBytes).contains(id.byteCount)
-            ? nil : .invalid("a consumer's id has 1 to \(QueueLimits.nameBytes) bytes")
+            ? nil : .invalid("a consumer's id must have 1 to \(QueueLimits.nameBytes) bytes")
     }
 
     private func check(_ open: OpenConsumer) -> QueueError? {
         if let refusal = check(consumer: open.id) { return refusal }
         let ttl = QueueLimits.ttlMilliseconds
         guard ttl.contains(open.ttlMilliseconds) else {
-            return .invalid("TTL must be \(ttl.lowerBound) to \(ttl.upperBound) milliseconds")
+            return .invalid("the TTL must be \(ttl.lowerBound) to \(ttl.upperBound) milliseconds")
         }
         guard (1...QueueLimits.credit).contains(open.credit) else {
-            return .invalid("a consumer's credit is 1 to \(QueueLimits.credit) messages")
+            return .invalid("a consumer's credit must be 1 to \(QueueLimits.credit) messages")
         }
         return open.label.utf8.count <= QueueLimits.labelBytes
-            ? nil : .invalid("a label has at most \(QueueLimits.labelBytes) bytes")
+            ? nil : .invalid("a label may have at most \(QueueLimits.labelBytes) bytes")
     }
 
     private func check(_ redrive: Redrive) -> QueueError? {
         if let refusal = check(redrive.queue) { return refusal }
         if redrive.target.byteCount > 0, let refusal = check(redrive.target) { return refusal }
         return redrive.rate <= QueueLimits.redriveRate
-            ? nil : .invalid("a redrive moves at most \(QueueLimits.redriveRate) messages per second")
+            ? nil : .invalid("a redrive may move at most \(QueueLimits.redriveRate) messages per second")
     }
 }

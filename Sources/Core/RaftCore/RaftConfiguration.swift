@@ -58,7 +58,7 @@ package struct RaftConfiguration: Sendable {
         guard heartbeatInterval * 2 <= electionMin else {
             throw Problem(reason: "election-min-ms must be at least twice heartbeat-ms")
         }
-        guard patience > 0 else { throw Problem(reason: "a silent node is not waited for at all") }
+        guard patience > 0 else { throw Problem(reason: "the patience with a silent node must be at least 1") }
         guard electionMin < electionMax else { throw Problem(reason: "election-max-ms must be above election-min-ms") }
         guard maxInflightAppends > 0, maxInflightBytes > 0, maxBatchBytes > 0, maxUncommittedBytes > 0,
             snapshotChunkBytes > 0

@@ -23,6 +23,6 @@ package enum QueuePlacement {
         guard other.byteCount > 0, !LaneMap.areTogether(name, other), let queue = LaneMap.parse(name)?.queue else {
             return nil
         }
-        return .invalid("messages of \(queue) move only to queues with its tag, such as {\(queue)}.dead")
+        return .invalid("messages of \(queue) can move only to queues with its tag, such as {\(queue)}.dead")
     }
 }

@@ -49,7 +49,7 @@ extension Replica {
         guard isWaiting(waiter) else { return reply(.answer(.cache(.done)), waiter.id, to: waiter.node, &effects) }
         storeWaiters.removeAll { $0.id == waiter.id }
         guard storeWaiters.count < Self.maxStoreWaiters else {
-            let reason = "too many writes wait for the memory"
+            let reason = "too many writes are waiting for the backing store"
             return reply(.answer(.busy(reason: reason)), waiter.id, to: waiter.node, &effects)
         }
         storeWaiters.append(waiter)

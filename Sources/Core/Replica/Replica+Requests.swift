@@ -84,11 +84,11 @@ extension Replica {
     }
 
     private static let maxScratch = 64 << 10
-    private static let full = "too many requests wait for this shard"
+    private static let full = "too many requests are waiting for this shard"
     static let crowded = "too many bytes wait to be committed"
 
     static func refusal(for shortage: Shortage) -> String {
-        "the shard's leader takes no new work, for \(shortage.reason); what gives room back is served"
+        "the shard's leader takes no new work because \(shortage.reason); it still serves requests that free up room"
     }
 
     /// "Busy" says that nothing was done. A new leader that has not applied all of its log cannot say so of a change:

@@ -161,7 +161,7 @@ package struct Replica: Sendable {
             drive(.snapshotChunkStored(from: from, metadata, nextOffset: next), now, &effects)
         case .snapshotInstalled(let from, let metadata, let bytes):
             install(metadata, bytes, from: from, now, &effects)
-        case .bodiesDamaged(let reason): halt("\(reason); the other replicas have what is lost here", &effects)
+        case .bodiesDamaged(let reason): halt("\(reason); the other replicas still have the data", &effects)
         case .ownerWaits, .waitsConfirmed, .confirmWaits, .abortWait: detect(input, now, &effects)
         case .cache(let input): cache(input, now, &effects)
         case .stoodStill:

@@ -159,7 +159,9 @@ package struct Router: Sendable {
         }
         let index = Int(shardID.rawValue)
         guard shards[index].pending.count + shards[index].publishers < configuration.maxPendingPerShard else {
-            effects.completed.append((caller, .busy(reason: "too many requests wait for shard \(shardID.rawValue)")))
+            effects.completed.append(
+                (caller, .busy(reason: "too many requests are waiting for shard \(shardID.rawValue)"))
+            )
             return nil
         }
         let deadline = request.deadline(from: now, timeout: timeout ?? configuration.requestTimeout)

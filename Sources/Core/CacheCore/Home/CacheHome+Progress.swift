@@ -365,7 +365,7 @@ extension CacheHome {
         if let current {
             perform(transaction.work, key, &line, current, context, &effects)
         } else {
-            let reason = HomeRefusal.backingStoreDown(reason: "the memory does not answer")
+            let reason = HomeRefusal.backingStoreDown(reason: "the backing store does not answer")
             switch transaction.work.kind {
             case .read(let number):
                 effects.send.append((transaction.work.from, .refused(key, number: number, isWrite: false, reason)))

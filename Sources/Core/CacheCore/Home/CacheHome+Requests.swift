@@ -96,7 +96,7 @@ extension CacheHome {
         // It may be in the log already, which only the request table knows, and only when it is asked again.
         if case .write = request, hasUnapplied { return }
         if stalled.count < configuration.maxStalled { return stalled.append((from, request)) }
-        let reason = HomeRefusal.busy(reason: "too many requests wait for the shard's home")
+        let reason = HomeRefusal.busy(reason: "too many requests are waiting for the shard's home")
         switch request {
         case .read(let key, let number):
             effects.send.append((from, .refused(key, number: number, isWrite: false, reason)))
@@ -190,7 +190,7 @@ extension CacheHome {
         if work.isAwaited, restoring > 0 { restoring -= 1 }
     }
 
-    private static var crowded: HomeRefusal { .busy(reason: "too many requests wait for the key") }
+    private static var crowded: HomeRefusal { .busy(reason: "too many requests are waiting for the key") }
 
     /// After a transaction: the next ones, until one has to wait.
     mutating func goOn(

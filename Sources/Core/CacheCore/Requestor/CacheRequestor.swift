@@ -324,9 +324,9 @@ package struct CacheRequestor: ~Copyable {
         callBytes += call.bytes
         let reason: String
         if callCount > configuration.maxCalls {
-            reason = "too many calls wait for the shard's home"
+            reason = "too many calls are waiting for the shard's home"
         } else if call.bytes > 0, callBytes > configuration.maxCallBytes, callBytes > call.bytes {
-            reason = "too many bytes wait for the shard's home"
+            reason = "too many bytes are waiting for the shard's home"
         } else {
             return true
         }
