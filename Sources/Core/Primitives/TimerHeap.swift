@@ -20,7 +20,7 @@ package struct TimerHeap<Payload> {
     package mutating func insert(_ payload: Payload, at deadline: Instant) {
         nodes.append(Node(deadline: deadline, order: nextOrder, payload: payload))
         nextOrder += 1
-        siftUp(nodes.count - 1)
+        nodes.siftUp(from: nodes.count - 1, by: Self.precedes)
     }
 
     /// The payload with the earliest deadline, if that deadline is not after `now`.
@@ -29,7 +29,7 @@ package struct TimerHeap<Payload> {
         let last = nodes.removeLast()
         if !nodes.isEmpty {
             nodes[0] = last
-            siftDown(0)
+            nodes.siftDown(from: 0, by: Self.precedes)
         }
         return first.payload
     }
@@ -39,34 +39,13 @@ package struct TimerHeap<Payload> {
     /// Keeps the payloads that `isKept` wants, in time proportional to their number.
     package mutating func filter(_ isKept: (Payload) -> Bool) {
         nodes.removeAll { !isKept($0.payload) }
-        for index in stride(from: nodes.count / 2 - 1, through: 0, by: -1) { siftDown(index) }
-    }
-
-    private func precedes(_ left: Int, _ right: Int) -> Bool {
-        (nodes[left].deadline, nodes[left].order) < (nodes[right].deadline, nodes[right].order)
-    }
-
-    private mutating func siftUp(_ start: Int) {
-        var index = start
-        while index > 0 {
-            let parent = (index - 1) / 2
-            guard precedes(index, parent) else { return }
-            nodes.swapAt(index, parent)
-            index = parent
+        for index in stride(from: nodes.count / 2 - 1, through: 0, by: -1) {
+            nodes.siftDown(from: index, by: Self.precedes)
         }
     }
 
-    private mutating func siftDown(_ start: Int) {
-        var index = start
-        while true {
-            var smallest = index
-            for child in [2 * index + 1, 2 * index + 2] where child < nodes.count && precedes(child, smallest) {
-                smallest = child
-            }
-            guard smallest != index else { return }
-            nodes.swapAt(index, smallest)
-            index = smallest
-        }
+    private static func precedes(_ left: Node, _ right: Node) -> Bool {
+        (left.deadline, left.order) < (right.deadline, right.order)
     }
 }
 

@@ -25,7 +25,7 @@ struct DeadlineHeap: Sendable {
 
     mutating func insert(_ slot: Slot, due: UInt64, order: UInt64, _ slots: inout some HeapSlots) {
         nodes.append(Node(due: due, order: order, slot: slot))
-        siftUp(nodes.count - 1, &slots)
+        nodes.siftUp(from: nodes.count - 1, by: Self.precedes) { slots.setHeapPlace(Int32($1), of: $0.slot) }
     }
 
     /// Takes out the node at `place`, as its record knows it.
@@ -36,8 +36,8 @@ struct DeadlineHeap: Sendable {
         let last = nodes.removeLast()
         guard index < nodes.count else { return }
         nodes[index] = last
-        siftDown(index, &slots)
-        siftUp(index, &slots)
+        nodes.siftDown(from: index, by: Self.precedes) { slots.setHeapPlace(Int32($1), of: $0.slot) }
+        nodes.siftUp(from: index, by: Self.precedes) { slots.setHeapPlace(Int32($1), of: $0.slot) }
     }
 
     /// The first nodes in order, at most `limit`.
@@ -45,7 +45,7 @@ struct DeadlineHeap: Sendable {
         var open: [Int] = nodes.isEmpty ? [] : [0]
         var found: [Node] = []
         while !open.isEmpty, found.count < limit {
-            let best = open.indices.min { precedes(open[$0], open[$1]) } ?? 0
+            let best = open.indices.min { Self.precedes(nodes[open[$0]], nodes[open[$1]]) } ?? 0
             let node = open.remove(at: best)
             found.append(nodes[node])
             for child in [2 * node + 1, 2 * node + 2] where child < nodes.count { open.append(child) }
@@ -53,34 +53,7 @@ struct DeadlineHeap: Sendable {
         return found
     }
 
-    private func precedes(_ left: Int, _ right: Int) -> Bool {
-        (nodes[left].due, nodes[left].order) < (nodes[right].due, nodes[right].order)
-    }
-
-    private mutating func siftUp(_ start: Int, _ slots: inout some HeapSlots) {
-        var index = start
-        while index > 0 {
-            let parent = (index - 1) / 2
-            guard precedes(index, parent) else { break }
-            nodes.swapAt(index, parent)
-            slots.setHeapPlace(Int32(truncatingIfNeeded: index), of: nodes[index].slot)
-            index = parent
-        }
-        slots.setHeapPlace(Int32(truncatingIfNeeded: index), of: nodes[index].slot)
-    }
-
-    private mutating func siftDown(_ start: Int, _ slots: inout some HeapSlots) {
-        var index = start
-        while true {
-            var smallest = index
-            for child in [2 * index + 1, 2 * index + 2] where child < nodes.count && precedes(child, smallest) {
-                smallest = child
-            }
-            guard smallest != index else { break }
-            nodes.swapAt(index, smallest)
-            slots.setHeapPlace(Int32(truncatingIfNeeded: index), of: nodes[index].slot)
-            index = smallest
-        }
-        slots.setHeapPlace(Int32(truncatingIfNeeded: index), of: nodes[index].slot)
+    private static func precedes(_ left: Node, _ right: Node) -> Bool {
+        (left.due, left.order) < (right.due, right.order)
     }
 }

@@ -46,7 +46,7 @@ struct ReadyList: Sendable {
         live += 1
         guard stored == 0 || id > last else {
             heap.append(id)
-            siftUp(heap.count - 1)
+            heap.siftUp(from: heap.count - 1, by: <)
             return
         }
         if tail.count >= store.table.layout.readyListIDs { packTail(store.table.layout) }
@@ -194,26 +194,7 @@ struct ReadyList: Sendable {
         let end = heap.removeLast()
         guard !heap.isEmpty else { return }
         heap[0] = end
-        var index = 0
-        while true {
-            var smallest = index
-            for child in [2 * index + 1, 2 * index + 2] where child < heap.count && heap[child] < heap[smallest] {
-                smallest = child
-            }
-            guard smallest != index else { return }
-            heap.swapAt(index, smallest)
-            index = smallest
-        }
-    }
-
-    private mutating func siftUp(_ start: Int) {
-        var index = start
-        while index > 0 {
-            let parent = (index - 1) / 2
-            guard heap[index] < heap[parent] else { return }
-            heap.swapAt(index, parent)
-            index = parent
-        }
+        heap.siftDown(from: 0, by: <)
     }
 
     private mutating func rebuild(_ store: borrowing MessageStore, _ key: Key) {

@@ -102,3 +102,15 @@ struct SimClient {
     /// Set in a client of queues, which then uses nothing else.
     var agent: QueueAgent?
 }
+
+extension SeededRandom {
+    /// Draws a position, each as often as its weight says.
+    mutating func pick(weights: [UInt64]) -> Int {
+        var rest = below(weights.reduce(0, +))
+        for (position, weight) in weights.enumerated() {
+            if rest < weight { return position }
+            rest -= weight
+        }
+        return 0
+    }
+}

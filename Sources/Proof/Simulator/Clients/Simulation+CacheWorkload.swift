@@ -55,20 +55,10 @@ extension Simulation {
         let hot = min(count, swarm.cache.hot)
         let isHot = cacheClients[index].random.chance(4, in: 5)
         let key = Int(cacheClients[index].random.below(UInt64(isHot ? hot : count)))
-        let choice = pickCacheAction(index)
+        let choice = cacheClients[index].random.pick(weights: swarm.cache.workload.weights)
         if choice == 0 { return send(.read, key, index) }
         if choice == 7 { return send(.evict, key, index) }
         send(.write(draw(choice, key, index)), key, index)
-    }
-
-    private func pickCacheAction(_ index: Int) -> Int {
-        let weights = swarm.cache.workload.weights
-        var rest = cacheClients[index].random.below(weights.reduce(0, +))
-        for (position, weight) in weights.enumerated() {
-            if rest < weight { return position }
-            rest -= weight
-        }
-        return 0
     }
 
     private func draw(_ choice: Int, _ key: Int, _ index: Int) -> CacheOperation {

@@ -61,7 +61,7 @@ extension Simulation {
     // MARK: Choosing
 
     private func actOnQueues(_ client: Int) {
-        switch pick(client, swarm.queues.workload.weights) {
+        switch clients[client].random.pick(weights: swarm.queues.workload.weights) {
         case 0: publish(client)
         case 1: receive(client)
         case 2: settleSome(client)
@@ -78,15 +78,6 @@ extension Simulation {
         case 13: read(client)
         default: sendNonsense(client)
         }
-    }
-
-    func pick(_ client: Int, _ weights: [UInt64]) -> Int {
-        var rest = clients[client].random.below(weights.reduce(0, +))
-        for (position, weight) in weights.enumerated() {
-            if rest < weight { return position }
-            rest -= weight
-        }
-        return 0
     }
 
     func draw(_ client: Int, _ bound: Int) -> Int { Int(clients[client].random.below(UInt64(bound))) }

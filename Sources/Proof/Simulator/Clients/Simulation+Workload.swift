@@ -89,7 +89,7 @@ extension Simulation {
         }
         guard !live.isEmpty else { return }
         let session = live[Int(clients[client].random.below(UInt64(live.count)))]
-        switch pick(client) {
+        switch clients[client].random.pick(weights: swarm.workload.weights) {
         case 0: acquire(client, session, many: false)
         case 1: release(client, session)
         case 2: convert(client, session)
@@ -104,18 +104,6 @@ extension Simulation {
         default: sendNonsense(client, session)
         }
     }
-
-    private func pick(_ client: Int) -> Int {
-        let weights = swarm.workload.weights
-        var rest = clients[client].random.below(weights.reduce(0, +))
-        for (position, weight) in weights.enumerated() {
-            if rest < weight { return position }
-            rest -= weight
-        }
-        return 0
-    }
-
-    private func below(_ client: Int, _ bound: Int) -> Int { Int(clients[client].random.below(UInt64(bound))) }
 
     private func percent(_ client: Int, _ chance: UInt64) -> Bool { clients[client].random.below(100) < chance }
 
@@ -146,7 +134,7 @@ extension Simulation {
     // MARK: Doing
 
     private func open(_ client: Int) {
-        let namespace = below(client, names.namespaces.count)
+        let namespace = draw(client, names.namespaces.count)
         let number = clients[client].sessionsOpened
         clients[client].sessionsOpened += 1
         let prefix = namespace == 0 ? "" : names.namespaces[namespace].text + "/"
@@ -169,10 +157,10 @@ extension Simulation {
     private func acquire(_ client: Int, _ session: Int, many: Bool) {
         let id = clients[client].sessions[session].id
         var items: [AcquireItem] = []
-        let first = below(client, names.locks.count)
-        let count = many ? min(names.locks.count, 2 + below(client, 2)) : 1
+        let first = draw(client, names.locks.count)
+        let count = many ? min(names.locks.count, 2 + draw(client, 2)) : 1
         for offset in 0..<count {
-            let mode = LockMode.allCases[[0, 0, 1, 2, 2][below(client, 5)]]
+            let mode = LockMode.allCases[[0, 0, 1, 2, 2][draw(client, 5)]]
             items.append(AcquireItem(name: names.locks[(first + offset) % names.locks.count], mode: mode))
         }
         let acquire = Acquire(
@@ -186,7 +174,7 @@ extension Simulation {
     }
 
     private func acquireSemaphore(_ client: Int, _ session: Int) {
-        let position = below(client, names.semaphores.count)
+        let position = draw(client, names.semaphores.count)
         let limit = names.limit(ofSemaphore: position)
         let acquire = Acquire(
             session: clients[client].sessions[session].id,
@@ -204,7 +192,7 @@ extension Simulation {
         let acquire = Acquire(
             session: clients[client].sessions[session].id,
             kind: .election,
-            items: [AcquireItem(name: names.elections[below(client, names.elections.count)], mode: .exclusive)],
+            items: [AcquireItem(name: names.elections[draw(client, names.elections.count)], mode: .exclusive)],
             wait: drawWait(client, session),
             value: [UInt8(truncatingIfNeeded: client)],
             sequence: nextSequence(client, session)
@@ -215,7 +203,7 @@ extension Simulation {
     private func release(_ client: Int, _ session: Int) {
         let holdings = clients[client].sessions[session].holdings
         guard !holdings.isEmpty else { return }
-        let position = below(client, holdings.count)
+        let position = draw(client, holdings.count)
         let holding = holdings[position]
         clients[client].sessions[session].holdings[position].isRelied = false
         let release = Release(
@@ -232,12 +220,12 @@ extension Simulation {
             clients[client].sessions[session].holdings[$0].kind == .lock
         }
         guard !held.isEmpty, !isWaiting(client, session) else { return }
-        let position = held[below(client, held.count)]
+        let position = held[draw(client, held.count)]
         clients[client].sessions[session].holdings[position].isRelied = false
         let convert = Convert(
             session: clients[client].sessions[session].id,
             name: clients[client].sessions[session].holdings[position].name,
-            mode: LockMode.allCases[below(client, 3)],
+            mode: LockMode.allCases[draw(client, 3)],
             wait: drawWait(client, session),
             sequence: nextSequence(client, session)
         )
@@ -249,12 +237,12 @@ extension Simulation {
         let namespace = names.namespaces[state.namespace]
         let mode: ReadMode = percent(client, swarm.workload.leaseReads) ? .lease : .readIndex
         let query: LockQuery
-        switch below(client, 5) {
+        switch draw(client, 5) {
         case 0: query = .session(state.id)
         case 1: query = .list(namespace: namespace, prefix: "", cursor: 0, limit: 10)
         case 2:
-            query = .electionLeader(namespace: namespace, name: names.elections[below(client, names.elections.count)])
-        default: query = .object(namespace: namespace, name: names.locks[below(client, names.locks.count)])
+            query = .electionLeader(namespace: namespace, name: names.elections[draw(client, names.elections.count)])
+        default: query = .object(namespace: namespace, name: names.locks[draw(client, names.locks.count)])
         }
         send(.query(query, mode), .read, client: client, session: nil, shard: names.shards[state.namespace])
     }
@@ -287,7 +275,7 @@ extension Simulation {
         let state = clients[client].sessions[session]
         let command = LockCommand.breakLock(
             namespace: names.namespaces[state.namespace],
-            name: names.locks[below(client, names.locks.count)],
+            name: names.locks[draw(client, names.locks.count)],
             reason: "test"
         )
         send(.command(command), .breakLock, client: client, session: nil, shard: names.shards[state.namespace])
@@ -299,7 +287,7 @@ extension Simulation {
     private func sendNonsense(_ client: Int, _ session: Int) {
         let id = clients[client].sessions[session].id
         let nonsense: LockCommand
-        switch below(client, 4) {
+        switch draw(client, 4) {
         case 0: nonsense = .acquire(Acquire(session: id, items: []))
         case 1: nonsense = .release(Release(session: id, name: names.elections[0]))
         case 2:
