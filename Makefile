@@ -6,77 +6,83 @@ SHELL := bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
 
-# Arguments passed on: make run ARGS=--no-stay
+# ARGS is passed on to the program that a target runs: make run ARGS=--no-stay
 ARGS ?=
-# What `make bench` measures.
+# BENCH is what `make bench` measures.
 BENCH ?= locks
-# How long `make kill-run` and `make cache-run` go on, in seconds.
+# SPAN is how many seconds `make kill-run` and `make cache-run` last.
 SPAN ?= 600
-# The simulator's seeds: one to replay, or how many to run.
+# The simulator replays SEED if it is given, and otherwise runs SEEDS seeds.
 SEED ?=
 SEEDS ?= 50
 
-.PHONY: help run test check format sim bench bench-stages kill-run cache-run cluster docker-test rewrite clean
+SWIFT_FILES := --recursive --parallel Package.swift Sources Tests
+CLUSTER_TEST := SYNCLINE_BINARY="$$PWD/.build-test/release/syncline" \
+	scripts/swift.sh test test --skip-build --no-parallel --filter
 
-help: ## This list
+.PHONY: help build run cluster core rewrite test check lint format sim bench bench-stages kill-run cache-run
+.PHONY: docker-test clean tools test-build
+
+help: ## Show this list.
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-12s %s\n", $$1, $$2 }'
 
-run: ## Build it and show it: three real nodes, a guided tour, then they stay up until Ctrl-C (ARGS=--no-stay)
-	@scripts/setup.sh build
+build: tools ## Build the program, .build/release/syncline.
 	@swift build -c release --product syncline
+
+run: build ## Take a guided tour on three real nodes, which then stay up until Ctrl-C (unless ARGS=--no-stay).
 	@.build/release/syncline demo $(ARGS)
 
-test: ## Everything that must hold: unit, simulation and cluster tests (installs what they need)
+cluster: build ## Run three nodes on this machine until Ctrl-C, with their data under data/.
+	@scripts/cluster.sh
+
+core: tools ## Build and test the cores, storage and the simulator alone, in debug (ARGS="--filter LockScript").
+	@scripts/core.sh $(ARGS)
+
+rewrite: tools ## Write the actual answers into the text scenarios. Read the diff before you commit it.
+	@SYNCLINE_REWRITE=1 scripts/core.sh --filter ScriptTests
+	@git --no-pager diff --stat -- 'Tests/*/Scripts/*'
+
+test: ## Run the linter and all unit, simulation and cluster tests, after installing what they need.
 	@scripts/test.sh
 
-check: ## What a commit must pass: formatting, no warnings, imports declared, then all tests
-	@scripts/setup.sh build
-	@swift format lint --strict --recursive --parallel Package.swift Sources Tests
-	@SYNCLINE_STRICT=1 swift build -c release --explicit-target-dependency-import-check error
+check: tools ## Build all programs as users get them, checking that imports are declared, then run `make test`.
+	@swift build -c release --explicit-target-dependency-import-check error
 	@scripts/test.sh
 
-format: ## Format every source file in place
-	@swift format --in-place --recursive --parallel Package.swift Sources Tests
+lint: ## Check the formatting of every Swift file.
+	@swift format lint --strict $(SWIFT_FILES)
 
-sim: ## Simulated clusters under faults: SEEDS=50, or SEED=7 to replay one (ARGS for more)
-	@scripts/setup.sh build
+format: ## Format every Swift file in place.
+	@swift format --in-place $(SWIFT_FILES)
+
+sim: tools ## Simulate clusters under faults. SEEDS=50 sets how many, and SEED=7 replays one.
 	@swift build -c release --product syncline-sim
 	@.build/release/syncline-sim $(if $(SEED),--seed $(SEED) --trace,--seeds $(SEEDS)) $(ARGS)
 
-bench: ## Latency and throughput on a fresh three-node cluster: BENCH=locks or queues (ARGS="--seconds 3")
-	@scripts/setup.sh build
-	@swift build -c release --product syncline
-	@scripts/cluster.sh .build/release/syncline bench $(BENCH) $(foreach port,7700 7710 7720,--endpoint 127.0.0.1:$(port)) $(ARGS)
+bench: build ## Measure latency and throughput on three fresh nodes (BENCH=locks, queues or cache; ARGS="--seconds 3").
+	@scripts/cluster.sh .build/release/syncline bench $(BENCH) \
+		$(foreach port,7700 7710 7720,--endpoint 127.0.0.1:$(port)) $(ARGS)
 
-bench-stages: ## Instructions, retains and mallocs of a replicated operation by stage (ARGS=--write: into docs/PERFORMANCE.md)
+bench-stages: ## Count the instructions, retains and mallocs of an operation (ARGS=--write updates docs/PERFORMANCE.md).
 	@scripts/setup.sh test
-	@SYNCLINE_STRICT=1 SYNCLINE_TESTING=1 swift build -c release --product stage-bench
-	@scripts/bench-stages.py .build/release/stage-bench $(ARGS)
+	@scripts/swift.sh test build --product stage-bench
+	@scripts/bench-stages.py .build-test/release/stage-bench $(ARGS)
 
-kill-run: ## Random kill -9 of nodes, producers and consumers at work: SPAN=600 seconds
-	@scripts/setup.sh test
-	@SYNCLINE_STRICT=1 SYNCLINE_TESTING=1 swift build -c release --build-tests
-	@SYNCLINE_STRICT=1 SYNCLINE_TESTING=1 SYNCLINE_KILL_SECONDS=$(SPAN) SWIFT_BACKTRACE=enable=no \
-		SYNCLINE_BINARY=$$PWD/.build/release/syncline swift test -c release --skip-build --disable-xctest \
-		--no-parallel --filter '^ClusterTests\.RealProcesses/Queues/randomKills'
+kill-run: test-build ## Kill nodes at random while producers and consumers work, for SPAN=600 seconds.
+	@SYNCLINE_KILL_SECONDS=$(SPAN) $(CLUSTER_TEST) '^ClusterTests\.RealProcesses/Queues/randomKills'
 
-cache-run: ## Nodes and Redis killed, paused, cut off, cache clients at work, histories checked: SPAN=600 s each
-	@scripts/setup.sh test
-	@SYNCLINE_STRICT=1 SYNCLINE_TESTING=1 swift build -c release --build-tests
-	@SYNCLINE_STRICT=1 SYNCLINE_TESTING=1 SYNCLINE_CACHE_SECONDS=$(SPAN) SWIFT_BACKTRACE=enable=no \
-		SYNCLINE_BINARY=$$PWD/.build/release/syncline swift test -c release --skip-build --disable-xctest \
-		--no-parallel --filter '^ClusterTests\.RealProcesses/(Caches|CacheMemoryFaults)/randomFaults'
+cache-run: test-build ## Kill, pause and cut off nodes and Redis, and check what cache clients saw (twice SPAN=600 s).
+	@SYNCLINE_CACHE_SECONDS=$(SPAN) $(CLUSTER_TEST) '^ClusterTests\.RealProcesses/Cache[A-Za-z]+/randomFaults'
 
-cluster: ## Three nodes on this machine until Ctrl-C, with data under data/
-	@scripts/setup.sh build
-	@swift build -c release --product syncline
-	@scripts/cluster.sh
-
-docker-test: ## The containers on a real engine: build, compose, network cut, kill (slow; installs an engine if none)
+docker-test: ## Test the containers on a real engine. This is slow, and it installs an engine if there is none.
 	@deploy/docker/test.sh $(ARGS)
 
-rewrite: ## Run the script tests and write what they answer into their files; look at the diff before you commit it
-	@scripts/rewrite.sh
+clean: ## Remove everything that was built.
+	@rm -rf .build .build-core .build-test .build-planted .build-venv .build-docker
 
-clean: ## Remove everything that was built
-	@rm -rf .build .build-planted .build-venv .build-docker
+tools:
+	@scripts/setup.sh build
+
+test-build:
+	@scripts/setup.sh test
+	@scripts/swift.sh test build --build-tests

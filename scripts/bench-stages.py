@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""What a replicated operation costs in the cores and codecs of three nodes, by stage: instructions (callgrind),
-references taken and allocations made. They are counted, so they are the same on a busy machine.
+"""Counts what a replicated operation costs in the cores and codecs of three nodes, by stage: instructions (callgrind),
+retains and allocations. Counts, unlike times, are the same on a busy machine.
 
   bench-stages.py PROGRAM            prints them
   bench-stages.py PROGRAM --check    fails when a sum is more than 2 % above the one in docs/PERFORMANCE.md
@@ -81,7 +81,7 @@ def main():
             return
     cells = [(workload, together) for workload in WORKLOADS for together in TOGETHER]
     with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(os.cpu_count()) as pool:
-        # Valgrind does not read the debug information that Swift writes, and does not go on without.
+        # Valgrind does not read the debug information that Swift writes, and stops when it meets it.
         stripped = os.path.join(folder, "stage-bench")
         subprocess.run(["objcopy", "--strip-debug", program, stripped], check=True)
         results = dict(zip(cells, pool.map(lambda cell: measure(stripped, *cell), cells)))
@@ -108,7 +108,7 @@ def compare(found, written):
             if cost > known * TOLERANCE:
                 risen.append(where)
             elif cost * TOLERANCE < known:
-                print(f"Less than is written down. {where}")
+                print(f"This costs less than the page says. {where}")
     if risen:
         print("\nReplicated operations cost more than docs/PERFORMANCE.md says:", *risen, sep="\n  ")
         sys.exit("Find out why. If it is worth it, write the sums down with `make bench-stages ARGS=--write`, and say so.")

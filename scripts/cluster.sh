@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# Three nodes on this machine, on ports 7700–7722, with their data and logs under data/.
+# This runs three nodes on this machine, on ports 7700–7722, with their data and logs under data/.
 #
 #   scripts/cluster.sh             until Ctrl-C
 #   scripts/cluster.sh COMMAND …   while the command runs, on data of their own
@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 SYNCLINE=${SYNCLINE_BINARY:-.build/release/syncline}
 # A node refuses variables it does not know.
 unset SYNCLINE_BINARY SYNCLINE_STRICT
-[ -x "$SYNCLINE" ] || { echo "cluster: no $SYNCLINE; run: swift build -c release --product syncline" >&2; exit 1; }
+[ -x "$SYNCLINE" ] || { echo "cluster: $SYNCLINE does not exist; run: make build" >&2; exit 1; }
 
 if [ $# -gt 0 ]; then DATA=$(mktemp -d); else DATA=$PWD/data; fi
 mkdir -p "$DATA"
@@ -38,7 +38,7 @@ for number in 0 1 2; do
     deadline=$((SECONDS + 30))
     until "$SYNCLINE" health --ready --endpoint "127.0.0.1:77${number}0" >/dev/null 2>&1; do
         if [ "$SECONDS" -ge "$deadline" ] || ! kill -0 "${NODES[$number]}" 2>/dev/null; then
-            echo "cluster: node-$number is not ready; the end of its log:" >&2
+            echo "cluster: node-$number is not ready. Its log ends with:" >&2
             tail -20 "$DATA/node-$number.log" >&2
             exit 1
         fi
@@ -54,7 +54,7 @@ Three nodes are up; logs are in data/node-*.log. Try, from another terminal:
   redis-cli -p 7700 SESSION.OPEN TTL 60000
   curl -s http://127.0.0.1:7711/v1/cluster/shards
   $SYNCLINE lock build --endpoint 127.0.0.1:7720 -- sleep 10
-Ctrl-C ends them.
+Ctrl-C stops them.
 TEXT
     wait
 fi

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# Makes this machine able to build (setup.sh build) and to test (setup.sh test). Installs Debian packages when it is
-# root on Debian or Ubuntu; says what is missing otherwise. Does nothing, quickly, when all is there.
+# This prepares the machine to build (setup.sh build) or to test (setup.sh test). As root on Debian or Ubuntu it installs
+# the missing packages, and otherwise it names them. It returns quickly when nothing is missing.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -10,12 +10,12 @@ say() { printf '── %s\n' "$*" >&2; }
 fail() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 
 check_swift() {
-    command -v swift >/dev/null || fail "no Swift here: install 6.3 or newer from https://www.swift.org/install/linux/"
+    command -v swift >/dev/null || fail "Swift is not installed; get 6.3 or newer from https://www.swift.org/install/linux/"
     local version
     version=$(swift --version 2>/dev/null | sed -nE 's/.*Swift version ([0-9]+)\.([0-9]+).*/\1 \2/p' | head -1)
     read -r major minor <<<"$version"
     [ "${major:-0}" -gt 6 ] || { [ "${major:-0}" = 6 ] && [ "${minor:-0}" -ge 3 ]; } \
-        || fail "Swift 6.3 or newer is needed, this is ${version/ /.}"
+        || fail "Swift 6.3 or newer is needed, but this is ${version/ /.}"
 }
 
 # ensure tool:package …: installs the packages of the tools that are not there.
@@ -29,7 +29,7 @@ ensure() {
 
 install() {
     if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-        say "not here: $* (their tests are skipped, those of Redis fail; to install: sudo apt-get install $*)"
+        say "packages are missing, so tests that need them are skipped (those of Redis fail); run: sudo apt-get install $*"
         return
     fi
     say "installing $*"

@@ -13,7 +13,7 @@ usage() { echo "usage: scripts/swift.sh core|test|planted build|test [ARGUMENTS 
 [ $# -ge 2 ] || usage
 name=$1 verb=$2
 shift 2
-flags=(--scratch-path "$PWD/.build-$name" --disable-xctest -debug-info-format none)
+flags=(--scratch-path "$PWD/.build-$name" --disable-xctest --enable-swift-testing -debug-info-format none)
 
 # A part of the package gets a root of links. At the real root SwiftPM would rewrite Package.resolved for it.
 select_part() {
@@ -28,7 +28,8 @@ case $name in
     # Whole modules compile faster than batches of files, and nobody reads an index of the system's modules.
     core)
         select_part
-        flags+=(-Xswiftc -whole-module-optimization -Xswiftc -index-ignore-system-modules)
+        for flag in -whole-module-optimization -disable-batch-mode -no-emit-module-separately-wmo -num-threads 2 \
+            -index-ignore-system-modules; do flags+=(-Xswiftc "$flag"); done
         export SYNCLINE_STRICT=0 SYNCLINE_TESTING=0
         ;;
     test) flags+=(-c release); export SYNCLINE_STRICT=1 SYNCLINE_TESTING=1 ;;

@@ -4,7 +4,7 @@ import Simulator
 import Testing
 
 /// The simulator has to find classic bugs: otherwise its silence would mean nothing.
-@Suite("Planted bugs", .enabled(if: SimulatorBinary.plantedPath() != nil, "needs a build with --traits PlantedBugs"))
+@Suite("Planted bugs", .enabled(if: SimulatorBinary.plantedPath() != nil, "needs scripts/swift.sh planted build"))
 struct PlantedBugTests {
     @Test("is found by the checker of its rule", arguments: PlantedBug.all.map(\.name))
     func isFound(_ name: String) throws {

@@ -14,21 +14,21 @@ enum SimulatorBinary {
         return folder
     }()
 
-    /// Built together with the tests.
-    static func path() -> String? { found(environment: "SYNCLINE_SIM", folder: ".build") }
+    /// This one is built together with the tests, and lies beside them.
+    static func path() -> String? {
+        let tests = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
+        return found(environment: "SYNCLINE_SIM", folder: tests.deletingLastPathComponent())
+    }
 
-    /// Built with `--traits PlantedBugs` in a folder of its own.
-    static func plantedPath() -> String? { found(environment: "SYNCLINE_SIM_PLANTED", folder: ".build-planted") }
+    /// `scripts/swift.sh planted build` makes this one.
+    static func plantedPath() -> String? {
+        found(environment: "SYNCLINE_SIM_PLANTED", folder: root.appendingPathComponent(".build-planted/release"))
+    }
 
-    private static func found(environment: String, folder: String) -> String? {
+    private static func found(environment: String, folder: URL) -> String? {
         if let path = ProcessInfo.processInfo.environment[environment] { return path }
-        #if DEBUG
-            let configurations = ["debug", "release"]
-        #else
-            let configurations = ["release", "debug"]
-        #endif
-        return configurations.map { root.appendingPathComponent("\(folder)/\($0)/syncline-sim").path }
-            .first { FileManager.default.isExecutableFile(atPath: $0) }
+        let path = folder.appendingPathComponent("syncline-sim").path
+        return FileManager.default.isExecutableFile(atPath: path) ? path : nil
     }
 
     static func run(_ path: String, _ arguments: [String]) throws -> Outcome {

@@ -2,12 +2,12 @@
 #
 # docker build -f deploy/docker/Dockerfile -t syncline .        (from the top folder of the source)
 #
-# Both base images can be others with the same content; deploy/docker/test.sh uses that where no registry is reached.
+# You can replace both base images with equivalent ones, as deploy/docker/test.sh does when it reaches no registry.
 ARG BUILD_IMAGE=swift:6.3-bookworm
 ARG RUNTIME_IMAGE=debian:bookworm-slim
 
 # ── base ──────────────────────────────────────────────────────────────────────────────────────────────────────
-# All of the image but the program. That needs libc, libm, libstdc++ and libgcc_s, which the slim Debian has.
+# This stage has everything but the program, which needs only libc, libm, libstdc++ and libgcc_s from the slim Debian.
 FROM ${RUNTIME_IMAGE} AS base
 
 RUN groupadd --system --gid 10001 syncline \
@@ -16,8 +16,8 @@ RUN groupadd --system --gid 10001 syncline \
 
 COPY LICENSE /usr/share/doc/syncline/LICENSE
 
-# SYNCLINE_NODE_ID, SYNCLINE_PEERS and SYNCLINE_INSECURE (or, later, certificates and tokens) are the operator's to give:
-# without them a container is a cluster of one that refuses to listen beyond loopback, and says how to change that.
+# The operator sets SYNCLINE_NODE_ID, SYNCLINE_PEERS and SYNCLINE_INSECURE. Without them a container is a cluster of one
+# that refuses to listen beyond loopback, and says how to change that.
 ENV SYNCLINE_HOST=0.0.0.0 \
     SYNCLINE_CLIENT_PORT=7700 \
     SYNCLINE_HTTP_PORT=7701 \
@@ -25,16 +25,16 @@ ENV SYNCLINE_HOST=0.0.0.0 \
     SYNCLINE_DATA_DIR=/var/lib/syncline \
     SWIFT_BACKTRACE=enable=no
 
-# Clients (Redis protocol), HTTP, peers.
+# These ports serve clients (Redis protocol), HTTP and peers.
 EXPOSE 7700 7701 7702
 VOLUME /var/lib/syncline
 USER 10001:10001
 WORKDIR /var/lib/syncline
 
-# Hands leadership over and ends; give it `stop_grace_period` seconds.
+# On this signal the node hands its leaderships over and exits. Allow for that in `stop_grace_period`.
 STOPSIGNAL SIGTERM
 
-# Liveness, not readiness: a cluster that lost its quorum must not have its healthy members restarted.
+# This checks liveness only: a cluster that lost its quorum must not have its healthy members restarted.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=15s --retries=3 \
     CMD ["syncline", "health"]
 
@@ -45,14 +45,15 @@ CMD ["node"]
 FROM ${BUILD_IMAGE} AS build
 WORKDIR /source
 
-# Packages first: they change far less often than the sources, and this layer is then taken from the cache.
+# The packages come first because they rarely change, so this layer is usually taken from the cache.
 COPY Package.swift ./
 RUN swift package resolve
 
 COPY Sources ./Sources
-# Not built, but the manifest names them and the package manager wants to see them.
+# The tests are not built, but the manifest names them and the package manager wants to see them.
 COPY Tests ./Tests
-RUN swift build -c release --static-swift-stdlib --product syncline \
+# The program is stripped, so compiling debug information would only cost time.
+RUN swift build -c release --static-swift-stdlib -debug-info-format none --product syncline \
     && mkdir -p /out \
     && install -m 0755 "$(swift build -c release --static-swift-stdlib --show-bin-path)/syncline" /out/syncline \
     && strip /out/syncline

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Three nodes on one machine:  docker compose -f deploy/docker/compose.yml up --build
+# This runs three nodes on one machine:  docker compose -f deploy/docker/compose.yml up --build
 #
 # Settings can be put into deploy/docker/.env (see .env.example). This file works with Compose v2 and docker-compose 1.29.
 x-node: &node
@@ -13,13 +13,13 @@ x-node: &node
       RUNTIME_IMAGE: ${SYNCLINE_RUNTIME_IMAGE:-debian:bookworm-slim}
   restart: unless-stopped
   stop_grace_period: 20s
-  # A log on disk is worth little if the node is killed for its neighbours' memory: bound it, and let it be seen.
+  # The bound keeps a node from being killed for its neighbours' use of memory.
   # A node's defaults follow this bound.
   mem_limit: ${SYNCLINE_MEMORY:-512m}
   networks:
     - syncline
-  # Ready: it knows its shards' leaders and has caught up. The image's own check asks for liveness only, which is
-  # what an orchestrator that restarts the unhealthy needs; Compose restarts nothing, so here readiness is shown.
+  # A node is ready when it knows its shards' leaders and has caught up. The image checks only liveness, which suits an
+  # orchestrator that restarts unhealthy containers. Compose does not restart them, so it can show readiness.
   healthcheck:
     test: ["CMD", "syncline", "health", "--ready"]
     interval: 2s

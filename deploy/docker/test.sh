@@ -21,7 +21,7 @@ STARTED=$SECONDS
 
 step() { printf '\n── %4ds  %s\n' "$((SECONDS - STARTED))" "$*"; }
 fail() { printf 'docker-test: %s\n' "$*" >&2; exit 1; }
-need_root() { [ "$(id -u)" = 0 ] || fail "must be root $1"; }
+need_root() { [ "$(id -u)" = 0 ] || fail "you must be root $1"; }
 
 # shellcheck source=deploy/docker/images.sh
 . "$HERE/images.sh"
@@ -42,7 +42,7 @@ eventually() {
     local limit=$(($1 + SECONDS)) what=$2
     shift 2
     until "$@" >"$WORK/last" 2>&1; do
-        [ "$SECONDS" -lt "$limit" ] || { cat "$WORK/last" >&2; fail "not in time: $what"; }
+        [ "$SECONDS" -lt "$limit" ] || { cat "$WORK/last" >&2; fail "this did not happen in time: $what"; }
         sleep 0.2
     done
 }
@@ -215,7 +215,7 @@ timeout 5 bash -c "exec 3<>/dev/tcp/127.0.0.1/${PORTS[0]}; printf 'PING\r\n' >&3
 step "a lock"
 SESSION=$(resp 0 SESSION.OPEN TTL 600000 LABEL docker-test)
 TOKEN=$(resp 1 LOCK.ACQUIRE held SESSION "$SESSION")
-is_token "$TOKEN" || fail "no lock: $TOKEN"
+is_token "$TOKEN" || fail "the lock was not granted: $TOKEN"
 eventually 20 "a leader" leader_among 0 1 2
 LEADER=$(leader_among 0 1 2)
 OTHERS=()
@@ -235,7 +235,7 @@ echo "node-$(leader_among "${OTHERS[@]}") leads and granted ${ELSEWHERE#:} withi
 step "the isolated node refuses"
 REPLY=$(resp "$LEADER" LOCK.ACQUIRE isolated SESSION "$SESSION" || true)
 echo "it says: $REPLY"
-case $REPLY in -*) ;; *) fail "expected a refusal" ;; esac
+case $REPLY in -*) ;; *) fail "the isolated node did not refuse the request" ;; esac
 if docker exec "${IDS[$LEADER]}" syncline health --ready >"$WORK/health" 2>&1; then
     fail "the isolated node calls itself ready"
 fi
@@ -245,7 +245,7 @@ step "joined again"
 docker network connect --alias "node-$LEADER" "$NETWORK" "${IDS[$LEADER]}"
 eventually 60 "node-$LEADER is healthy" healthy "$LEADER"
 eventually 60 "the same state on all nodes" same_state
-[ "$(resp "$LEADER" LOCK.CHECK granted-elsewhere TOKEN "${ELSEWHERE#:}")" = :1 ] || fail "it missed the grant"
+[ "$(resp "$LEADER" LOCK.CHECK granted-elsewhere TOKEN "${ELSEWHERE#:}")" = :1 ] || fail "the node that rejoined missed the grant"
 shards "$LEADER" | awk '$4 > 0 { print "shard " $1 ": applied " $3 ", " $4 " session, " $5 " locks, on all three" }'
 
 step "a container is killed"
