@@ -86,7 +86,7 @@ func program(
 
 @MainActor
 func tests(_ name: String, _ uses: [Target.Dependency], _ flags: [SwiftSetting] = common, data: String...) -> Target {
-    .testTarget(name: name, dependencies: uses, exclude: data, swiftSettings: flags)
+    .testTarget(name: name, dependencies: uses + ["TestSupport"], exclude: data, swiftSettings: flags)
 }
 
 let machines: [Target.Dependency] = ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore"]
@@ -106,6 +106,7 @@ let inner: [Target] = [
     module("Sources/Server/Storage", ["Primitives", "RaftCore", "Wire", "CChecksum"]),
     module("Sources/Proof/Simulator", cores + ["Wire"], server + planted),
 
+    module("Tests/Support/TestSupport", [], common),
     module("Tests/Support/ScriptTesting", ["Primitives"], common),
     tests("PrimitivesTests", ["Primitives"]),
     tests("RaftCoreTests", ["RaftCore", "Primitives"], common + planted),

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import BackingStore
 import CacheCore
-import ClientTestSupport
 import Foundation
 import Primitives
 import RESP
+import TestSupport
 import Testing
 
 private let shard = ShardID(3)
@@ -18,8 +18,8 @@ struct AccessTests {
     }
 
     /// Waits until a connection has failed, and gives the reason.
-    private func refusal(_ memory: TestBackingStore) async -> String {
-        #expect(await eventually { memory.state.lastError != nil })
+    private func refusal(_ memory: TestBackingStore) async throws -> String {
+        try await eventually { memory.state.lastError != nil }
         #expect(!memory.state.isConnected && memory.state.runID == nil)
         return memory.state.lastError ?? ""
     }
@@ -29,8 +29,8 @@ struct AccessTests {
         let redis = try await RedisProcess.start("--requirepass", "p@ss word")
         let address = "127.0.0.1:\(redis.port)"
         #expect(await works(try await TestBackingStore.connected("redis://:p%40ss%20word@\(address)")))
-        #expect(await refusal(try TestBackingStore("redis://\(address)")).contains("NOAUTH"))
-        let wrong = await refusal(try TestBackingStore("redis://:hush@\(address)"))
+        #expect(try await refusal(try TestBackingStore("redis://\(address)")).contains("NOAUTH"))
+        let wrong = try await refusal(try TestBackingStore("redis://:hush@\(address)"))
         #expect(wrong.contains("WRONGPASS") && !wrong.contains("hush"))
     }
 
@@ -83,7 +83,9 @@ struct AccessTests {
         #expect(await memory.raise(ShardID(4), 1).map(\.previous) == .success(nil))
         #expect(await memory.scan(shard, nil, 10).map(\.keys.count) == .success(1))
         #expect(
-            await refusal(try TestBackingStore("redis://:wrong@127.0.0.1:\(redis.port)")).contains("AUTH was refused")
+            try await refusal(try TestBackingStore("redis://:wrong@127.0.0.1:\(redis.port)")).contains(
+                "AUTH was refused"
+            )
         )
         let open = try await RedisProcess.start("--rename-command", "HELLO", "")
         #expect(await works(try await TestBackingStore.connected(open.url)))
@@ -104,7 +106,7 @@ struct AccessTests {
         )
 
         let unknown = try TestBackingStore(url)
-        #expect(await refusal(unknown).contains("TLS"))
+        #expect(try await refusal(unknown).contains("TLS"))
         #expect(await works(try await TestBackingStore.connected(url) { $0.tls.verifiesServer = false }))
         // A plain client at the port of TLS, and the other way round.
         for wrong in [url.replacing("rediss", with: "redis"), "rediss://127.0.0.1:\(redis.port)"] {
@@ -112,7 +114,7 @@ struct AccessTests {
                 $0.tls.verifiesServer = false
                 $0.handshakeTimeout = .milliseconds(300)
             }
-            _ = await refusal(memory)
+            _ = try await refusal(memory)
         }
     }
 
@@ -121,9 +123,9 @@ struct AccessTests {
         let certificates = try await Certificates(names: "DNS:elsewhere.example,IP:10.9.9.9")
         let redis = try await RedisProcess.start(certificates.options(asksClient: false))
         let url = "rediss://127.0.0.1:\(try await certificates.tlsPort(of: redis))"
-        _ = await refusal(try TestBackingStore(url) { $0.tls.authorityFile = certificates.authority })
+        _ = try await refusal(try TestBackingStore(url) { $0.tls.authorityFile = certificates.authority })
         let named = url.replacing("127.0.0.1", with: "localhost")
-        _ = await refusal(try TestBackingStore(named) { $0.tls.authorityFile = certificates.authority })
+        _ = try await refusal(try TestBackingStore(named) { $0.tls.authorityFile = certificates.authority })
         #expect(await works(try await TestBackingStore.connected(url) { $0.tls.verifiesServer = false }))
     }
 
@@ -138,7 +140,7 @@ struct AccessTests {
             $0.tls.keyFile = certificates.key
         }
         #expect(await works(memory))
-        _ = await refusal(try TestBackingStore(url) { $0.tls.authorityFile = certificates.authority })
+        _ = try await refusal(try TestBackingStore(url) { $0.tls.authorityFile = certificates.authority })
     }
 
     @Test("a certificate that an editor has saved as UTF-16, or with a byte-order mark, is read all the same")
@@ -147,7 +149,7 @@ struct AccessTests {
         // They are removed with their owner.
         defer { withExtendedLifetime(certificates) {} }
         let text = try String(contentsOfFile: certificates.authority, encoding: .utf8)
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         for (name, encoding) in [("mark", String.Encoding.utf8), ("utf-16", .utf16LittleEndian)] {
             let path = folder.path + "/" + name
             try "\u{feff}\(text)".write(toFile: path, atomically: true, encoding: encoding)
@@ -157,7 +159,7 @@ struct AccessTests {
 
     @Test("files that cannot be used are named before anything is connected")
     func files() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryDirectory()
         let empty = folder.path + "/empty.pem"
         try "".write(toFile: empty, atomically: true, encoding: .utf8)
         for path in [empty, folder.path + "/none.pem"] {
@@ -175,9 +177,9 @@ struct AccessTests {
     @Test("a server of a cluster is not taken for a single one, nor the other way round")
     func mode() async throws {
         let member = try await RedisProcess.start("--cluster-enabled", "yes", "--cluster-port", "0")
-        #expect(await refusal(try TestBackingStore(member.url)).contains("redis+cluster://"))
+        #expect(try await refusal(try TestBackingStore(member.url)).contains("redis+cluster://"))
         let single = try await RedisProcess.start()
         let asCluster = single.url.replacing("redis:", with: "redis+cluster:")
-        #expect(await refusal(try TestBackingStore(asCluster)).contains("no Redis Cluster"))
+        #expect(try await refusal(try TestBackingStore(asCluster)).contains("no Redis Cluster"))
     }
 }

@@ -5,6 +5,7 @@ import ClientTestSupport
 import NIOCore
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
 private let shard = ShardID(3)
@@ -32,7 +33,7 @@ struct AnswerTests {
     func types() async throws {
         let answers = Mutex("")
         let (server, memory) = try await memory { _, _ in .bytes(answers.withLock { $0 }) }
-        #expect(await eventually { memory.state.isConnected })
+        try await eventually { memory.state.isConnected }
         #expect(memory.state.runID == "1234" && memory.state.servers.first?.version == "7.0.15")
         let odd = [
             "+OK\r\n", ":7\r\n", "*0\r\n", "*1\r\n_\r\n", "$2\r\nno\r\n", "#t\r\n", ",1.5\r\n", "%1\r\n+a\r\n+b\r\n",
@@ -57,7 +58,7 @@ struct AnswerTests {
         let (server, memory) = try await memory { words, _ in
             .bytes("*2\r\n" + (words[1] == "0" ? "$20\r\n\(UInt64.max)" : "$1\r\n0") + "\r\n*0\r\n")
         }
-        #expect(await eventually { memory.state.isConnected })
+        try await eventually { memory.state.isConnected }
         let page = try await memory.scan(shard, nil, 1).get()
         #expect(page.next == BackingStoreCursor(position: .max, runID: "1234"))
         #expect(await memory.scan(shard, page.next, 1).map(\.next) == .success(nil))
@@ -71,7 +72,7 @@ struct AnswerTests {
         let long = "$\(64 << 20)\r\n"
         let unasked = "*3\r\n_\r\n_\r\n:-2\r\n+twice\r\n"
         for (count, text) in ["?\r\n", "$x\r\n", ":1\n", "*-7\r\n", long, unasked].enumerated() {
-            #expect(await eventually { memory.state.isConnected && memory.state.counts.connections == count + 1 })
+            try await eventually { memory.state.isConnected && memory.state.counts.connections == count + 1 }
             answers.withLock { $0 = text }
             let result = await memory.fetch(shard, "a")
             if text == unasked {
@@ -79,7 +80,7 @@ struct AnswerTests {
             } else {
                 #expect(result.error?.isDown == true, "\(text)")
             }
-            #expect(await eventually { server.closedConnections == count + 1 })
+            try await eventually { server.closedConnections == count + 1 }
         }
         await server.stop()
     }
@@ -89,7 +90,7 @@ struct AnswerTests {
         let (server, memory) = try await memory { _, _ in
             .bytes(">2\r\n+invalidate\r\n_\r\n*3\r\n_\r\n_\r\n:-2\r\n>1\r\n+x\r\n")
         }
-        #expect(await eventually { memory.state.isConnected })
+        try await eventually { memory.state.isConnected }
         for _ in 0..<3 { #expect(await memory.fetch(shard, "a") == .success(nil)) }
         #expect(memory.state.counts.connections == 1)
         await server.stop()
@@ -104,10 +105,10 @@ struct AnswerTests {
             "-MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.\r\n",
         ]
         for (count, text) in texts.enumerated() {
-            #expect(await eventually { memory.state.isConnected && memory.state.counts.connections == count + 1 })
+            try await eventually { memory.state.isConnected && memory.state.counts.connections == count + 1 }
             answers.withLock { $0 = text }
             #expect(await memory.store(shard, 1, BackingStoreWrite("a", 1, "x")) == .readOnly)
-            #expect(await eventually { server.closedConnections == count + 1 })
+            try await eventually { server.closedConnections == count + 1 }
         }
         await server.stop()
     }
@@ -126,12 +127,12 @@ struct AnswerTests {
             promises.withLock { $0.append(promise) }
             return .later(promise.futureResult)
         }
-        #expect(await eventually { memory.state.isConnected })
+        try await eventually { memory.state.isConnected }
         #expect(await memory.fetch(shard, "slow").error?.isDown == true)
         // The server answers in order only when it has the first command before the next one comes.
-        #expect(await eventually { !promises.withLock { $0.isEmpty } })
+        try await eventually { !promises.withLock { $0.isEmpty } }
         promises.withLock { $0.first }?.succeed("*3\r\n_\r\n$25\r\n000000000000000100000000a\r\n:-1\r\n")
-        #expect(await eventually { await memory.fetch(shard, "fast") == .success(BackingStoreEntry("b", 2)) })
+        try await eventually { await memory.fetch(shard, "fast") == .success(BackingStoreEntry("b", 2)) }
         #expect(memory.state.counts.connections == 1 && memory.state.counts.timeouts >= 1)
         await server.stop()
     }
@@ -143,7 +144,7 @@ struct AnswerTests {
         } _: { _, _ in
             .silence
         }
-        #expect(await eventually { server.closedConnections >= 2 })
+        try await eventually { server.closedConnections >= 2 }
         #expect(!memory.state.isConnected && memory.state.counts.connections == 0)
         #expect(memory.state.lastError?.contains("handshake") == true)
         await server.stop()
@@ -155,10 +156,10 @@ struct AnswerTests {
         let (server, memory) = try await memory { _, _ in
             isClosing.withLock { $0 } ? .close : .bytes("*3\r\n_\r\n_\r\n:-2\r\n")
         }
-        #expect(await eventually { memory.state.isConnected })
+        try await eventually { memory.state.isConnected }
         #expect(await memory.fetch(shard, "a").error?.isDown == true)
         isClosing.withLock { $0 = false }
-        #expect(await eventually { await memory.fetch(shard, "a") == .success(nil) })
+        try await eventually { await memory.fetch(shard, "a") == .success(nil) }
         #expect(memory.state.counts.connections == 2)
         await server.stop()
     }

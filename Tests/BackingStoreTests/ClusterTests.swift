@@ -3,6 +3,7 @@ import CacheCore
 import ClientTestSupport
 import Primitives
 import RESP
+import TestSupport
 import Testing
 
 @testable import BackingStore
@@ -142,29 +143,27 @@ struct ClusterTests {
         let (primary, replica) = (cluster.servers[0], cluster.servers[1])
         let memory = try TestBackingStore(cluster.url) { $0.heartbeat = .milliseconds(50) }
         let shard = ShardID(1)
-        #expect(await eventually { memory.state.servers.first?.isConnected == true })
+        try await eventually { memory.state.servers.first?.isConnected == true }
         #expect(await memory.raise(shard, 1).error?.isDown == true && !memory.state.isConnected)
 
         try await primary.send("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-        #expect(await eventually { await memory.raise(shard, 1).error == nil })
+        try await eventually { await memory.raise(shard, 1).error == nil }
         #expect(await memory.store(shard, 1, BackingStoreWrite("a", 1, "x")) == nil)
 
         let bus = try #require(try await primary.send("CONFIG", "GET", "cluster-port").elements?.last?.string)
         try await replica.send("CLUSTER", "MEET", "127.0.0.1", "\(primary.port)", bus)
         let primaryID = try await cluster.id(primary)
-        #expect(await eventually { (try? await replica.send("CLUSTER", "REPLICATE", primaryID))?.string == "OK" })
-        #expect(await eventually { (try? await replica.send("DBSIZE")) == .integer(2) })
-        #expect(
-            await eventually { (try? await primary.send("CLUSTER", "SLOTS"))?.elements?.first?.elements?.count == 4 }
-        )
+        try await eventually { (try? await replica.send("CLUSTER", "REPLICATE", primaryID))?.string == "OK" }
+        try await eventually { (try? await replica.send("DBSIZE")) == .integer(2) }
+        try await eventually { (try? await primary.send("CLUSTER", "SLOTS"))?.elements?.first?.elements?.count == 4 }
         // The client asks at each heartbeat; two after this answer it knows as much.
         let ticks = try await slotsAsked(primary)
-        #expect(await eventually { (try? await slotsAsked(primary)) ?? 0 >= ticks + 2 })
+        try await eventually { (try? await slotsAsked(primary)) ?? 0 >= ticks + 2 }
 
         primary.kill()
-        #expect(await eventually { await memory.fetch(shard, "a").error?.isDown == true })
+        try await eventually { await memory.fetch(shard, "a").error?.isDown == true }
         try await replica.send("CLUSTER", "FAILOVER", "TAKEOVER")
-        #expect(await eventually { await memory.fetch(shard, "a") == .success(BackingStoreEntry("x", 1)) })
+        try await eventually { await memory.fetch(shard, "a") == .success(BackingStoreEntry("x", 1)) }
         #expect(await memory.store(shard, 1, BackingStoreWrite("a", 2, "y")) == nil)
         #expect(memory.losses == [BackingStoreLoss(shards: [shard], cause: .restarted)])
         #expect(memory.state.servers.map(\.address) == ["127.0.0.1:\(replica.port)"])

@@ -6,6 +6,7 @@ import Foundation
 import NIOCore
 import Primitives
 import RESP
+import TestSupport
 import Testing
 
 private let shard = ShardID(3)
@@ -27,7 +28,7 @@ struct FaultTests {
         // Through a new connection a write also raises the generation of the fence.
         let connections = memory.state.counts.connections
         try await redis.send("CLIENT", "KILL", "TYPE", "normal")
-        #expect(await eventually { memory.state.counts.connections > connections && memory.state.isConnected })
+        try await eventually { memory.state.counts.connections > connections && memory.state.isConnected }
         #expect(await memory.store(shard, 2, BackingStoreWrite("b", 3, "x")) == .outOfMemory)
         #expect(await memory.store(shard, 2, BackingStoreWrite("a", 3, nil)) == nil)
         #expect(await memory.removeAll(shard, 2, CacheVersion(index: 3)).error == nil)
@@ -51,11 +52,11 @@ struct FaultTests {
         _ = await memory.raise(shard, 1)
         try await redis.send("REPLICAOF", "127.0.0.1", "\(other.port)")
         // Without any command, and without a word of the server.
-        #expect(await eventually { !memory.state.isConnected })
-        #expect(await eventually { memory.state.lastError?.contains("replica") == true })
+        try await eventually { !memory.state.isConnected }
+        try await eventually { memory.state.lastError?.contains("replica") == true }
         #expect(await memory.fetch(shard, "a").error?.isDown == true, "it has the data of another")
         try await redis.send("REPLICAOF", "NO", "ONE")
-        #expect(await eventually { memory.state.isConnected })
+        try await eventually { memory.state.isConnected }
         #expect(await memory.raise(shard, 2).error == nil)
         #expect(await memory.store(shard, 2, BackingStoreWrite("a", 1, "x")) == nil)
     }
@@ -101,7 +102,7 @@ struct FaultTests {
         #expect(await memory.fetch(shard, "k1").error == .loading)
         #expect(await memory.raise(shard, 2).error == .loading)
         #expect(await memory.store(shard, 1, BackingStoreWrite("k1", 2, "x")) == .loading)
-        #expect(await eventually { await memory.fetch(shard, "k1") == .success(BackingStoreEntry("value", 1)) })
+        try await eventually { await memory.fetch(shard, "k1") == .success(BackingStoreEntry("value", 1)) }
         #expect(await memory.raise(shard, 2).map(\.previous) == .success(1))
     }
 
@@ -114,8 +115,8 @@ struct FaultTests {
             $0.breakerThreshold = 3
             $0.heartbeat = .milliseconds(60_000)
         }
-        #expect(await eventually { await memory.raise(shard, 1).error == nil })
-        #expect(await eventually { await memory.store(shard, 1, BackingStoreWrite("a", 1, "x")) == nil })
+        try await eventually { await memory.raise(shard, 1).error == nil }
+        try await eventually { await memory.store(shard, 1, BackingStoreWrite("a", 1, "x")) == nil }
         let timeouts = memory.state.counts.timeouts
         redis.pause()
         let clock = ContinuousClock()
@@ -132,7 +133,7 @@ struct FaultTests {
         let late = memory.state.counts.timeouts - timeouts - 3
         #expect(late <= 1, "\(late) of a hundred refusals waited for a deadline")
         redis.resume()
-        #expect(await eventually { memory.state.isConnected && memory.state.breaker == .closed })
+        try await eventually { memory.state.isConnected && memory.state.breaker == .closed }
         // The three writes reached the server after all; this one knows no deletion or value of theirs as its own.
         #expect(await memory.store(shard, 1, BackingStoreWrite("a", 3, nil)) == nil)
         #expect(await memory.fetch(shard, "a") == .success(nil))
@@ -144,14 +145,14 @@ struct FaultTests {
         let redis = try await RedisProcess.start()
         redis.kill()
         let memory = try TestBackingStore(redis.url) { $0.backoffMax = .milliseconds(30) }
-        #expect(await eventually { memory.state.breaker == .open })
+        try await eventually { memory.state.breaker == .open }
         guard case .down(let reason) = await memory.fetch(shard, "a").error else {
             Issue.record("not down")
             return
         }
         #expect(reason.contains("127.0.0.1:\(redis.port)") && reason.contains("Connection refused"), "\(reason)")
         try await redis.launch()
-        #expect(await eventually { memory.state.isConnected && memory.state.breaker == .closed })
+        try await eventually { memory.state.isConnected && memory.state.breaker == .closed }
         #expect(await memory.raise(shard, 1).error == nil)
     }
 
@@ -162,7 +163,7 @@ struct FaultTests {
         _ = await memory.raise(shard, 1)
         redis.pause()
         async let first = memory.store(shard, 1, BackingStoreWrite("a", 1, "x"))
-        #expect(await eventually { memory.state.counts.inFlight == 1 })
+        try await eventually { memory.state.counts.inFlight == 1 }
         try await memory.memory.stop().get()
         #expect(await first?.isDown == true)
         #expect(await memory.fetch(shard, "a").error?.isDown == true)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
-import ClientTestSupport
 import NIOCore
 import Primitives
 import RESP
+import TestSupport
 import Testing
 
 @testable import BackingStore
@@ -73,7 +73,7 @@ struct FenceTests {
         }
         let connections = memory.state.counts.connections
         try await redis.send("CLIENT", "KILL", "TYPE", "normal")
-        #expect(await eventually { memory.state.counts.connections > connections })
+        try await eventually { memory.state.counts.connections > connections }
         #expect(await memory.store(shard, 1, BackingStoreWrite("a", 6, nil)) == nil)
         // The same command again, as if it had lain in a buffer since.
         let reply = try await RawClient(redis).send(
@@ -133,7 +133,7 @@ struct FenceTests {
         for round in 1...5 as ClosedRange<UInt64> {
             let connections = memory.state.counts.connections
             try await redis.send("CLIENT", "KILL", "TYPE", "normal")
-            #expect(await eventually { memory.state.counts.connections > connections && memory.state.isConnected })
+            try await eventually { memory.state.counts.connections > connections && memory.state.isConnected }
             #expect(await memory.store(shard, 1, BackingStoreWrite("a", round, "v\(round)")) == nil)
             #expect(await memory.fetch(shard, "a") == .success(BackingStoreEntry("v\(round)", round)))
         }

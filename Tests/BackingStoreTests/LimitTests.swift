@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import BackingStore
 import CacheCore
-import ClientTestSupport
 import Primitives
+import TestSupport
 import Testing
 
 private let shard = ShardID(3)
@@ -49,7 +49,7 @@ struct LimitTests {
         _ = await memory.raise(shard, 1)
         redis.pause()
         async let waiting = memory.store(shard, 1, (0..<4).map { BackingStoreWrite("k\($0)", 1, "x") })
-        #expect(await eventually { memory.state.counts.inFlight == 4 })
+        try await eventually { memory.state.counts.inFlight == 4 }
         guard case .failure(.busy) = await memory.fetch(shard, "k0") else {
             Issue.record("one more was let through")
             return

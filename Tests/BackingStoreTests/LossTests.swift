@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import BackingStore
 import CacheCore
-import ClientTestSupport
 import Primitives
 import RESP
+import TestSupport
 import Testing
 
 @Suite("A Redis that lost data")
@@ -25,12 +25,12 @@ struct LossTests {
         let memory = try await raised(redis)
         let runID = memory.state.runID
         redis.kill()
-        #expect(await eventually { !memory.state.isConnected })
+        try await eventually { !memory.state.isConnected }
         #expect(await memory.fetch(shards[0], "a").error?.isDown == true)
         #expect(await memory.store(shards[0], 4, BackingStoreWrite("a", 2, "y"))?.isDown == true)
         #expect(memory.state.lastError != nil && memory.losses.isEmpty)
         try await redis.launch()
-        #expect(await eventually { !memory.losses.isEmpty })
+        try await eventually { !memory.losses.isEmpty }
         #expect(memory.losses == [BackingStoreLoss(shards: shards, cause: .emptied)])
         #expect(memory.state.isConnected && memory.state.runID != runID)
         // Absent would be wrong: the value may have been there.
@@ -49,7 +49,7 @@ struct LossTests {
         let memory = try await raised(redis)
         redis.kill()
         try await redis.launch()
-        #expect(await eventually { !memory.losses.isEmpty })
+        try await eventually { !memory.losses.isEmpty }
         #expect(memory.losses == [BackingStoreLoss(shards: shards, cause: .restarted)])
         #expect(await memory.fetch(shards[2], "a") == .success(BackingStoreEntry("x", 1)))
         #expect(await memory.store(shards[2], 4, BackingStoreWrite("a", 2, "y")) == nil)
@@ -64,7 +64,7 @@ struct LossTests {
         #expect(await memory.raise(shards[1], 6).map(\.previous) == .success(4))
         redis.kill()
         try await redis.launch()
-        #expect(await eventually { memory.losses.count == 2 })
+        try await eventually { memory.losses.count == 2 }
         #expect(memory.losses.contains(BackingStoreLoss(shards: [shards[1]], cause: .emptied)))
         #expect(memory.losses.contains(BackingStoreLoss(shards: [shards[0], shards[2]], cause: .restarted)))
         #expect(await memory.fetch(shards[1], "a").error == .lost)
@@ -78,10 +78,9 @@ struct LossTests {
         let other = try await RedisProcess.start()
         func follow(_ replica: RedisProcess, _ master: RedisProcess) async throws {
             try await replica.send("REPLICAOF", "127.0.0.1", "\(master.port)")
-            let isSynchronized = await eventually {
+            try await eventually {
                 (try? await replica.send("INFO", "replication"))?.string?.contains("master_link_status:up") == true
             }
-            #expect(isSynchronized)
             try await replica.send("REPLICAOF", "NO", "ONE")
         }
         try await follow(other, redis)
@@ -89,7 +88,7 @@ struct LossTests {
         try await follow(redis, other)
         #expect(memory.losses.isEmpty)
         try await redis.send("CLIENT", "KILL", "TYPE", "normal")
-        #expect(await eventually { !memory.losses.isEmpty })
+        try await eventually { !memory.losses.isEmpty }
         #expect(memory.losses == [BackingStoreLoss(shards: shards, cause: .restarted)])
         // Whoever leads the shard next compares it with what the log says.
         let fence = try await memory.raise(shards[0], 5).get()
@@ -103,7 +102,7 @@ struct LossTests {
         let memory = try await raised(redis)
         try await redis.send("FLUSHALL")
         #expect(await memory.store(shards[1], 4, BackingStoreWrite("b", 1, "y")) == .lost)
-        #expect(await eventually { memory.losses == [BackingStoreLoss(shards: [shards[1]], cause: .emptied)] })
+        try await eventually { memory.losses == [BackingStoreLoss(shards: [shards[1]], cause: .emptied)] }
     }
 
     @Test("FLUSHALL is found by the next read, which does not take the key for absent")
@@ -112,7 +111,7 @@ struct LossTests {
         let memory = try await raised(redis)
         try await redis.send("FLUSHALL")
         #expect(await memory.fetch(shards[1], "a").error == .lost)
-        #expect(await eventually { memory.losses == [BackingStoreLoss(shards: [shards[1]], cause: .emptied)] })
+        try await eventually { memory.losses == [BackingStoreLoss(shards: [shards[1]], cause: .emptied)] }
     }
 
     @Test("FLUSHALL is found without any command, by the heartbeat")
@@ -120,7 +119,7 @@ struct LossTests {
         let redis = try await RedisProcess.start()
         let memory = try await raised(redis, heartbeat: 20)
         try await redis.send("FLUSHALL")
-        #expect(await eventually { !memory.losses.isEmpty })
+        try await eventually { !memory.losses.isEmpty }
         #expect(memory.losses.first == BackingStoreLoss(shards: shards, cause: .emptied))
         #expect(memory.state.counts.losses == 3)
     }
@@ -131,7 +130,7 @@ struct LossTests {
         let memory = try await raised(redis)
         let connections = memory.state.counts.connections
         try await redis.send("CLIENT", "KILL", "TYPE", "normal")
-        #expect(await eventually { memory.state.counts.connections > connections && memory.state.isConnected })
+        try await eventually { memory.state.counts.connections > connections && memory.state.isConnected }
         for shard in shards { #expect(await memory.fetch(shard, "a") == .success(BackingStoreEntry("x", 1))) }
         #expect(memory.losses.isEmpty)
     }

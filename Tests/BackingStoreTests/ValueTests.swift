@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import BackingStore
 import CacheCore
-import ClientTestSupport
 import Primitives
 import RESP
+import TestSupport
 import Testing
 
 private let shard = ShardID(3)
@@ -36,7 +36,7 @@ struct ValueTests {
         let memory = try await TestBackingStore.connected(redis.url)
         _ = await memory.raise(shard, 1)
         #expect(await memory.store(shard, 1, BackingStoreWrite("a", 1, "one", remaining: 30)) == nil)
-        #expect(await eventually { await memory.fetch(shard, "a") == .success(nil) })
+        try await eventually { await memory.fetch(shard, "a") == .success(nil) }
         #expect(await memory.store(shard, 1, BackingStoreWrite("b", 1, "one")) == nil)
         #expect(await memory.store(shard, 1, BackingStoreWrite("b", 2, "two", remaining: 0)) == nil)
         #expect(await memory.fetch(shard, "b") == .success(nil))

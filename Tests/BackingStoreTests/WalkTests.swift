@@ -2,6 +2,7 @@
 import BackingStore
 import CacheCore
 import Primitives
+import TestSupport
 import Testing
 
 @Suite("Walks over keys in a real Redis")

@@ -70,7 +70,7 @@ extension RealProcesses {
 
         @Test("with Redis behind the nodes: what an owner had acknowledged by itself reaches Redis when it is back")
         func overRedis() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             try withCluster(settings: Self.settings + redis.settings, budget: .seconds(120)) { cluster in
                 let owner = cluster.nodes[0]
                 try write(owner, "new")

@@ -27,7 +27,7 @@ extension RealProcesses {
             return expected
         }
 
-        private func has(_ redis: RedisServer, _ expected: [String: String]) throws -> Bool {
+        private func has(_ redis: RedisProcess, _ expected: [String: String]) throws -> Bool {
             let found = try redis.contents()
             return expected.allSatisfy { found[$0.key] == $0.value }
         }
@@ -40,7 +40,7 @@ extension RealProcesses {
 
         @Test("Redis stands still: writes go on; homes are killed with what Redis lacks, and it gets there")
         func killedWithDirtyData() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings, budget: .seconds(120)) { cluster in
                 let client = try serve(cluster)
                 redis.pause()
@@ -59,18 +59,18 @@ extension RealProcesses {
 
         @Test("Redis is dead, then all nodes are: what was acknowledged reaches it when all are back")
         func allKilled() throws {
-            let redis = try RedisServer.durable()
+            let redis = try RedisProcess.durable()
             try withCluster(settings: redis.settings, budget: .seconds(120)) { cluster in
                 let client = try serve(cluster)
                 let before = try write("a", client)
                 try eventually("Redis has it") { try has(redis, before) }
-                try redis.kill()
+                redis.kill()
                 let during = try write("b", client)
                 try cluster.killAll()
                 try cluster.startAll()
                 let reader = try cluster.nodes[1].connect()
                 try eventually("the nodes have it") { try reader.command("GET", "b7").text == "b-7" }
-                try redis.start()
+                try redis.launch()
                 let expected = before.merging(during) { $1 }
                 try eventually("Redis has all of it", within: .seconds(30)) { try has(redis, expected) }
                 for (key, value) in expected { #expect(try reader.command("GET", key).text == value) }
@@ -79,11 +79,11 @@ extension RealProcesses {
 
         @Test("while Redis is dead, a key that only it may have is an error, never absent")
         func unreachable() throws {
-            let redis = try RedisServer.durable()
+            let redis = try RedisProcess.durable()
             try withCluster(settings: redis.settings) { cluster in
                 let client = try serve(cluster)
                 #expect(try client.command("SET", "held", "h").text == "OK")
-                try redis.kill()
+                redis.kill()
                 try eventually("the failure is told", within: .seconds(10)) {
                     try client.command("GET", "unknown").errorCode == "BACKENDDOWN"
                 }
@@ -94,7 +94,7 @@ extension RealProcesses {
                 #expect(try client.command("GET", "held").text == "h")
                 #expect(try client.command("SET", "unknown", "5").text == "OK")
                 #expect(try client.command("INCR", "unknown").integer == 6)
-                try redis.start()
+                try redis.launch()
                 try eventually("absent again") { try client.command("GET", "other") == .null }
                 try eventually("Redis has it") { try has(redis, ["unknown": "6", "held": "h"]) }
             }
@@ -102,7 +102,7 @@ extension RealProcesses {
 
         @Test("a Redis that is emptied gets back what the nodes hold")
         func emptied() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings, budget: .seconds(120)) { cluster in
                 let client = try serve(cluster)
                 let expected = try write("a", client)
@@ -111,8 +111,8 @@ extension RealProcesses {
                 for (key, value) in expected { #expect(try client.command("GET", key).text == value) }
                 try eventually("it has it again", within: .seconds(20)) { try has(redis, expected) }
                 // Without anything on a disk: the same.
-                try redis.kill()
-                try redis.start()
+                redis.kill()
+                try redis.launch()
                 try eventually("and again", within: .seconds(20)) { try has(redis, expected) }
                 let reader = try cluster.nodes[1].connect()
                 for (key, value) in expected { #expect(try reader.command("GET", key).text == value) }
@@ -121,7 +121,7 @@ extension RealProcesses {
 
         @Test("a Redis that is read-only: writes wait for it, reads go on")
         func readOnly() throws {
-            let redis = try RedisServer("--replica-read-only", "yes")
+            let redis = try RedisProcess.start(options: ["--replica-read-only", "yes"])
             try withCluster(settings: redis.settings) { cluster in
                 let client = try serve(cluster)
                 try eventually("Redis has it") { try has(redis, ["first": "1"]) }
@@ -137,7 +137,7 @@ extension RealProcesses {
 
         @Test("a Redis that is full: values wait, removals get through, and all goes on when there is room")
         func full() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings) { cluster in
                 let client = try serve(cluster)
                 try eventually("Redis has it") { try has(redis, ["first": "1"]) }
@@ -159,7 +159,7 @@ extension RealProcesses {
 
         @Test("above the bound of what may wait, writes are refused as busy, and taken again afterwards")
         func dirtyBound() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             let settings = redis.settings + ["--cache-dirty-bytes", "1MiB", "--shards", "2"]
             try withCluster(settings: settings) { cluster in
                 let client = try serve(cluster)
@@ -184,7 +184,7 @@ extension RealProcesses {
 
         @Test("in mode through a write is answered when Redis has it, or is unknown")
         func through() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings + ["--request-timeout-ms", "1500"]) { cluster in
                 let client = try serve(cluster)
                 for number in 0..<50 {
@@ -208,7 +208,7 @@ extension RealProcesses {
         @Test("no stale read and no lost write while nodes and Redis fall in every way, and the nodes keep little")
         func randomFaults() throws {
             let span = Duration.seconds(NodeFault.cacheSeconds)
-            let redis = try RedisServer.durable()
+            let redis = try RedisProcess.durable()
             let network = try ProxyNetwork(nodes: 3)
             var settings = redis.settings + ["--cache-store-bytes", "1MiB", "--cache-dirty-bytes", "1MiB"]
             settings += ["--request-timeout-ms", "1500"]
@@ -228,9 +228,9 @@ extension RealProcesses {
                         try fault.inject(victim, cluster, network) { try load.progress(by: 100) }
                         faults[fault.rawValue, default: 0] += 1
                     } else if Bool.random(using: &random) {
-                        try redis.kill()
+                        redis.kill()
                         try load.progress(by: 20)
-                        try redis.start()
+                        try redis.launch()
                         faults["Redis killed", default: 0] += 1
                     } else {
                         redis.pause()

@@ -7,7 +7,7 @@ extension RealProcesses {
     struct CacheMemories {
         @Test("values, expiries and removals reach Redis, and so does FLUSHALL")
         func writtenBack() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings) { cluster in
                 let client = try cluster.nodes[0].connect()
                 try eventually("the cache serves") { try client.command("SET", "k0", "v0").text == "OK" }
@@ -37,7 +37,7 @@ extension RealProcesses {
 
         @Test("what the nodes have let go of is read from Redis, counted and scanned, and changed as if it were here")
         func refilled() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             let small = ["--cache-store-bytes", "1MiB", "--cache-dirty-bytes", "1MiB", "--cache-bytes", "1MiB"]
             try withCluster(settings: redis.settings + small, budget: .seconds(120)) { cluster in
                 let client = try cluster.nodes[0].connect()
@@ -102,7 +102,7 @@ extension RealProcesses {
 
         @Test("what another program has put into Redis before is found at the first read")
         func foreign() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings + ["--cluster-id", "00112233445566778899aabbccddeeff"]) {
                 cluster in
                 let client = try cluster.nodes[0].connect()
@@ -121,7 +121,7 @@ extension RealProcesses {
 
         @Test("a key that expires is gone from the nodes and from Redis")
         func expiry() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings) { cluster in
                 let client = try cluster.nodes[0].connect()
                 try eventually("the cache serves") { try client.command("SET", "k", "v", "PX", "1500").text == "OK" }
@@ -134,7 +134,7 @@ extension RealProcesses {
 
         @Test("nodes that disagree on the memory do not start together")
         func disagreement() throws {
-            let redis = try RedisServer()
+            let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings) { cluster in
                 let victim = cluster.nodes[1]
                 let settings = victim.settings

@@ -3,6 +3,7 @@ import ClientTestSupport
 import FoundationEssentials
 import Synchronization
 import SynclineClient
+import TestSupport
 import Testing
 
 @testable import SynclineCommands
@@ -124,9 +125,9 @@ struct ConsumeTests {
             on: server,
             signals: signals
         )
-        #expect(await eventually { file.text == "ready\n" })
+        try await eventually { file.text == "ready\n" }
         sink.yield(SIGTERM)
-        #expect(await eventually { server.received("QUEUE.RETURN") == [["QUEUE.RETURN", "orders", "r1"]] })
+        try await eventually { server.received("QUEUE.RETURN") == [["QUEUE.RETURN", "orders", "r1"]] }
         #expect(FileManager.default.createFile(atPath: go.path, contents: nil))
         #expect(try await result == ConsumeOutcome(acked: 1))
         #expect(file.text == "ready\n")
@@ -139,7 +140,7 @@ struct ConsumeTests {
         let file = Scratch()
         let (signals, sink) = AsyncStream.makeStream(of: Int32.self)
         async let result = run("echo ready > \(file.path); sleep 1000", on: server, signals: signals)
-        #expect(await eventually { file.text == "ready\n" })
+        try await eventually { file.text == "ready\n" }
         sink.yield(SIGINT)
         sink.yield(SIGTERM)
         let outcome = try await result

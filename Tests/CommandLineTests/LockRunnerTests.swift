@@ -3,6 +3,7 @@ import ClientTestSupport
 import FoundationEssentials
 import Synchronization
 import SynclineClient
+import TestSupport
 import Testing
 
 @testable import SynclineCommands
@@ -15,13 +16,13 @@ import Testing
 struct ChildProcessTests {
     private let environment = ["PATH": "/usr/bin:/bin"]
 
-    private func launch(_ arguments: String...) throws -> ChildProcess {
-        try ChildProcess(
-            ChildProcess.Launch(arguments: arguments, environment: environment, logPath: "/dev/null")
+    private func launch(_ arguments: String...) throws -> SynclineCommands.ChildProcess {
+        try SynclineCommands.ChildProcess(
+            SynclineCommands.ChildProcess.Launch(arguments: arguments, environment: environment, logPath: "/dev/null")
         )
     }
 
-    private func end(_ child: ChildProcess) async -> ChildEvent? {
+    private func end(_ child: SynclineCommands.ChildProcess) async -> ChildEvent? {
         var last: ChildEvent?
         for await event in child.events { last = event }
         return last
@@ -45,11 +46,11 @@ struct ChildProcessTests {
     func group() async throws {
         let file = Scratch()
         let child = try launch("sh", "-c", "sleep 1000 & echo $! > \(file.path); wait")
-        #expect(await eventually { Int32(file.text.filter(\.isNumber)) != nil })
+        try await eventually { Int32(file.text.filter(\.isNumber)) != nil }
         let grandchild = try #require(Int32(file.text.filter(\.isNumber)))
         child.signalGroup(SIGKILL)
         #expect(await end(child) == .signalled(SIGKILL))
-        #expect(await eventually { kill(grandchild, 0) != 0 || Scratch.isZombie(grandchild) })
+        try await eventually { kill(grandchild, 0) != 0 || Scratch.isZombie(grandchild) }
         #expect(child.isOver)
         child.signalGroup(SIGKILL)
     }
@@ -135,7 +136,7 @@ struct LockRunnerTests {
         let beat = "while :; do date +%s%N >> \(pulse.path); sleep 0.01; done"
         let script = "trap 'echo term >> \(file.path)' TERM; echo ready >> \(file.path); \(beat)"
         async let result = run(script, on: server, ttl: .seconds(1))
-        #expect(await eventually { file.text.contains("ready") })
+        try await eventually { file.text.contains("ready") }
         isUp.turnOff()
         let (status, deadline) = try await result
         #expect(status == SynclineCommands.ExitStatus.lost.rawValue)
@@ -157,7 +158,7 @@ struct LockRunnerTests {
             on: server,
             signals: signals
         )
-        #expect(await eventually { file.text.contains("ready") })
+        try await eventually { file.text.contains("ready") }
         sink.yield(SIGHUP)
         #expect(try await result.status == 42)
         await server.stop()

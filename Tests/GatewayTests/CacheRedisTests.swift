@@ -5,6 +5,7 @@ import Gateway
 import Logging
 import NIOCore
 import RESP
+import TestSupport
 import Testing
 
 /// The same script to a real Redis and to our server: the same replies, byte for byte.
@@ -68,8 +69,8 @@ struct CacheRedisTests {
     }
 
     private func withServers(_ body: (RawTalk, RawTalk) async throws -> Void) async throws {
-        let redis = try RedisServer()
-        defer { redis.stop() }
+        let redis = try await RedisProcess.start()
+        defer { redis.kill() }
         let ports = try await LoopPorts()
         let loop = ports.loop
         let cache = try await loop.submit {
@@ -87,7 +88,7 @@ struct CacheRedisTests {
         )
         let port = try #require(try await server.start()?.port)
         do {
-            let (one, other) = (try await RawTalk(socket: redis.socket), try await RawTalk(port: port))
+            let (one, other) = (try await RawTalk(port: redis.port), try await RawTalk(port: port))
             try await body(one, other)
             await one.close()
             await other.close()

@@ -4,6 +4,7 @@ import NIOCore
 import Primitives
 import Replica
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Gateway

@@ -7,6 +7,7 @@ import NIOPosix
 import Primitives
 import RESP
 import Replica
+import TestSupport
 import Testing
 
 @testable import Gateway

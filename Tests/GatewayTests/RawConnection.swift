@@ -2,6 +2,7 @@
 import NIOCore
 import NIOPosix
 import Synchronization
+import TestSupport
 
 /// A plain TCP connection whose bytes a test sends and awaits as text.
 final class RawConnection: Sendable {
@@ -62,27 +63,15 @@ final class RawConnection: Sendable {
     /// Waits until everything received so far satisfies `condition`.
     @discardableResult
     func until(_ condition: @Sendable (String) -> Bool) async throws -> String {
-        try await eventually({ condition(self.text) }, else: { TimedOut(received: self.text) })
+        try await eventually("more arrives than: \(text)", within: .seconds(20)) { condition(text) }
         return text
     }
 
     @discardableResult
     func untilClosed() async throws -> String {
-        try await eventually({ self.isClosed }, else: { TimedOut(received: self.text) })
+        try await eventually("the connection closes after: \(text)", within: .seconds(20)) { isClosed }
         return text
     }
 
     func close() async { try? await channel.close() }
-}
-
-/// Polls `condition` until it holds; throws when it does not within 20 seconds.
-func eventually(
-    _ condition: @Sendable () -> Bool,
-    else failure: @Sendable () -> any Error = { RawConnection.TimedOut(received: "") }
-) async throws {
-    let deadline = NIODeadline.now() + .seconds(20)
-    while !condition() {
-        guard NIODeadline.now() < deadline else { throw failure() }
-        try await MultiThreadedEventLoopGroup.singleton.any().scheduleTask(in: .milliseconds(2)) {}.futureResult.get()
-    }
 }

@@ -3,6 +3,7 @@ import BackingStore
 import FoundationEssentials
 import Gateway
 import Primitives
+import TestSupport
 import Testing
 import Transport
 

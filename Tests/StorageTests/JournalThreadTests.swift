@@ -2,6 +2,7 @@
 import Glibc
 import Primitives
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Storage
@@ -69,10 +70,10 @@ import Testing
             }
             #expect(reports.batches.isEmpty && thread.queuedBytes > 49)
             gate.update { $0 = true }
-            #expect(eventually("all are durable") { reports.last == 50 })
+            try eventually("all are durable") { reports.last == 50 }
             // The file's own, the first batch's, and one or two for all the others.
             #expect(reports.batches.count <= 3 && syncs.read { $0 } <= 4)
-            #expect(eventually("the queue is empty") { thread.queuedBytes == 0 })
+            try eventually("the queue is empty") { thread.queuedBytes == 0 }
             thread.shutdown()
         }
         #expect(try recovered() == (1...50).map { "\($0)" })
@@ -84,11 +85,11 @@ import Testing
         do {
             let thread = try start(reports)
             thread.submit([[1], [2]])
-            #expect(eventually("it is durable") { reports.last == 1 })
+            try eventually("it is durable") { reports.last == 1 }
             thread.remove(1, records: 1)
-            #expect(eventually("it is kept") { reports.kept == [1] })
+            try eventually("it is kept") { reports.kept == [1] }
             thread.remove(1, records: 2)
-            #expect(eventually("it is gone") { reports.gone == [1] })
+            try eventually("it is gone") { reports.gone == [1] }
             #expect(thread.bytes == 0)
             thread.submit([Array("last".utf8)])
             thread.shutdown()
@@ -108,17 +109,17 @@ import Testing
         let thread = try start(reports, calls: calls)
         full.fail(with: ENOSPC)
         thread.submit([[1]])
-        #expect(eventually("it is refused") { reports.last == 1 })
+        try eventually("it is refused") { reports.last == 1 }
         full.fail(with: nil)
         thread.submit([[2]])
-        #expect(eventually("the next is taken") { reports.last == 2 })
+        try eventually("the next is taken") { reports.last == 2 }
         #expect(reports.segments == [1])
         broken.fail(with: EIO)
         thread.submit([[3]])
-        #expect(eventually("the failure is reported") { reports.last == 3 })
+        try eventually("the failure is reported") { reports.last == 3 }
         broken.fail(with: nil)
         thread.submit([[4]])
-        #expect(eventually("and again") { reports.last == 4 })
+        try eventually("and again") { reports.last == 4 }
         #expect(reports.segments == [1])
         let kinds = reports.errors.map { error in
             switch error {

@@ -2,6 +2,7 @@
 import Glibc
 import Primitives
 import RaftCore
+import TestSupport
 import Testing
 import Wire
 
@@ -65,7 +66,7 @@ import Wire
         }
         #expect(access(later, F_OK) == 0, "removed past a failure: a gap")
         #expect(rmdir(stuck) == 0)
-        #expect(eventually("it is tried again") { access(later, F_OK) != 0 })
+        try eventually("it is tried again") { access(later, F_OK) != 0 }
     }
 
     @Test("nobody is refused for a full disk before it is announced, nor after it is said to have space")
@@ -99,7 +100,7 @@ import Wire
         #expect(isRefused.read { $0 })
         #expect(preparer.board.current.shortage != nil)
         fault.fail(with: nil)
-        #expect(eventually("space is found again") { preparer.board.current.shortage == nil })
+        try eventually("space is found again") { preparer.board.current.shortage == nil }
         try preparer.ensureReady()
     }
 
@@ -309,7 +310,7 @@ import Wire
         try log.append(shard: ShardID(0), [.snapshot(metadata(index - 1))])
         try log.sync()
         #expect(log.board.current.segments == 1)
-        #expect(eventually("space is found again") { log.board.current.shortage == nil })
+        try eventually("space is found again") { log.board.current.shortage == nil }
         for _ in 0..<60 {
             try log.append(shard: ShardID(0), [.entries(entries(index...index, bytes: 3000))])
             try log.sync()

@@ -3,6 +3,7 @@ import Glibc
 import Primitives
 import RaftCore
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Storage
@@ -57,15 +58,15 @@ import Testing
         let before = syncs.read { $0 }
 
         #expect(writer.submit(persist(1)) == 1)
-        #expect(eventually("the first is taken") { writer.takenAll })
+        try eventually("the first is taken") { writer.takenAll }
         for index in 2...50 as ClosedRange<UInt64> { #expect(writer.submit(persist(index)) == index) }
         #expect(reports.all.isEmpty, "nothing is reported before its sync")
         #expect(writer.queuedBytes > 49 * 40)
         gate.update { $0 = true }
-        #expect(eventually("all are durable") { reports.last == 50 })
+        try eventually("all are durable") { reports.last == 50 }
         #expect(reports.all.map(\.batch) == [1, 50])
         #expect(syncs.read { $0 } - before == 2)
-        #expect(eventually("the queue is empty") { writer.queuedBytes == 0 })
+        try eventually("the queue is empty") { writer.queuedBytes == 0 }
         #expect(bytes.read { $0 } > 50 * 40)
         writer.shutdown()
     }
@@ -88,8 +89,8 @@ import Testing
             #expect(writer.submit(persist(2)) == 1)
             #expect(writer.writeHere(persist(3)) == nil, "entry 2 is being written, and 3 may not overtake it")
             gate.update { $0 = true }
-            #expect(eventually("the second is durable") { reports.last == 1 })
-            #expect(eventually("the caller may write again") { writer.writeHere(persist(3)) != nil })
+            try eventually("the second is durable") { reports.last == 1 }
+            try eventually("the caller may write again") { writer.writeHere(persist(3)) != nil }
 
             let large = { index in
                 [ShardPersist(shard: ShardID(0), operations: [.entries(entries(index...index, bytes: 40 << 10))])]
@@ -97,7 +98,7 @@ import Testing
             try #require(writer.writeHere(large(4))).get()
             #expect(writer.writeHere(large(5)) == nil, "it needs the next segment")
             writer.submit(large(5))
-            #expect(eventually("the large one is durable") { reports.last == 2 })
+            try eventually("the large one is durable") { reports.last == 2 }
             writer.shutdown()
             #expect(writer.writeHere(persist(6)) == nil)
         }
@@ -127,13 +128,13 @@ import Testing
         let reports = Reports()
         let writer = try start(reports, calls: calls)
         writer.submit(persist(1))
-        #expect(eventually("the first is durable") { reports.last == 1 })
+        try eventually("the first is durable") { reports.last == 1 }
         fault.fail(with: EIO)
         writer.submit(persist(2))
-        #expect(eventually("the failure is reported") { reports.last == 2 })
+        try eventually("the failure is reported") { reports.last == 2 }
         fault.fail(with: nil)
         writer.submit(persist(3))
-        #expect(eventually("and again") { reports.last == 3 })
+        try eventually("and again") { reports.last == 3 }
         let failed = FileFailure(operation: "fdatasync", path: directory.segment(1), code: EIO)
         #expect(reports.all.map(\.error) == [nil, .fatal(failed), .fatal(failed)])
         #expect(writer.board.current.failed)
@@ -156,7 +157,7 @@ import Testing
             #expect(writer.writeHere(persist(4)) == nil)
             #expect(reports.all.isEmpty)
             fault.fail(with: nil)
-            #expect(eventually("everything is durable") { reports.last == 2 })
+            try eventually("everything is durable") { reports.last == 2 }
             #expect(reports.all.allSatisfy { $0.error == nil })
             #expect(writer.board.current.shortage == nil)
             writer.shutdown()
@@ -176,10 +177,10 @@ import Testing
             let writer = try start(reports, settings: settings, calls: calls)
             fault.fail(with: ENOSPC)
             for index in 1...150 as ClosedRange<UInt64> { writer.submit(persist(index)) }
-            #expect(eventually("the disk is full") { writer.board.current.shortage != nil })
+            try eventually("the disk is full") { writer.board.current.shortage != nil }
             #expect(reports.last < 150)
             fault.fail(with: nil)
-            #expect(eventually("everything is durable") { reports.last == 150 })
+            try eventually("everything is durable") { reports.last == 150 }
             #expect(reports.all.allSatisfy { $0.error == nil })
             writer.shutdown()
         }

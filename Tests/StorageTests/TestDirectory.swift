@@ -178,19 +178,6 @@ extension RecoveredLog {
     var indexes: [UInt64] { entries.map(\.index.rawValue) }
 }
 
-/// Waits for a condition that another thread brings about.
-func eventually(_ what: String, within seconds: UInt64 = 20, _ condition: () -> Bool) -> Bool {
-    let deadline = MonotonicClock.nanoseconds() + seconds * 1_000_000_000
-    while !condition() {
-        if MonotonicClock.nanoseconds() > deadline {
-            Issue.record("not within \(seconds) s: \(what)")
-            return false
-        }
-        sched_yield()
-    }
-    return true
-}
-
 /// A switch that makes a system call fail from some moment on.
 final class FaultSwitch: Sendable {
     private let code = Mutex<Int32?>(nil)

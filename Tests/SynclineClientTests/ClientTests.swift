@@ -2,6 +2,7 @@
 import ClientTestSupport
 import NIOCore
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import SynclineClient
@@ -182,11 +183,11 @@ struct ClientTests {
         let client = client(server)
         let session = try await client.openSession()
         let waiting = Task { try await session.lock("a", wait: .forever) }
-        #expect(await eventually { server.received("LOCK.ACQUIRE").count == 1 })
+        try await eventually { server.received("LOCK.ACQUIRE").count == 1 }
         waiting.cancel()
         let error = await #expect(throws: SynclineError.self) { try await waiting.value }
         #expect(error?.code == .cancelled && error?.outcome == .notDone)
-        #expect(await eventually { server.closedConnections == 1 })
+        try await eventually { server.closedConnections == 1 }
         let acquires = server.received("LOCK.ACQUIRE")
         #expect(acquires.count == 2 && acquires[0].last == acquires[1].last)
         #expect(server.received("LOCK.RELEASE").count == 1)
@@ -234,7 +235,7 @@ struct ClientTests {
         let error = await #expect(throws: SynclineError.self) {
             try await session.withLock("a") { _ in
                 await withTaskCancellationHandler {
-                    _ = await eventually { Task.isCancelled }
+                    try? await eventually { Task.isCancelled }
                 } onCancel: {
                     cancelled.add()
                 }
@@ -304,7 +305,7 @@ struct ClientTests {
             if kinds.contains(.resumed), kinds.last == .granted { break }
         }
         #expect(kinds.filter { $0 == .resumed }.count == 1)
-        #expect(await eventually { server.openConnections == 0 })
+        try await eventually { server.openConnections == 0 }
         await client.close()
         await server.stop()
     }

@@ -3,6 +3,7 @@ import ClientTestSupport
 import NIOCore
 import RESP
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import SynclineClient
@@ -72,7 +73,7 @@ struct QueueMessagesTests {
             kept.append(message)
             if kept.count == 3 { break }
         }
-        #expect(await eventually { server.received("QUEUE.RETURN").count == 1 })
+        try await eventually { server.received("QUEUE.RETURN").count == 1 }
         #expect(server.received("QUEUE.RETURN").first == ["QUEUE.RETURN", "orders", "r4"])
         let receive = try #require(server.received("QUEUE.RECEIVE").first)
         let open = try #require(server.received("QUEUE.CONSUMER").first)
@@ -85,7 +86,7 @@ struct QueueMessagesTests {
         try await kept[1].nack(delay: .seconds(1), reason: "no")
         #expect(server.received("QUEUE.CONSUMER").count == 1)
         kept.removeAll()
-        #expect(await eventually { server.received("QUEUE.CONSUMER").last?[1] == "CLOSE" })
+        try await eventually { server.received("QUEUE.CONSUMER").last?[1] == "CLOSE" }
         await client.close()
         await server.stop()
     }
@@ -149,9 +150,9 @@ struct QueueMessagesTests {
         // Of this one alone: an extension of both, by the clock, may come in between.
         queue.next("QUEUE.EXTEND orders \(second.receipt) LEASE", .error("STALE the delivery has ended"))
         try await first.ack()
-        #expect(await eventually { second.isLost })
+        try await eventually { second.isLost }
         #expect(!first.isLost)
-        #expect(await eventually { server.received("QUEUE.CONSUMER").count { $0[1] == "OPEN" } == 2 })
+        try await eventually { server.received("QUEUE.CONSUMER").count { $0[1] == "OPEN" } == 2 }
         queue.next("QUEUE.ACK", .error("STALE the delivery has ended; nothing was done"))
         let error = await #expect(throws: SynclineError.self) { try await second.ack() }
         #expect(error?.code == .stale)
@@ -168,11 +169,9 @@ struct QueueMessagesTests {
             var iterator = messages.makeAsyncIterator()
             let first = try #require(try await iterator.next())
             let expected = extends ? ["r1", "r2"] : ["r2"]
-            #expect(
-                await eventually {
-                    server.received("QUEUE.EXTEND").contains { $0[2..<($0.count - 2)].sorted() == expected }
-                }
-            )
+            try await eventually {
+                server.received("QUEUE.EXTEND").contains { $0[2..<($0.count - 2)].sorted() == expected }
+            }
             #expect(server.received("QUEUE.EXTEND").allSatisfy { $0.suffix(2) == ["LEASE", "60"] })
             #expect(extends || !server.received("QUEUE.EXTEND").contains { $0.contains("r1") })
             try await first.ack()
@@ -203,10 +202,10 @@ struct QueueMessagesTests {
             for try await _ in client.queue("orders").messages() {}
             return true
         }
-        #expect(await eventually { server.received("QUEUE.RECEIVE").count == 1 })
+        try await eventually { server.received("QUEUE.RECEIVE").count == 1 }
         waiting.cancel()
         #expect(try await waiting.value)
-        #expect(await eventually { server.received("QUEUE.CONSUMER").last?[1] == "CLOSE" })
+        try await eventually { server.received("QUEUE.CONSUMER").last?[1] == "CLOSE" }
 
         queue.next("QUEUE.RECEIVE", .error("BUSY too much to do"))
         queue.next("QUEUE.RECEIVE", .error("NOQUEUE queue 'orders' does not exist"))

@@ -2,6 +2,7 @@
 import ClientTestSupport
 import NIOCore
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import SynclineClient
@@ -252,11 +253,11 @@ struct QueueTests {
         }
         let client = client(server)
         let task = Task { try await client.queue("orders").receive(wait: .seconds(600)) }
-        #expect(await eventually { server.received.count == 2 })
+        try await eventually { server.received.count == 2 }
         task.cancel()
         let error = await #expect(throws: SynclineError.self) { try await task.value }
         #expect(error?.code == .cancelled)
-        #expect(await eventually { server.openConnections == 0 })
+        try await eventually { server.openConnections == 0 }
         await client.close()
         await server.stop()
     }

@@ -2,6 +2,7 @@
 import Foundation
 import Logging
 import Telemetry
+import TestSupport
 import Testing
 
 @Suite("Log lines")

@@ -165,7 +165,7 @@ struct TidyTests {
 
 /// Where real time has to pass between two looks at a process.
 enum SleepAllowance {
-    static let files = ["Tests/Support/ClientTestSupport/LoopbackServer.swift"]
+    static let files = ["Tests/Support/TestSupport/Waiting.swift"]
 }
 
 /// Files that promise the compiler something it cannot check, each reviewed.

@@ -3,6 +3,7 @@ import NIOCore
 import Primitives
 import Replica
 import Telemetry
+import TestSupport
 import Testing
 import Transport
 import Wire

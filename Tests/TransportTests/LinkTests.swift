@@ -5,6 +5,7 @@ import Primitives
 import RaftCore
 import Replica
 import Telemetry
+import TestSupport
 import Testing
 import Wire
 

@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import Primitives
 import Synchronization
+import TestSupport
 import Wire
 
 /// A stranger with a socket: sends any bytes, keeps all that comes.

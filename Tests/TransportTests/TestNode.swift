@@ -8,6 +8,7 @@ import RaftCore
 import Replica
 import Synchronization
 import Telemetry
+import TestSupport
 import Testing
 import Transport
 import Wire
@@ -46,19 +47,6 @@ func testConfiguration(ping: Interval = .milliseconds(60_000)) -> TransportConfi
 }
 
 struct TimedOut: Error {}
-
-/// Looks again every few milliseconds until the condition holds; throws after ten seconds.
-func eventually(_ what: String, _ condition: () async throws -> Bool) async throws {
-    let deadline = NIODeadline.now() + .seconds(10)
-    let loop = MultiThreadedEventLoopGroup.singleton.next()
-    while try await !condition() {
-        guard NIODeadline.now() < deadline else {
-            Issue.record("never happened: \(what)")
-            throw TimedOut()
-        }
-        try await loop.scheduleTask(in: .milliseconds(3)) {}.futureResult.get()
-    }
-}
 
 /// What a transport told its delegate.
 final class Recorder: PeerTransportDelegate, Sendable {

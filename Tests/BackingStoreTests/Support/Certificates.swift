@@ -2,13 +2,14 @@
 import ClientTestSupport
 import Foundation
 import RESP
+import TestSupport
 
 /// An authority made for one test, and what it signed for the server of that test.
 final class Certificates: Sendable {
-    private let folder: TemporaryFolder
+    private let folder: TemporaryDirectory
 
     init(names: String = "DNS:localhost,IP:127.0.0.1") async throws {
-        folder = try TemporaryFolder()
+        folder = try TemporaryDirectory()
         let path = folder.path
         let curve = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2"]
         try await Self.openssl(
@@ -41,11 +42,13 @@ final class Certificates: Sendable {
     /// Opens the port for TLS, next to the plain one that the test looks through.
     func tlsPort(of redis: RedisProcess) async throws -> Int {
         for _ in 0..<20 {
-            let port = RedisProcess.freePort()
+            let port = try FreePorts.take(1)[0]
             if try await redis.send("CONFIG", "SET", "tls-port", "\(port)").string == "OK" { return port }
         }
         throw TestFailure("no free port for TLS")
     }
 
-    private static func openssl(_ arguments: [String]) async throws { try await run(["openssl"] + arguments) }
+    private static func openssl(_ arguments: [String]) async throws {
+        _ = try await onThread { try require(["openssl"] + arguments) }
+    }
 }

@@ -2,6 +2,7 @@
 import NIOCore
 import NIOPosix
 import RESP
+import TestSupport
 
 /// A plain connection to a server, to look at it and to change it behind the back of what is tested.
 final class RawClient: Sendable {

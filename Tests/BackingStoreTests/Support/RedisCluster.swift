@@ -2,6 +2,7 @@
 import ClientTestSupport
 import Primitives
 import RESP
+import TestSupport
 
 @testable import BackingStore
 
@@ -18,7 +19,7 @@ struct RedisCluster {
                     "--cluster-enabled",
                     "yes",
                     "--cluster-port",
-                    "\(RedisProcess.freePort())",
+                    "\(try FreePorts.take(1)[0])",
                     "--cluster-node-timeout",
                     "2000",
                     "--cluster-require-full-coverage",
@@ -35,10 +36,11 @@ struct RedisCluster {
     static func created(_ count: Int) async throws -> RedisCluster {
         let cluster = try await apart(count)
         let addresses = cluster.servers.map { "127.0.0.1:\($0.port)" }
-        try await run(["redis-cli", "--cluster", "create"] + addresses + ["--cluster-yes"])
+        _ = try await onThread { try require(["redis-cli", "--cluster", "create"] + addresses + ["--cluster-yes"]) }
         for server in cluster.servers {
-            guard await eventually({ (try? await server.send("CLUSTER", "INFO").string?.contains("state:ok")) == true })
-            else { throw TestFailure("the cluster did not form:\n\(server.log)") }
+            try await eventually("the cluster forms:\n\(server.log)") {
+                (try? await server.send("CLUSTER", "INFO").string?.contains("state:ok")) == true
+            }
         }
         return cluster
     }

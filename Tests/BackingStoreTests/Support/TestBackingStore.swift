@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import BackingStore
 import CacheCore
-import ClientTestSupport
 import Logging
 import NIOCore
 import NIOPosix
 import Primitives
 import Synchronization
+import TestSupport
 
 /// The memory under test, with its answers to wait for.
 final class TestBackingStore: Sendable {
@@ -47,9 +47,7 @@ final class TestBackingStore: Sendable {
         _ change: (inout RedisConfiguration) -> Void = { _ in }
     ) async throws -> TestBackingStore {
         let memory = try TestBackingStore(url, cluster: cluster, change)
-        guard await eventually({ memory.state.isConnected }) else {
-            throw TestFailure("not connected: \(memory.state)")
-        }
+        try await eventually("it connects: \(memory.state)") { memory.state.isConnected }
         return memory
     }
 

@@ -45,8 +45,8 @@ final class CacheLoad: Sendable {
         let operations = history.withLock { $0 }
         switch LinearizabilityChecker().check(operations) {
         case .linearizable: break
-        case .violation(let violation): throw Violation(violation.text)
-        case .tooLarge(let key): throw Violation("the history of \(key) is too large to be judged")
+        case .violation(let violation): throw TestSupport.Violation(violation.text)
+        case .tooLarge(let key): throw TestSupport.Violation("the history of \(key) is too large to be judged")
         }
         let unknown = operations.count { $0.returnedAt == nil }
         return

@@ -80,14 +80,14 @@ final class ProxyCore {
     }
 }
 
-/// One proxied connection: two lanes.
+/// A proxied connection has a flow in each direction.
 final class Relay {
     private struct Piece {
         var due: NIODeadline
         var bytes: ByteBuffer
     }
 
-    private struct Lane {
+    private struct Flow {
         var pieces = CircularBuffer<Piece>()
         var heldBytes = 0
         var lastDue = NIODeadline.uptimeNanoseconds(0)
@@ -101,7 +101,7 @@ final class Relay {
     let client: any Channel
     let server: any Channel
     private let core: ProxyCore
-    private var lanes = [Lane(), Lane()]
+    private var flows = [Flow(), Flow()]
 
     init(core: ProxyCore, client: any Channel, server: any Channel) {
         self.core = core
@@ -125,51 +125,51 @@ final class Relay {
                 let spread = UInt64(delay.upperBound - delay.lowerBound) + 1
                 due = due + .milliseconds(delay.lowerBound + Int64(core.random.below(spread)))
             }
-            due = max(due, lanes[direction.rawValue].lastDue)
-            lanes[direction.rawValue].lastDue = due
-            lanes[direction.rawValue].heldBytes += piece.readableBytes
-            lanes[direction.rawValue].pieces.append(Piece(due: due, bytes: piece))
+            due = max(due, flows[direction.rawValue].lastDue)
+            flows[direction.rawValue].lastDue = due
+            flows[direction.rawValue].heldBytes += piece.readableBytes
+            flows[direction.rawValue].pieces.append(Piece(due: due, bytes: piece))
         }
         drain(direction)
     }
 
     func sourceClosed(_ direction: FaultProxy.Direction) {
-        lanes[direction.rawValue].isSourceClosed = true
+        flows[direction.rawValue].isSourceClosed = true
         drain(direction)
     }
 
     /// Passes on what is due, and the end of the stream after it.
     func drain(_ direction: FaultProxy.Direction) {
-        let lane = direction.rawValue
-        lanes[lane].timer?.cancel()
-        lanes[lane].timer = nil
+        let flow = direction.rawValue
+        flows[flow].timer?.cancel()
+        flows[flow].timer = nil
         guard !core.faults(direction).isBlackholed else { return adjustReading(direction) }
         let sink = sink(direction)
         let chopped = core.faults(direction).maxChunkBytes != nil
-        while let piece = lanes[lane].pieces.first {
+        while let piece = flows[flow].pieces.first {
             guard piece.due <= .now() else {
                 let bound = NIOLoopBound(self, eventLoop: core.eventLoop)
-                lanes[lane].timer = core.eventLoop.scheduleTask(deadline: piece.due) { bound.value.drain(direction) }
+                flows[flow].timer = core.eventLoop.scheduleTask(deadline: piece.due) { bound.value.drain(direction) }
                 break
             }
-            lanes[lane].pieces.removeFirst()
-            lanes[lane].heldBytes -= piece.bytes.readableBytes
+            flows[flow].pieces.removeFirst()
+            flows[flow].heldBytes -= piece.bytes.readableBytes
             // Chopped pieces are flushed one by one, so that the reader can meet them one by one.
             if chopped { sink.writeAndFlush(piece.bytes, promise: nil) } else { sink.write(piece.bytes, promise: nil) }
         }
         sink.flush()
-        if lanes[lane].isSourceClosed, lanes[lane].pieces.isEmpty {
+        if flows[flow].isSourceClosed, flows[flow].pieces.isEmpty {
             core.remove(self)
             sink.close(promise: nil)
         }
         adjustReading(direction)
     }
 
-    /// A sink that takes no more bytes, or a lane that holds many back, stops the reading of its source: the source
+    /// A sink that takes no more bytes, or a flow that holds many back, stops the reading of its source: the source
     /// then meets the backpressure of a real network.
     func adjustReading(_ direction: FaultProxy.Direction) {
         let source = direction == .toServer ? client : server
-        let isOpen = sink(direction).isWritable && lanes[direction.rawValue].heldBytes < Self.maxHeldBytes
+        let isOpen = sink(direction).isWritable && flows[direction.rawValue].heldBytes < Self.maxHeldBytes
         source.setOption(.autoRead, value: isOpen).whenFailure { _ in }
     }
 }

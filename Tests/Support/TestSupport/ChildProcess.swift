@@ -6,12 +6,12 @@ import Synchronization
 /// A process started by a test. Its output goes to one file, so that a full pipe never stalls it.
 ///
 /// `Foundation.Process` is not used: it reaps on a run loop, and these tests must see the moment of death.
-final class ChildProcess: Sendable {
-    enum Ending: Equatable, CustomStringConvertible {
+package final class ChildProcess: Sendable {
+    package enum Ending: Equatable, Sendable, CustomStringConvertible {
         case exited(Int32)
         case signalled(Int32)
 
-        var description: String {
+        package var description: String {
             switch self {
             case .exited(let code): "exit code \(code)"
             case .signalled(let signal): "signal \(signal)"
@@ -19,13 +19,13 @@ final class ChildProcess: Sendable {
         }
     }
 
-    let pid: pid_t
-    let command: [String]
-    let outputPath: String
+    package let pid: Int32
+    package let command: [String]
+    package let outputPath: String
     private let state = Mutex<Ending?>(nil)
 
     /// - Parameter environment: joined to this process's own; an empty value removes a name.
-    init(_ command: [String], environment: [String: String] = [:], outputPath: String) throws {
+    package init(_ command: [String], environment: [String: String] = [:], outputPath: String) throws {
         self.command = command
         self.outputPath = outputPath
 
@@ -41,6 +41,8 @@ final class ChildProcess: Sendable {
         posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
         posix_spawn_file_actions_addopen(&actions, 1, outputPath, O_WRONLY | O_CREAT | O_APPEND, 0o644)
         posix_spawn_file_actions_adddup2(&actions, 1, 2)
+        // A socket that a child has inherited would stay open when it is closed here.
+        for descriptor in 3..<1_024 as Range<Int32> { posix_spawn_file_actions_addclose(&actions, descriptor) }
 
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
@@ -74,7 +76,7 @@ final class ChildProcess: Sendable {
     }
 
     /// nil while it runs.
-    var ending: Ending? {
+    package var ending: Ending? {
         state.withLock { ending in
             if let ending { return ending }
             var status: Int32 = 0
@@ -86,16 +88,16 @@ final class ChildProcess: Sendable {
         }
     }
 
-    var isRunning: Bool { ending == nil }
+    package var isRunning: Bool { ending == nil }
 
-    func signal(_ number: Int32) { if isRunning { kill(pid, number) } }
+    package func signal(_ number: Int32) { if isRunning { kill(pid, number) } }
 
     @discardableResult
-    func wait(within limit: Duration = .seconds(15)) throws -> Ending {
+    package func wait(within limit: Duration = .seconds(15)) throws -> Ending {
         try eventually("\(command.joined(separator: " ")) ends", within: limit, every: .milliseconds(5)) { ending }
     }
 
-    var output: String {
+    package var output: String {
         (try? String(decoding: Data(contentsOf: URL(fileURLWithPath: outputPath)), as: UTF8.self)) ?? ""
     }
 }
@@ -114,7 +116,7 @@ private func withCStrings<Result>(
 
 /// Runs a command to its end.
 @discardableResult
-func run(
+package func run(
     _ command: [String],
     environment: [String: String] = [:],
     within limit: Duration = .seconds(30)
@@ -127,7 +129,7 @@ func run(
 
 /// Runs a command that must succeed.
 @discardableResult
-func require(_ command: [String], within limit: Duration = .seconds(30)) throws -> String {
+package func require(_ command: [String], within limit: Duration = .seconds(30)) throws -> String {
     let (ending, output) = try run(command, within: limit)
     guard ending == .exited(0) else {
         throw TestFailure("\(command.joined(separator: " ")): \(ending)\n\(output)")
@@ -136,10 +138,10 @@ func require(_ command: [String], within limit: Duration = .seconds(30)) throws 
 }
 
 /// A new folder, removed with its owner.
-final class TemporaryDirectory: Sendable {
-    let path: String
+package final class TemporaryDirectory: Sendable {
+    package let path: String
 
-    init() throws {
+    package init() throws {
         let base = ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp"
         var template = Array("\(base)/syncline-test-XXXXXX".utf8CString)
         guard let created = mkdtemp(&template) else {

@@ -1,31 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
+import Foundation
 import Glibc
 import Synchronization
 
-/// What a test reports when the cluster did not do in time what it must.
-struct TestFailure: Error, CustomStringConvertible {
-    let description: String
+/// A test throws this when something did not happen as, or as soon as, it must.
+package struct TestFailure: Error, CustomStringConvertible {
+    package let description: String
 
-    init(_ description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 }
 
 /// A broken promise of the cluster, not something that is merely not there yet: `eventually` does not wait it out.
-struct Violation: Error, CustomStringConvertible {
-    let description: String
+package struct Violation: Error, CustomStringConvertible {
+    package let description: String
 
-    init(_ description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 }
 
 /// A point in monotonic time after which waiting is given up.
-struct Deadline {
-    let instant: ContinuousClock.Instant
+package struct Deadline: Sendable {
+    package let instant: ContinuousClock.Instant
 
-    init(within limit: Duration) { self.instant = .now + limit }
+    package init(within limit: Duration) { self.instant = .now + limit }
 
-    var hasPassed: Bool { ContinuousClock.now >= instant }
+    package var hasPassed: Bool { ContinuousClock.now >= instant }
 
     /// What is left, in whole milliseconds as `poll(2)` takes it; 0 once the deadline has passed.
-    var remainingMilliseconds: Int32 {
+    package var remainingMilliseconds: Int32 {
         let left = instant - .now
         guard left > .zero else { return 0 }
         let milliseconds = left.components.seconds * 1_000 + left.components.attoseconds / 1_000_000_000_000_000
@@ -34,14 +35,14 @@ struct Deadline {
 }
 
 /// The time one test may take on its cluster. Many waits that each end in time can still add up to a fault.
-enum TestBudget {
+package enum TestBudget {
     private static let deadline = Mutex<ContinuousClock.Instant?>(nil)
 
-    static func begin(_ limit: Duration) { deadline.withLock { $0 = .now + limit } }
+    package static func begin(_ limit: Duration) { deadline.withLock { $0 = .now + limit } }
 
-    static func end() { deadline.withLock { $0 = nil } }
+    package static func end() { deadline.withLock { $0 = nil } }
 
-    static func check(_ what: String) throws {
+    package static func check(_ what: String) throws {
         if let deadline = deadline.withLock({ $0 }), ContinuousClock.now > deadline {
             throw Violation("the test took too long, at: \(what)")
         }
@@ -50,8 +51,10 @@ enum TestBudget {
 
 /// Asks `condition` again and again until it holds; its errors count as "not yet" and the last is reported.
 ///
-/// This is the only place in these tests that lets time pass, and it does so between two looks at a condition.
-func eventually(
+/// This file is the only place in the tests that lets time pass, and it does so between two looks at a condition.
+/// The attribute makes asynchronous tests choose the form that does not block.
+@_disfavoredOverload
+package func eventually(
     _ what: String,
     within limit: Duration = .seconds(15),
     every pause: Duration = .milliseconds(10),
@@ -75,7 +78,8 @@ func eventually(
 }
 
 /// As `eventually`, for a value that is there at last.
-func eventually<Value>(
+@_disfavoredOverload
+package func eventually<Value>(
     _ what: String,
     within limit: Duration = .seconds(15),
     every pause: Duration = .milliseconds(10),
@@ -90,8 +94,31 @@ func eventually<Value>(
     return found
 }
 
+/// This form suspends instead of blocking, also in a cancelled task, and an error of `condition` ends the wait. `what`
+/// is evaluated at the deadline, so it can show how far things got.
+package func eventually(
+    _ what: @autoclosure () -> String = "the condition holds",
+    within limit: Duration = .seconds(10),
+    file: String = #fileID,
+    line: Int = #line,
+    _ condition: () async throws -> Bool
+) async throws {
+    let deadline = Deadline(within: limit)
+    while try await !condition() {
+        if deadline.hasPassed { throw TestFailure("\(file):\(line): not within \(limit): \(what())") }
+        try await Task { try await Task.sleep(for: .milliseconds(2)) }.value
+    }
+}
+
+/// Runs blocking work on a thread of its own, since all asynchronous tests share a few.
+package func onThread<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
+    try await withCheckedThrowingContinuation { continuation in
+        Thread.detachNewThread { continuation.resume(with: Result(catching: work)) }
+    }
+}
+
 /// Requires that `condition` holds at every look for `span`; for what must *not* happen.
-func throughout(
+package func throughout(
     _ what: String,
     _ span: Duration,
     every pause: Duration = .milliseconds(50),
