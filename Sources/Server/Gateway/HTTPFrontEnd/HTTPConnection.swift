@@ -77,7 +77,7 @@ struct HTTPConnection: Sendable {
                     parameters: parameters,
                     body: try HTTPBody(body, of: route, contentType: head["content-type"]),
                     query: query,
-                    headers: head.fields,
+                    preconditions: head.preconditions,
                     signal: { signal }
                 )
                 return try outcome(of: answer, services)

@@ -114,7 +114,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
                 request.parameters,
                 try HTTPBody(request.body, of: request.route, contentType: request.head["content-type"]),
                 request.query,
-                request.head.fields
+                request.head.preconditions
             )
             operation = try request.route.request(call)
         } catch {

@@ -1,20 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOHTTP1
 
-/// Routes look at no other header fields than these.
-enum HTTPField: String, CaseIterable {
-    case ifMatch = "if-match"
-    case ifNoneMatch = "if-none-match"
-}
-
-typealias HTTPFields = [HTTPField: String]
-
 extension HTTPRequestHead {
-    var fields: HTTPFields {
-        HTTPField.allCases.reduce(into: [:]) { fields, field in
-            if let value = self[field.rawValue] { fields[field] = value }
-        }
-    }
+    var preconditions: Preconditions { Preconditions(match: self["if-match"], noneMatch: self["if-none-match"]) }
 
     /// Joins all values of the field, as if they had been sent as one.
     subscript(name: String) -> String? {

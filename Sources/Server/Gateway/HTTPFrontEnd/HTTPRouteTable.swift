@@ -75,10 +75,10 @@ struct HTTPRouteTable: Sendable {
         parameters: [[UInt8]],
         body: HTTPBody,
         query: Substring,
-        headers: HTTPFields = [:],
+        preconditions: Preconditions = Preconditions(),
         signal: @Sendable () async -> DisconnectSignal?
     ) async throws(Problem) -> HTTPAnswer {
-        let given = try arguments(route, parameters, body, query, headers)
+        let given = try arguments(route, parameters, body, query, preconditions)
         if let serve = route.operation.serve {
             do { return try await serve(given, services) } catch { throw error.problem }
         }
@@ -90,10 +90,10 @@ struct HTTPRouteTable: Sendable {
         _ parameters: [[UInt8]],
         _ body: HTTPBody,
         _ query: Substring,
-        _ headers: HTTPFields
+        _ preconditions: Preconditions
     ) throws(Problem) -> Arguments {
         var given = Arguments(.http, defaultTTL: services.configuration.sessionTTL)
-        given.preconditions = Preconditions(match: headers[.ifMatch], noneMatch: headers[.ifNoneMatch])
+        given.preconditions = preconditions
         do { try route.read(parameters, body, query, into: &given) } catch { throw Problem(error) }
         return given
     }
