@@ -145,6 +145,21 @@ struct QueueTests {
         #expect(sequencer.take() == nil)
     }
 
+    @Test("a setting that the client has no property for is sent and shown by its name")
+    func otherSettings() async throws {
+        let stats = "%2\r\n+name\r\n+orders\r\n+settings\r\n%2\r\n+lanes\r\n:1\r\n+depth\r\n:7\r\n"
+        let words = try await sent { words in
+            words[0] == "QUEUE.STATS" ? .bytes(stats) : .ok
+        } _: { queue in
+            var options = QueueOptions()
+            options.set("DEPTH", to: "6")
+            options.set("DEPTH", to: "7")
+            try await queue.update(options)
+            #expect(try await queue.stats()?.otherSettings == ["depth": "7"])
+        }
+        #expect(words.first == ["QUEUE.UPDATE", "orders", "DEPTH", "7"])
+    }
+
     @Test("settings, and commands for the queue as a whole")
     func administration() async throws {
         let stats =
@@ -190,7 +205,7 @@ struct QueueTests {
             #expect(seen.ready == 3 && seen.inFlight == 2 && seen.isPublishPaused && !seen.isConsumePaused)
             #expect(seen.oldestReadyMilliseconds == nil && seen.ackedTotal == 9)
             #expect(seen.dwellP50Milliseconds == 4 && seen.dwellP99Milliseconds == nil)
-            #expect(seen.lanes == 4 && seen.leaseMilliseconds == 30_000)
+            #expect(seen.lanes == 4 && seen.leaseMilliseconds == 30_000 && seen.otherSettings == nil)
             let page = try await queue.client.listQueues(prefix: "o", after: "n", limit: 7)
             #expect(page.queues.map(\.name) == ["orders"] && page.next == "p")
         }

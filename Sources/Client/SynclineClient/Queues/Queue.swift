@@ -128,12 +128,12 @@ public struct Queue: Sendable {
     ///
     /// - Throws: ``SynclineError`` with ``SynclineError/Code/exists`` if the queue exists with other settings.
     public func declare(_ options: QueueOptions = QueueOptions()) async throws(SynclineError) {
-        _ = try await call(Command("QUEUE.DECLARE", name).with(options))
+        _ = try await call(options.command("QUEUE.DECLARE", name))
     }
 
     /// Changes the settings that are named and leaves the others. Messages keep the lifetime they were published with.
     public func update(_ options: QueueOptions) async throws(SynclineError) {
-        _ = try await call(Command("QUEUE.UPDATE", name).with(options))
+        _ = try await call(options.command("QUEUE.UPDATE", name))
     }
 
     /// Returns the depths, totals and settings, or nil if the queue does not exist.
@@ -243,25 +243,5 @@ public struct Queue: Sendable {
 
     private func progress(of command: Command) async throws(SynclineError) -> RedriveProgress {
         try await Reply.redrive(client.queues.call(command, repeatable: .no), command.verb)
-    }
-}
-
-extension Command {
-    fileprivate func with(_ options: QueueOptions) -> Command {
-        var command = self
-        if let lanes = options.lanes { command.append("LANES", "\(lanes)") }
-        if let lease = options.lease { command.append("LEASE", "\(lease.wholeMilliseconds)") }
-        if let attempts = options.maxAttempts { command.append("MAXATTEMPTS", "\(attempts)") }
-        if let deadLetter = options.deadLetter { command.append("DEADLETTER", deadLetter) }
-        if let length = options.maxLength { command.append("MAXLEN", "\(length)") }
-        if let bytes = options.maxBytes { command.append("MAXBYTES", "\(bytes)") }
-        switch options.overflow {
-        case .reject: command.append("OVERFLOW", "REJECT")
-        case .dropOldest: command.append("OVERFLOW", "DROPOLDEST")
-        case nil: break
-        }
-        if let ttl = options.ttl { command.append("TTL", "\(ttl.wholeMilliseconds)") }
-        if let window = options.dedupWindow { command.append("DEDUP", "\(window.wholeMilliseconds)") }
-        return command
     }
 }

@@ -1,37 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Settings of a queue, as they are asked for: what is nil is left to the default when a queue is declared, and as it
-/// is when one is updated. Times are counted in whole milliseconds; a limit of zero is none.
+/// These are the settings that a request names. A setting that is nil takes its default when a queue is declared, and
+/// stays as it is when a queue is updated. Times count in whole milliseconds, and a limit of zero means no limit.
 public struct QueueOptions: Sendable, Hashable {
-    /// What happens to a message that does not fit.
+    /// This says what happens to a message that does not fit.
     public enum Overflow: String, Sendable, Hashable, Codable, CaseIterable {
         /// The publish is refused with ``SynclineError/Code/full``.
         case reject
         /// The oldest ready messages make room.
         case dropOldest = "drop_oldest"
+
+        package var word: String { rawValue.uppercased().filter { $0 != "_" } }
     }
 
-    /// 1–1024 (default 1): parts that the queue is spread over, each in a shard of its own, so that many nodes work for
-    /// it. Can be raised later, never lowered. Order is kept per key, not over all lanes.
+    /// The queue is spread over 1 to 1024 lanes (default 1), so that many nodes work for it. The number can be raised
+    /// but never lowered. Order is kept for each key, not across lanes.
     public var lanes: Int?
-    /// How long a delivery is leased when a receive does not say; 1 ms to 12 hours (default 30 s).
+    /// A delivery is leased for this long unless the receive names a lease: 1 ms to 12 hours (default 30 s).
     public var lease: Duration?
-    /// After so many failed attempts a message is a dead letter (default 10); zero tries for ever.
+    /// A message becomes a dead letter after this many failed attempts (default 10); zero tries forever.
     public var maxAttempts: Int?
-    /// The queue that dead letters move to. It must share the part in braces: `{orders}.dead` for `{orders}` or
-    /// `orders`. nil or empty: they stay in this queue, in the state dead.
+    /// Dead letters move to this queue. It must share the part in braces: `{orders}.dead` for `{orders}` or `orders`.
+    /// Without one, they stay in their queue in the state dead.
     public var deadLetter: String?
-    /// Messages that are ready, in flight or delayed.
+    /// At most this many messages are ready, in flight or delayed.
     public var maxLength: Int?
-    /// Bytes of those, bodies, headers and keys.
+    /// Their bodies, headers and keys have at most this many bytes.
     public var maxBytes: Int?
     public var overflow: Overflow?
-    /// Lifetime of messages that bring none of their own; at most 366 days.
+    /// A message without a lifetime of its own expires after this long, which is at most 366 days.
     public var ttl: Duration?
-    /// How long ids of messages are remembered; at most one day (default 5 minutes).
+    /// The ids of messages are remembered for this long, which is at most one day (default 5 minutes).
     public var dedupWindow: Duration?
+    private var others: [[String]] = []
 
     public init() {}
+
+    /// Names a setting by its option of `QUEUE.DECLARE`, so that a setting needs no property here to be used.
+    public mutating func set(_ option: String, to value: String) {
+        others.removeAll { $0[0] == option }
+        others.append([option, value])
+    }
+
+    func command(_ name: String, _ queue: String) -> Command {
+        let named: KeyValuePairs<String, (any CustomStringConvertible)?> = [
+            "LANES": lanes, "LEASE": lease?.wholeMilliseconds, "MAXATTEMPTS": maxAttempts, "DEADLETTER": deadLetter,
+            "MAXLEN": maxLength, "MAXBYTES": maxBytes, "OVERFLOW": overflow?.word, "TTL": ttl?.wholeMilliseconds,
+            "DEDUP": dedupWindow?.wholeMilliseconds,
+        ]
+        var command = Command(name, queue)
+        for case (let option, let value?) in named { command.append(option, value.description) }
+        for other in others { command.append(other[0], other[1]) }
+        return command
+    }
 }
 
 /// A side of a queue that can be paused.

@@ -57,6 +57,8 @@ public struct QueueStats: Sendable, Hashable, Codable {
     public var overflow: String?
     public var ttlMilliseconds: Int?
     public var dedupMilliseconds: Int?
+    /// These are the server's settings that have no property here, by their names. It is nil when there are none.
+    public var otherSettings: [String: String]?
 
     public init(name: String) { self.name = name }
 
@@ -92,6 +94,7 @@ public struct QueueStats: Sendable, Hashable, Codable {
         case maxBytes = "max_bytes"
         case ttlMilliseconds = "ttl_ms"
         case dedupMilliseconds = "dedup_ms"
+        case otherSettings = "other_settings"
     }
 }
 

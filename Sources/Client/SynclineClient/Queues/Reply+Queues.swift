@@ -88,6 +88,12 @@ extension Reply {
         stats.overflow = text(settings, "overflow")
         stats.ttlMilliseconds = integer(settings, "ttl_ms")
         stats.dedupMilliseconds = integer(settings, "dedup_ms")
+        var others: [String: String] = [:]
+        for pair in value["settings"]?.pairs ?? [] {
+            guard let name = pair.key.string, QueueStats.CodingKeys(rawValue: name) == nil else { continue }
+            others[name] = pair.value.string ?? pair.value.int.map { String($0) }
+        }
+        stats.otherSettings = others.isEmpty ? nil : others
         return stats
     }
 

@@ -36,50 +36,6 @@ struct QueueList: ClientSubcommand {
     }
 }
 
-/// The settings as flags; those that are not given are left out.
-struct QueueSettingArguments: ParsableArguments {
-    @Option(help: ArgumentHelp("Parts the queue is spread over, 1–1024; can only be raised.", valueName: "n"))
-    var lanes: Int?
-
-    @Option(help: ArgumentHelp("How long a delivery is leased (30s).", valueName: "time"))
-    var lease: TimeSpan?
-
-    @Option(help: ArgumentHelp("Failed attempts until a message is a dead letter (10); 0: never.", valueName: "n"))
-    var maxAttempts: Int?
-
-    @Option(help: ArgumentHelp("Where dead letters move to, such as {orders}.dead.", valueName: "queue"))
-    var deadLetter: String?
-
-    @Option(help: ArgumentHelp("Messages it takes; 0: any number.", valueName: "n"))
-    var maxLength: Int?
-
-    @Option(help: ArgumentHelp("Bytes it takes; 0: any number.", valueName: "n"))
-    var maxBytes: Int?
-
-    @Option(help: ArgumentHelp("When it is full: reject or drop-oldest.", valueName: "how"))
-    var overflow: QueueOptions.Overflow?
-
-    @Option(help: ArgumentHelp("Lifetime of messages that bring none of their own.", valueName: "time"))
-    var ttl: TimeSpan?
-
-    @Option(help: ArgumentHelp("How long ids of messages are remembered (5m).", valueName: "time"))
-    var dedup: TimeSpan?
-
-    func options() throws -> QueueOptions {
-        var options = QueueOptions()
-        options.lanes = lanes
-        options.lease = try lease?.finite("--lease")
-        options.maxAttempts = maxAttempts
-        options.deadLetter = deadLetter
-        options.maxLength = maxLength
-        options.maxBytes = maxBytes
-        options.overflow = overflow
-        options.ttl = try ttl?.finite("--ttl")
-        options.dedupWindow = try dedup?.finite("--dedup")
-        return options
-    }
-}
-
 struct QueueDeclare: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "declare",

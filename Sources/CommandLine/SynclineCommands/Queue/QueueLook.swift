@@ -142,7 +142,8 @@ enum QueueTable {
             ["overflow", stats.overflow ?? "-"], ["message ttl", time(stats.ttlMilliseconds)],
             ["dedup window", time(stats.dedupMilliseconds)],
         ]
-        return TextTable.render(["QUEUE", stats.name], rows)
+        let others = (stats.otherSettings ?? [:]).sorted { $0.key < $1.key }.map { [$0.key, $0.value] }
+        return TextTable.render(["QUEUE", stats.name], rows + others)
     }
 
     static func show(_ message: PeekedMessage) -> String {
