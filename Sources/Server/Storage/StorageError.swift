@@ -83,21 +83,21 @@ extension StorageError: CustomStringConvertible {
         case .newerFormat(let path, let detail):
             "\(path): \(detail). Start the newer version that wrote it."
         case .damagedIdentity(let path, let reason):
-            "\(path) is damaged (\(reason)). Restore it from a copy of this disk, or replace this node with a new one."
+            "\(path) is damaged (\(reason)). Restore it from a copy of this disk, or \(rebuild)."
         case .damaged(let path, let offset, let reason):
             "\(path) is damaged at byte \(offset): \(reason). Nothing was changed. Restore the directory from a copy "
-                + "of this disk, or replace this node with a new one: what it had promised may be lost here."
+                + "of this disk, or \(rebuild). What it had promised may be lost here."
         case .logMissing(let path):
-            "\(path) holds no log although this node has written one. Restore it, or replace this node with a new one: "
-                + "starting empty could break promises it made."
+            "\(path) holds no log although this node has written one. Restore it, or \(rebuild). "
+                + "Starting empty without that could break promises it made."
         case .damagedSnapshot(let path, let shard, let reason):
             "\(path), the snapshot of shard \(shard), is damaged (\(reason)), and the log does not reach back to an "
-                + "older one. Restore it from a copy of this disk, or replace this node with a new one."
+                + "older one. Restore it from a copy of this disk, or \(rebuild)."
         case .badChunk(let shard, let reason):
             "a snapshot chunk of shard \(shard) was refused: \(reason). The sender starts over."
         case .missingBody(let shard, let id):
             "the body of message \(id) of shard \(shard) is in no segment and not in the log. No snapshot was taken, "
-                + "so the log keeps growing. Replace this node with a new one, and keep a copy of its disk to report."
+                + "so the log keeps growing. Keep a copy of its disk for a bug report, and \(rebuild)."
         case .recordTooLarge(let bytes):
             "a record of \(bytes) bytes is more than the format can hold. Lower the batch or message limits."
         case .closed:
@@ -105,3 +105,6 @@ extension StorageError: CustomStringConvertible {
         }
     }
 }
+
+/// Members are fixed, so a node is rebuilt under its old name.
+private let rebuild = "rebuild this node from its peers with --accept-data-loss, as docs/OPERATING.md describes"

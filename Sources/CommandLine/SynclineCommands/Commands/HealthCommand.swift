@@ -15,7 +15,7 @@ struct HealthCommand: AsyncParsableCommand {
     @Flag(help: "Ask whether the node is ready, which means that it has caught up and its shards have leaders.")
     var ready = false
 
-    @Flag(help: "Print nothing.")
+    @Flag(help: "Do not print the node's answer.")
     var quiet = false
 
     @OptionGroup var http: HTTPOptions

@@ -101,7 +101,7 @@ enum Failure {
         case .paused: "resume publishing with: syncline queue resume NAME publish"
         case .tooLarge: "store the data elsewhere and publish its location, or raise max-message-bytes"
         case .stale: "a message whose delivery has ended is redelivered automatically; a longer --lease gives more time"
-        case .outOfMemory: "remove keys, let them expire (--ttl), or give the nodes more memory (cache-bytes)"
+        case .outOfMemory: "remove keys, let them expire (--ttl), or raise the nodes' cache-store-bytes"
         case .partlyDone: "the completed part is kept; run the command again to do the rest"
         case .memoryDown: "try again when the cache's backing store is up"
         case .fenced: "acquire the lock again and use the new token"
