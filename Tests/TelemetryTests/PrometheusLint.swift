@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import Telemetry
 
 /// Checks an exposition against the format and against this server's naming rules; for tests.
 ///
 /// Rules: prefix `syncline_`; HELP and TYPE once, before the samples; counters and only they end in `_total`; base
 /// units only (seconds, bytes); no series twice; histograms cumulative, with `+Inf` equal to `_count`.
-package struct PrometheusLint {
+struct PrometheusLint {
     private var problems: [String] = []
     private var help: [String] = []
     private var types: [String: String] = [:]
@@ -15,7 +16,7 @@ package struct PrometheusLint {
     private init() {}
 
     /// Empty when nothing is wrong; otherwise one sentence for each fault.
-    package static func problems(in text: String) -> [String] {
+    static func problems(in text: String) -> [String] {
         var lint = PrometheusLint()
         if !text.isEmpty, text.utf8.last != UInt8(ascii: "\n") {
             lint.problems.append("the last line does not end")
