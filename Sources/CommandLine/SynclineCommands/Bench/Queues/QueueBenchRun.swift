@@ -26,23 +26,25 @@ struct QueueBenchRun {
         // The messages of an existing queue would spoil the account.
         guard try await client(endpoints[0], seconds: 10).closing(after: { try await $0.queue(queue).stats() }) == nil
         else { throw SynclineError(code: .invalid, message: "queue '\(queue)' exists; name another with --queue") }
-        return try await client(endpoints[0]).closing { client in
-            let queue = client.queue(queue)
-            var options = QueueOptions()
-            options.lanes = cell.lanes
-            try await queue.declare(options)
-            do {
-                let result = try await Generator.run(endpoints) { try await measure($0, queue) }
-                if !keepsQueue { try await queue.delete() }
-                return result
-            } catch {
-                if !keepsQueue { _ = try? await queue.delete() }
-                throw error
-            }
+        var options = QueueOptions()
+        options.lanes = cell.lanes
+        try await control { try await $0.declare(options) }
+        do {
+            let result = try await Generator.run(endpoints) { try await measure($0) }
+            if !keepsQueue { _ = try await control { try await $0.delete() } }
+            return result
+        } catch {
+            if !keepsQueue { _ = try? await control { try await $0.delete() } }
+            throw error
         }
     }
 
-    private func measure(_ generator: Generator, _ queue: Queue) async throws -> QueueBenchResult {
+    /// Each request has a fresh client, because one that has been connected would wait a minute for a dead node.
+    private func control<Value>(_ body: (Queue) async throws -> Value) async throws -> Value {
+        try await client(endpoints[0]).closing { try await body($0.queue(queue)) }
+    }
+
+    private func measure(_ generator: Generator) async throws -> QueueBenchResult {
         let phases: [BenchCounts]
         var backlog: QueueBenchBacklog?
         switch cell.scenario {
@@ -64,8 +66,8 @@ struct QueueBenchRun {
                 memory: zip(before, after).map { .init(before: $0, after: $1, messages: filled.operations) }
             )
         }
-        guard let stats = try await queue.stats() else {
-            throw SynclineError(code: .noQueue, message: "queue '\(queue.name)' was deleted during the run")
+        guard let stats = try await control({ try await $0.stats() }) else {
+            throw SynclineError(code: .noQueue, message: "queue '\(queue)' was deleted during the run")
         }
         let left = stats.ready + stats.inFlight + stats.delayed + stats.dead
         return QueueBenchResult(self, phases, try await generator.each { $0.ledger.account(left: left) }[0], backlog)
