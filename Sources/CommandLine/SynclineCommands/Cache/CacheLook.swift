@@ -108,7 +108,7 @@ struct CacheFlush: ClientSubcommand {
 
     func run(client: SynclineClient) async throws {
         let lines = try await client.cache.flush(everywhere: all)
-        connection.report("wrote back \(counted(lines, "line"))", ["lines": lines])
+        connection.report(counted(lines, "line", were: "written back"), ["lines": lines])
     }
 }
 

@@ -79,7 +79,7 @@ struct QueuePurge: QueueSubcommand {
 
     func run(queue: Queue) async throws {
         let count = try await queue.purge()
-        connection.report("removed \(counted(count, "message"))", ["messages": count])
+        connection.report(counted(count, "message", were: "removed"), ["messages": count])
     }
 }
 
@@ -130,7 +130,7 @@ struct QueueRedrive: QueueSubcommand {
         let progress =
             try await stop ? queue.cancelRedrive() : queue.redrive(count: count, rate: rate, to: to, cause: cause)
         let rest = progress.left > 0 ? "; \(progress.left) \(stop ? "will not be moved" : "will follow")" : ""
-        connection.report("moved \(counted(progress.moved, "message"))\(rest)", progress)
+        connection.report(counted(progress.moved, "message", were: "moved") + rest, progress)
     }
 }
 

@@ -16,7 +16,7 @@ struct ReceiptArguments: ParsableArguments {
         try await Failure.reporting {
             let count = try await connection.client().closing { try await body($0.queue(name)) }
             let gone = receipts.count - count
-            let text = "\(done) \(counted(count, "message"))" + (gone > 0 ? "; \(gone) no longer existed" : "")
+            let text = counted(count, "message", were: done) + (gone > 0 ? "; \(gone) no longer existed" : "")
             connection.report(text, ["settled": count, "gone": gone])
         }
     }

@@ -73,6 +73,11 @@ struct Style {
 /// Returns "1 message" or "2 messages".
 func counted(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
 
+/// The count comes first, because scripts read it as the first word: "3 messages were removed".
+func counted(_ count: Int, _ noun: String, were done: String) -> String {
+    "\(counted(count, noun)) \(count == 1 ? "was" : "were") \(done)"
+}
+
 /// Lays out rows in aligned columns.
 enum TextTable {
     static func render(_ headers: [String], _ rows: [[String]], style: Style = Style()) -> String {
