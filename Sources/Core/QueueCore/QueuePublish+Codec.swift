@@ -3,33 +3,6 @@ package import Primitives
 
 // The parts of the commands.
 
-extension QueueSettings: ByteCodable {
-    package func encode(into writer: inout ByteWriter) {
-        writer.varint(lanes)
-        writer.varint(leaseMilliseconds)
-        writer.varint(maxAttempts)
-        writer.put(deadLetter)
-        writer.varint(maxLength)
-        writer.varint(maxBytes)
-        writer.u8(overflow.rawValue)
-        writer.varint(ttlMilliseconds)
-        writer.varint(dedupMilliseconds)
-    }
-
-    package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        self.init()
-        lanes = try reader.varint()
-        leaseMilliseconds = try reader.varint()
-        maxAttempts = try reader.varint()
-        deadLetter = try reader.read()
-        maxLength = try reader.varint()
-        maxBytes = try reader.varint()
-        overflow = try reader.read()
-        ttlMilliseconds = try reader.varint()
-        dedupMilliseconds = try reader.varint()
-    }
-}
-
 extension DecodeLimit {
     /// The bound of a body, or of a message with its headers.
     static let body = 67_108_864

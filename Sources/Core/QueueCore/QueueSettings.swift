@@ -8,7 +8,7 @@ package enum Overflow: UInt8, ByteCodable, Sendable, CaseIterable {
     case dropOldest = 2
 }
 
-/// How a queue behaves. Limits of zero are none.
+/// These settings say how a queue behaves. A limit of zero means no limit.
 package struct QueueSettings: Sendable, Equatable {
     /// Lines that the queue is spread over; may be raised, never lowered.
     package var lanes: UInt64 = 1
@@ -36,5 +36,51 @@ package struct QueueSettings: Sendable, Equatable {
         var plain = QueueSettings()
         plain.lanes = lanes
         return self == plain
+    }
+}
+
+extension QueueSettings: FieldList {
+    package static let vacant = Self()
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&lanes)
+        try coder.field(&leaseMilliseconds)
+        try coder.field(&maxAttempts)
+        try coder.field(&deadLetter)
+        try coder.field(&maxLength)
+        try coder.field(&maxBytes)
+        try coder.field(&overflow)
+        try coder.field(&ttlMilliseconds)
+        try coder.field(&dedupMilliseconds)
+    }
+}
+
+extension QueueState {
+    func check(_ settings: QueueSettings) -> QueueError? {
+        guard (1...UInt64(QueueLimits.lanes)).contains(settings.lanes) else {
+            return .invalid("a queue has 1 to \(QueueLimits.lanes) lanes")
+        }
+        if settings.deadLetter.byteCount > 0 {
+            if let refusal = check(settings.deadLetter) { return refusal }
+            // Each of its lanes has a name of its own.
+            guard LaneMap.parse(settings.deadLetter)?.lane == 0,
+                settings.deadLetter.byteCount <= QueueLimits.nameBytes - LaneMap.suffixBytes
+            else {
+                return .invalid(
+                    "a dead-letter queue cannot be a lane, and its name has at most "
+                        + "\(QueueLimits.nameBytes - LaneMap.suffixBytes) bytes"
+                )
+            }
+        }
+        guard settings.maxAttempts <= QueueLimits.maxAttempts else {
+            return .invalid("the number of attempts is at most \(QueueLimits.maxAttempts)")
+        }
+        guard settings.maxLength <= QueueLimits.length, settings.maxBytes <= UInt64(Int64.max) else {
+            return .invalid("a queue's length is at most \(QueueLimits.length)")
+        }
+        guard settings.dedupMilliseconds <= QueueLimits.dedupMilliseconds else {
+            return .invalid("a dedup window is at most \(QueueLimits.dedupMilliseconds) milliseconds")
+        }
+        return check(lease: settings.leaseMilliseconds) ?? check(ttl: settings.ttlMilliseconds)
     }
 }

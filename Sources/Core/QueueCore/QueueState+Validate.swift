@@ -33,41 +33,13 @@ extension QueueState {
         return LaneMap.parse(name) == nil ? .invalid("only a lane number may follow # in a queue's name") : nil
     }
 
-    private func check(_ settings: QueueSettings) -> QueueError? {
-        guard (1...UInt64(QueueLimits.lanes)).contains(settings.lanes) else {
-            return .invalid("a queue has 1 to \(QueueLimits.lanes) lanes")
-        }
-        if settings.deadLetter.byteCount > 0 {
-            if let refusal = check(settings.deadLetter) { return refusal }
-            // Each of its lanes has a name of its own.
-            guard LaneMap.parse(settings.deadLetter)?.lane == 0,
-                settings.deadLetter.byteCount <= QueueLimits.nameBytes - LaneMap.suffixBytes
-            else {
-                return .invalid(
-                    "a dead-letter queue is no lane, and its name has at most "
-                        + "\(QueueLimits.nameBytes - LaneMap.suffixBytes) bytes"
-                )
-            }
-        }
-        guard settings.maxAttempts <= QueueLimits.maxAttempts else {
-            return .invalid("attempts are at most \(QueueLimits.maxAttempts)")
-        }
-        guard settings.maxLength <= QueueLimits.length, settings.maxBytes <= UInt64(Int64.max) else {
-            return .invalid("a queue's length is at most \(QueueLimits.length)")
-        }
-        guard settings.dedupMilliseconds <= QueueLimits.dedupMilliseconds else {
-            return .invalid("a dedup window is at most \(QueueLimits.dedupMilliseconds) milliseconds")
-        }
-        return check(lease: settings.leaseMilliseconds) ?? check(ttl: settings.ttlMilliseconds)
-    }
-
-    private func check(lease milliseconds: UInt64) -> QueueError? {
+    func check(lease milliseconds: UInt64) -> QueueError? {
         let range = QueueLimits.leaseMilliseconds
         return range.contains(milliseconds)
             ? nil : .invalid("a lease is \(range.lowerBound) to \(range.upperBound) milliseconds")
     }
 
-    private func check(ttl milliseconds: UInt64) -> QueueError? {
+    func check(ttl milliseconds: UInt64) -> QueueError? {
         milliseconds <= QueueLimits.delayMilliseconds
             ? nil : .invalid("a lifetime is at most \(QueueLimits.delayMilliseconds) milliseconds")
     }
