@@ -20,7 +20,7 @@ SWIFT_FILES := --recursive --parallel Package.swift Sources Tests
 CLUSTER_TEST := SYNCLINE_BINARY="$$PWD/.build-test/release/syncline" \
 	scripts/swift.sh test test --skip-build --no-parallel --filter
 
-.PHONY: help build run cluster core rewrite test check lint format sim bench bench-stages kill-run cache-run
+.PHONY: help build run cluster core rewrite docs test check lint format sim bench bench-stages kill-run cache-run
 .PHONY: docker-test clean tools test-build
 
 help: ## Show this list.
@@ -41,6 +41,10 @@ core: tools ## Build and test the cores, storage and the simulator alone, in deb
 rewrite: tools ## Write the actual answers into the text scenarios. Read the diff before you commit it.
 	@SYNCLINE_REWRITE=1 scripts/core.sh --filter ScriptTests
 	@git --no-pager diff --stat -- 'Tests/*/Scripts/*'
+
+docs: test-build ## Write the generated pages: COMMANDS.md, the settings and the table of metrics.
+	@SYNCLINE_REWRITE=1 scripts/swift.sh test test --skip-build --filter 'CatalogueTests|SettingsTests|MetricsPageTests'
+	@git --no-pager diff --stat -- docs
 
 test: ## Run the linter and all unit, simulation and cluster tests, after installing what they need.
 	@scripts/test.sh
