@@ -107,6 +107,20 @@ struct QueueCommandTests {
         #expect(talk.observer.counts.withLock { $0.errors } == ["STALE", "STALE", "STALE", "STALE"])
     }
 
+    @Test("a message comes back at the moment that is named", arguments: ["QUEUE.NACK", "QUEUE.RETURN"])
+    func settleAt(command: String) throws {
+        let talk = try QueueTalk(protocol: 3)
+        _ = try talk.ask("QUEUE.PUBLISHMANY", "q", "later", "past")
+        let receipts = try receive(talk, "COUNT", "2").compactMap { $0["receipt"]?.string }
+        try #require(receipts.count == 2)
+        let both = try talk.ask(command, "q", receipts[0], "AT", "1", "DELAY", "1")
+        #expect(both == .error("ERR AT is not acceptable: DELAY is given too"))
+        #expect(try talk.ask(command, "q", receipts[0], "AT", "\(WallClock.milliseconds + 3_600_000)") == .integer(1))
+        #expect(try talk.ask(command, "q", receipts[1], "AT", "1") == .integer(1))
+        #expect(try receive(talk, "COUNT", "2").map { $0["body"]?.string } == ["past"])
+        #expect(try talk.ask("QUEUE.STATS", "q")["delayed"] == .integer(1))
+    }
+
     @Test("queues are declared, changed, paused, looked at and deleted")
     func administration() throws {
         let talk = try QueueTalk(protocol: 3)

@@ -10,7 +10,7 @@ enum SettleOperations {
         .means("These are the receipts of the deliveries.")
     private static let receipt = Field("receipt", .receipt).optional.httpOnly.instead(of: receipts)
         .means("This is the receipt of a single delivery.")
-    private static let delay = PublishOperations.delay
+    private static let (delay, at) = (PublishOperations.delay, PublishOperations.moment)
     private static let reason = Field("REASON text", .text(0...QueueLimits.reasonBytes)).or("")
         .means("A message that becomes a dead letter keeps this reason.")
     private static let lease = Field("LEASE ms", .number(QueueLimits.leaseMilliseconds))
@@ -18,11 +18,11 @@ enum SettleOperations {
 
     static let all: [QueueDefinition] = [
         settle(.queueAck, "ack", "Acknowledges messages as done, which removes them.", []) { _ in .ack },
-        settle(.queueNack, "nack", "Counts a failure: messages are retried or dead-lettered.", [delay, reason]) {
-            try .nack(delayMilliseconds: $0[delay], reason: $0[reason])
+        settle(.queueNack, "nack", "Counts a failed attempt for each message.", [delay, at, reason]) {
+            try .nack(delayMilliseconds: $0[at] ?? $0[delay], reason: $0[reason])
         },
-        settle(.queueReturn, "return", "Gives messages back without counting an attempt.", [delay]) {
-            try .giveBack(delayMilliseconds: $0[delay])
+        settle(.queueReturn, "return", "Gives messages back without counting an attempt.", [delay, at]) {
+            try .giveBack(delayMilliseconds: $0[at] ?? $0[delay])
         },
         settle(.queueReject, "reject", "Makes dead letters of messages at once.", [reason]) {
             try .reject(reason: $0[reason])
