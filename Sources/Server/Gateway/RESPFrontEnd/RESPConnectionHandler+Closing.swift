@@ -18,7 +18,7 @@ extension RESPConnectionHandler {
     }
 
     /// The client sends no more. It may still read, so everything that was received is answered before the connection
-    /// closes. One that has died looks the same, so whatever waits for others leaves their waiting lines at once.
+    /// closes. One that has died looks the same, so whatever waits for others leaves the wait queues at once.
     func endInput() {
         hasInputEnded = true
         cancelWaiting()
