@@ -89,7 +89,7 @@ func tests(_ name: String, _ uses: [Target.Dependency], _ flags: [SwiftSetting] 
     .testTarget(name: name, dependencies: uses + ["TestSupport"], exclude: data, swiftSettings: flags)
 }
 
-let machines: [Target.Dependency] = ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore"]
+let machines: [Target.Dependency] = ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "AccessCore"]
 let cores = machines + ["PlacementCore", "Replica"]
 
 // These modules and their tests need no package, so `make core` builds them alone.
@@ -99,6 +99,7 @@ let inner: [Target] = [
     module("Sources/Core/LockCore", ["Primitives"], server + planted),
     module("Sources/Core/QueueCore", ["Primitives"], server + planted),
     module("Sources/Core/CacheCore", ["Primitives"], server + removable),
+    module("Sources/Core/AccessCore", ["Primitives"]),
     module("Sources/Core/PlacementCore", ["Primitives"]),
     module("Sources/Core/Replica", machines + ["PlacementCore"], server + planted),
     .target(name: "CChecksum", path: "Sources/Server/CChecksum", cSettings: [.unsafeFlags(["-O2"])]),
@@ -126,13 +127,14 @@ let simulator = program("Sources/Proof/syncline-sim", ["Simulator", "Primitives"
 let outer: [Target] = [
     module("Sources/Client/RESP", [nioCore], common),
     module("Sources/Client/SynclineClient", nio + ["RESP"], common),
+    module("Sources/Server/Secrets", ["Primitives", nioSSL]),
     module("Sources/Server/Telemetry", ["Primitives", "QueueCore", "CacheCore", logging]),
     module("Sources/Server/Transport", nio + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", logging]),
     module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", nioSSL, logging]),
-    module("Sources/Server/Gateway", cores + nio + ["RESP", "Telemetry", nioHTTP, logging]),
+    module("Sources/Server/Gateway", cores + nio + ["RESP", "Secrets", "Telemetry", nioHTTP, logging]),
     module(
         "Sources/Server/Node",
-        cores + nio + ["Wire", "Storage", "Transport", "BackingStore", "Telemetry", "Gateway", logging]
+        cores + nio + ["Wire", "Storage", "Transport", "BackingStore", "Secrets", "Telemetry", "Gateway", logging]
     ),
     module(
         "Sources/CommandLine/SynclineCommands",

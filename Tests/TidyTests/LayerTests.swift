@@ -15,6 +15,7 @@ struct LayerTests {
         "LockCore": ["Primitives"],
         "QueueCore": ["Primitives"],
         "CacheCore": ["Primitives"],
+        "AccessCore": ["Primitives"],
         "PlacementCore": ["Primitives"],
         "Replica": cores.filter { $0 != "Replica" },
 
@@ -23,12 +24,13 @@ struct LayerTests {
 
         "Wire": replicated + ["CChecksum"],
         "Storage": system + ["Primitives", "RaftCore", "Wire", "CChecksum"],
+        "Secrets": system + ["Primitives", "FoundationEssentials", "CNIOBoringSSL"],
         "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Logging"],
         "BackingStore": network + ["Primitives", "CacheCore", "RESP", "NIOSSL", "Logging"],
         "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "Logging"],
-        "Gateway": network + replicated + ["RESP", "Telemetry", "NIOHTTP1", "Logging"],
+        "Gateway": network + replicated + ["RESP", "Secrets", "Telemetry", "NIOHTTP1", "Logging"],
         "Node": process + cores + [
-            "Wire", "Storage", "Telemetry", "BackingStore", "Transport", "Gateway",
+            "Wire", "Storage", "Secrets", "Telemetry", "BackingStore", "Transport", "Gateway",
         ],
 
         "SynclineCommands": process + replicated + commandLine,

@@ -8,7 +8,7 @@ struct TidyTests {
     private let tree = SourceTree.shared
 
     static let cores = [
-        "Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "PlacementCore", "Replica",
+        "Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "AccessCore", "PlacementCore", "Replica",
     ]
     private static let executables = ["syncline", "syncline-sim", "stage-bench"]
 

@@ -123,3 +123,8 @@ package struct LineLogHandler: LogHandler {
         return line
     }
 }
+
+extension Logger {
+    /// Administrative acts and refusals are logged under this label.
+    package static var audit: Logger { Logger(label: "syncline.audit") }
+}

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package import CacheCore
 import Glibc
+import NIOCore
 package import Primitives
+package import Secrets
 package import Transport
 
 /// A node's checked settings. `SettingsTable.swift` has the range, the default and the meaning of each.
@@ -36,6 +38,18 @@ package struct Settings: Sendable {
     package var insecure: Bool { values.boolean("insecure") }
     package var loops: Int { values.integer("loops") == 0 ? Self.cores : values.integer("loops") }
     package var requestTimeout: Interval { values.interval("request-timeout-ms") }
+
+    package var tls: Protection { values.text("tls").flatMap(Protection.init) ?? .off }
+    package var tlsCertificate: String? { values.text("tls-cert") }
+    package var tlsKey: String? { values.text("tls-key") }
+    package var tlsAuthorities: String? { values.text("tls-ca") }
+    package var auth: Protection { values.text("auth").flatMap(Protection.init) ?? .off }
+    var adminToken: SecretSetting? { values.secret("admin-token") }
+    var rateOperations: Int { values.integer("rate-ops") }
+    var rateBytes: Int { values.integer("rate-bytes") }
+    var cacheSealed: String? { values.text("cache-sealed") }
+    var cacheKeys: SecretSetting? { values.secret("cache-keys") }
+    var reload: TimeAmount { .milliseconds(Int64(values.integer("reload-ms"))) }
 
     package var heartbeat: Interval { values.interval("heartbeat-ms") }
     package var electionMin: Interval { values.interval("election-min-ms") }

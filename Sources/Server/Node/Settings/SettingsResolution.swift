@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-import FoundationEssentials
 import Primitives
+import Secrets
 import Transport
 
 /// Every setting's value by key, with where it came from.
 struct SettingsResolution {
     private(set) var resolved: [ResolvedSetting] = []
     private var values: [String: SettingValue] = [:]
+    private var files: [String: SecretFile] = [:]
 
     init(_ sources: SettingsSources, table: [SettingDefinition]) throws(SettingsError) {
         var problems: [SettingProblem] = []
@@ -24,6 +25,9 @@ struct SettingsResolution {
                     try SettingValue(text, as: definition.kind)
                 }
                 values[definition.key] = value
+                if let (path, variable) = sources.secretPath(definition), origin == .environment(variable) {
+                    files[definition.key] = SecretFile(path: path)
+                }
                 // A word is shown as it was understood.
                 let shown = if case .text(let word) = value { word } else { text }
                 resolved.append(ResolvedSetting(definition: definition, text: shown, origin: origin))
@@ -52,15 +56,14 @@ struct SettingsResolution {
         return (definition.defaultText, .default)
     }
 
-    /// The first line of a secret's file, without the line end that editors add.
     private static func secret(at path: String, _ variable: String) throws(SettingValueError) -> String {
-        guard let data = try? Data(contentsOf: URL(filePath: path)) else {
+        do {
+            return try SecretFile(path: path).read().revealed
+        } catch .unreadable {
             throw SettingValueError("the file \(path) cannot be read", "make \(variable) name a readable file")
-        }
-        guard let bytes = try? TextDecoder.utf8(data), let text = String(validating: bytes, as: UTF8.self) else {
+        } catch {
             throw SettingValueError("the file \(path) is not UTF-8", "save the file \(path) again as UTF-8")
         }
-        return text.trimmingSpaces
     }
 
     /// Fills in what other settings imply and the operator did not write.
@@ -68,6 +71,9 @@ struct SettingsResolution {
         let peers = peers("peers")
         if let own = peers.first(where: { $0.name == text("node-id") }) {
             replaceDefault("peer-port", with: .integer(own.port), text: "\(own.port)", from: "peers")
+        }
+        for (key, source) in [("tls", "tls-cert"), ("auth", "admin-token")] where text(source) != nil {
+            replaceDefault(key, with: .text("required"), text: "required", from: source)
         }
         let nodes = max(peers.count, 1)
         if integer("replicas") > nodes {
@@ -114,6 +120,10 @@ struct SettingsResolution {
     func text(_ key: String) -> String? {
         guard case .text(let value) = values[key] else { return nil }
         return value
+    }
+
+    func secret(_ key: String) -> SecretSetting? {
+        text(key).map { SecretSetting(key: key, value: Secret($0), file: files[key]) }
     }
 
     func hexadecimal(_ key: String) -> [UInt8]? {

@@ -3,7 +3,7 @@
 extension SettingDefinition {
     /// Every setting of a node. Flags, variables, file keys, help, documentation and checks all come from here.
     package static let all: [SettingDefinition] =
-        identity + network + raft + storage + limits + cache + backingStore + logging
+        identity + network + security + raft + storage + limits + cache + backingStore + logging
 
     private static let identity: [SettingDefinition] = [
         Self("node-id", .nodeName, default: "node-0")
@@ -41,6 +41,34 @@ extension SettingDefinition {
             ),
         Self("request-timeout-ms", .integer(10...600_000), default: "5000")
             .advanced("The node tries for this long to get an answer to a request."),
+    ]
+
+    private static let security: [SettingDefinition] = [
+        Self("tls", .choice(["off", "optional", "required"]), default: "off")
+            .common("All three ports use TLS in this way. With `tls-cert` the default is `required`."),
+        Self("tls-cert", .text(maximumBytes: 4096))
+            .common("This PEM file holds the node's certificate chain. One of its DNS names must be `node-id`."),
+        Self("tls-key", .text(maximumBytes: 4096))
+            .common("This PEM file holds the private key for `tls-cert`."),
+        Self("tls-ca", .text(maximumBytes: 4096))
+            .common("This PEM file holds the authorities that sign the certificates of nodes."),
+        Self("auth", .choice(["off", "optional", "required"]), default: "off")
+            .common("This says whether clients need a token. With `admin-token` the default is `required`."),
+        Self("admin-token", .text(maximumBytes: 4096), secret: true)
+            .common("Whoever holds this token may do everything. Its file may have two, one on each line."),
+        Self("rate-ops", .integer(0...1_000_000_000), default: "0")
+            .common(
+                "Each principal, or each address without one, may ask this node for this many operations a second. "
+                    + "With 0 there is no limit."
+            ),
+        Self("rate-bytes", .bytes(0...(1 << 40)), default: "0")
+            .common("Like `rate-ops`, this limits the bytes of requests and answers in a second."),
+        Self("cache-sealed", .text(maximumBytes: 4096))
+            .common("The node encrypts the values of keys with these prefixes, as in `card:,user:`, or all with `*`."),
+        Self("cache-keys", .text(maximumBytes: 4096), secret: true)
+            .common("These keys, one on each line, open sealed values. The first one also seals."),
+        Self("reload-ms", .integer(50...3_600_000), default: "10000")
+            .advanced("The node reads the files of its certificates and secrets again at this interval."),
     ]
 
     private static let raft: [SettingDefinition] = [

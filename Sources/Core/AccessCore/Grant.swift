@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A grant is `verbs service:name`, such as `read,write queue:orders.*`, or `all`.
+package struct Grant: Sendable, Equatable, CustomStringConvertible {
+    package struct Mistake: Error, Equatable {
+        package let reason: String
+    }
+
+    package static let maxBytes: Int = 512
+    package static let all: Grant = Grant()
+
+    package private(set) var verbs: [Verb] = Verb.allCases
+    /// This is nil in the grant `all`.
+    package private(set) var service: Service?
+    package private(set) var name: [UInt8] = []
+    package private(set) var isPrefix: Bool = true
+
+    private init() {}
+
+    package init(_ text: String) throws(Mistake) {
+        if text == "all" { return }
+        let bytes = Array(text.utf8)
+        guard bytes.count <= Self.maxBytes else { throw Mistake(reason: "it has more than \(Self.maxBytes) bytes") }
+        guard let colon = bytes.firstIndex(of: UInt8(ascii: ":")) else {
+            throw Mistake(reason: "it is neither 'all' nor like 'read,write queue:orders.*'")
+        }
+        var words = String(decoding: bytes[..<colon], as: UTF8.self).split { $0 == " " || $0 == "," }.map(String.init)
+        service = words.popLast().flatMap(Service.init)
+        guard service != nil else { throw Mistake(reason: "its service must be cache, queue, lock or node") }
+        guard !words.isEmpty, words.allSatisfy({ Verb(rawValue: $0) != nil }) else {
+            throw Mistake(reason: "its verbs must be some of read, write and admin")
+        }
+        verbs.removeAll { !words.contains($0.rawValue) }
+        name = Array(bytes[(colon + 1)...])
+        guard !name.isEmpty else { throw Mistake(reason: "it has no name; a star stands for every name") }
+        isPrefix = name.last == UInt8(ascii: "*")
+        if isPrefix { name.removeLast() }
+        guard !name.contains(UInt8(ascii: "*")) else { throw Mistake(reason: "a star may stand only at its end") }
+        guard service != .node || name.isEmpty else { throw Mistake(reason: "a grant for nodes ends with 'node:*'") }
+        guard service != .lock || isPrefix || name.contains(UInt8(ascii: "/")) else {
+            throw Mistake(reason: "a lock is named with its namespace, as in 'lock:default/invoices'")
+        }
+    }
+
+    package func meets(_ demand: Demand) -> Bool {
+        guard let service else { return true }
+        guard service == demand.service, verbs.contains(demand.verb) else { return false }
+        if isPrefix, demand.name.starts(with: name) { return true }
+        switch demand.extent {
+        case .exact: return demand.name == name
+        case .every: return false
+        case .some: return name.starts(with: demand.name)
+        }
+    }
+
+    package var description: String {
+        guard let service else { return "all" }
+        return "\(verbs.map(\.rawValue).joined(separator: ",")) \(service.rawValue):"
+            + String(decoding: name, as: UTF8.self) + (isPrefix ? "*" : "")
+    }
+}

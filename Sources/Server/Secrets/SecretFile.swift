@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+import FoundationEssentials
+import Primitives
+
+/// The mode of a secret's file is not judged, because Docker and Kubernetes mount secrets that all can read.
+package struct SecretFile: Sendable, Equatable {
+    package enum Failure: Error, Equatable {
+        case unreadable, notText
+    }
+
+    package let path: String
+
+    package init(path: String) { self.path = path }
+
+    package func read() throws(Failure) -> Secret {
+        guard let data = try? Data(contentsOf: URL(filePath: path)) else { throw .unreadable }
+        guard let bytes = try? TextDecoder.utf8(data), let text = String(validating: bytes, as: UTF8.self) else {
+            throw .notText
+        }
+        return Secret(text).trimmed
+    }
+}
+
+extension Secret {
+    /// Blank lines are left out.
+    package var lines: [Secret] {
+        revealed.split(whereSeparator: \.isNewline).map { Secret(String($0)).trimmed }.filter { !$0.revealed.isEmpty }
+    }
+
+    fileprivate var trimmed: Secret {
+        var text = revealed.drop(while: \.isWhitespace)
+        while text.last?.isWhitespace == true { text.removeLast() }
+        return Secret(String(text))
+    }
+}
