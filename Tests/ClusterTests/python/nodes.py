@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the scripts about released versions share: nodes of any version of the program, and a client. Needs Python 3 alone."""
+"""The scripts share a bare client, and nodes of any version of the program. This needs Python 3 alone."""
 
 import contextlib
 import os
@@ -16,20 +16,23 @@ class Refusal(str):
 class Client:
     """Speaks RESP2. Text comes back as Latin-1, so that any bytes do."""
 
-    def __init__(self, port, timeout=10):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout)
+    def __init__(self, port=None, timeout=10, connection=None):
+        self.socket = connection or socket.create_connection(("127.0.0.1", port), timeout)
         self.input = self.socket.makefile("rb")
 
     def __call__(self, *words):
+        self.send(*words)
+        return self.reply()
+
+    def send(self, *words):
         words = [word if isinstance(word, bytes) else str(word).encode() for word in words]
         frames = [b"$%d\r\n%s\r\n" % (len(word), word) for word in words]
         self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(frames))
-        return self.reply()
 
     def must(self, *words):
         answer = self(*words)
         if isinstance(answer, Refusal):
-            raise SystemExit(f"{words[0]} was refused: {answer}")
+            raise AssertionError(f"{words[0]} was refused: {answer}")
         return answer
 
     def reply(self):
