@@ -114,6 +114,7 @@ let inner: [Target] = [
     tests("LockCoreTests", ["LockCore", "Primitives", "ScriptTesting"], common + planted, data: "Scripts"),
     tests("QueueCoreTests", ["QueueCore", "Primitives", "ScriptTesting"], data: "Scripts"),
     tests("CacheCoreTests", ["CacheCore", "Primitives", "ScriptTesting"], common + removable),
+    tests("AccessCoreTests", ["AccessCore", "Primitives"]),
     tests("PlacementCoreTests", ["PlacementCore", "Primitives", "Replica"]),
     tests("ReplicaTests", cores),
     tests("CChecksumTests", ["CChecksum"]),

@@ -74,12 +74,17 @@ struct ReplicaPair {
     }
 
     mutating func ask(_ place: Int, _ command: QueueCommand) throws -> QueueResponse {
+        guard case .queue(let answer) = try answer(place, .queue(command)) else { throw Unexpected() }
+        return answer.response
+    }
+
+    mutating func answer(_ place: Int, _ request: Request) throws -> Response {
         number += 1
         let id = RequestID(origin: 9, number: number)
-        let routed = RoutedRequest(shard: .system, id: id, acknowledgedBelow: number, request: .queue(command))
+        let routed = RoutedRequest(shard: .system, id: id, acknowledgedBelow: number, request: request)
         let replies = step(place, .request(from: nodes[place], routed))
-        guard case .answer(.queue(let answer)) = replies.first?.reply else { throw Unexpected() }
-        return answer.response
+        guard case .answer(let response) = replies.first?.reply else { throw Unexpected() }
+        return response
     }
 
     /// Carries out what follows, on both sides, until nothing more does.

@@ -2,13 +2,23 @@
 
 /// A command changes the principals, which the system shard holds.
 package enum AccessCommand: Sendable, Equatable {
-    /// Adds a token, and its principal if that is missing. An existing principal must already have the grants and limits
-    /// that are given, and it loses the tokens that expired before `now`, a Unix time in milliseconds.
+    /// Adds a token, and its principal if that is missing. An existing principal must already have the grants and
+    /// limits that are given, and it loses the tokens that expired before `now`, a Unix time in milliseconds.
     case create(name: String, TokenRecord, grants: [Grant]?, Principal.Limits, now: UInt64)
     /// Replaces the grants and the limits that are given.
     case update(name: String, grants: [Grant]?, Principal.Limits)
     /// Removes one token, or without an id the principal with all of its tokens.
     case revoke(name: String, id: String?)
+
+    /// This is the name of the principal that the command is about.
+    package var name: String {
+        switch self {
+        case .create(let name, _, _, _, _), .update(let name, _, _), .revoke(let name, _): name
+        }
+    }
+
+    /// A full disk must not keep anybody from taking a token or a grant away.
+    package var needsRoom: Bool { if case .create = self { true } else { false } }
 }
 
 package enum AccessResponse: Sendable, Equatable {
@@ -18,7 +28,7 @@ package enum AccessResponse: Sendable, Equatable {
     case refused(AccessRefusal)
 }
 
-package enum AccessRefusal: UInt8, Sendable {
+package enum AccessRefusal: UInt8, Error {
     /// The name is malformed or reserved.
     case badName = 1
     /// A principal would have no grant, or more than `Principal.maxGrants`.

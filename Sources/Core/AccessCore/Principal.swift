@@ -42,6 +42,8 @@ package struct Principal: Sendable, Equatable {
 
 /// The cluster keeps this of a token.
 package struct TokenRecord: Sendable, Equatable {
+    package static let digestBytes: Int = 32
+
     /// This is the token's SHA-256.
     package var digest: [UInt8]
     /// The token ends at this Unix time in milliseconds.

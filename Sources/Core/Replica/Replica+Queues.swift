@@ -23,6 +23,7 @@ extension Replica {
                 found.answer.calendar = state.calendar.part(from: first)
             }
             reply(found, id, to: node, &effects)
+        case .access(let response): reply(.answer(.access(response)), id, to: node, &effects)
         case .cache: break
         }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 import CacheCore
 import LockCore
 import Primitives
@@ -62,6 +63,10 @@ extension Replica {
             reply(refusal, routed.id, to: from, &effects)
             return
         }
+        if case .access(let change) = command, refusalAsFirst(change) != nil {
+            // The refusal rests on there being no principal, which only a confirmed leader knows.
+            return read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
+        }
         if let shortage, command.isRefused(for: shortage) {
             return refuse(routed, to: from, Self.refusal(for: shortage), &effects)
         }
@@ -112,9 +117,10 @@ extension Replica {
         switch routed.request {
         case .query(_, let mode), .queueQuery(_, let mode):
             read(.request(routed.request, routed.id, from: from), mode, now, &effects)
-        case .renew, .renewConsumer: read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
+        case .renew, .renewConsumer, .accessTable:
+            read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
         case .cache(let inquiry): inquire(inquiry, routed.id, from: from, now, &effects)
-        case .command, .queue: break
+        case .command, .queue, .access: break
         }
     }
 
@@ -204,6 +210,12 @@ extension Replica {
             reply(.queue(response), id, to: from, &effects)
         case .request(.renewConsumer(let consumer), let id, let from): renew(consumer, id, from: from, now, &effects)
         case .request(.cache(let inquiry), let id, let from): answer(inquiry, id, from: from, now, &effects)
+        case .request(.accessTable(let known), let id, let from):
+            reply(.answer(.access(state.access.table(newerThan: known))), id, to: from, &effects)
+        case .request(.access(let command), let id, let from):
+            // If the reason has gone meanwhile, the router sends the command again.
+            let refusal = refusalAsFirst(command).map { RoutedReply.answer(.access(.refused($0))) }
+            reply(refusal ?? .notLeader(hint: nil), id, to: from, &effects)
         case .request(.command, _, _), .request(.queue, _, _): invariantFailure("a change was taken for a read")
         case .confirmHome(let ticket): homeIsConfirmed(ticket, now, &effects)
         case .confirmWaits(let query, let requests, let from):

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 import CacheCore
 import LockCore
 package import Primitives
@@ -17,6 +18,8 @@ extension Request: ByteCodable {
         case .queueQuery(let query, let mode): writer.put(Byte(5), mode, query)
         case .renewConsumer(let consumer): writer.put(Byte(6), consumer)
         case .cache(let inquiry): writer.put(Byte(7), inquiry)
+        case .access(let command): writer.put(Byte(8), command)
+        case .accessTable(let known): writer.put(Byte(9), known)
         }
     }
 
@@ -33,6 +36,8 @@ extension Request: ByteCodable {
             self = try .queueQuery(reader.read(), mode)
         case 6: self = try .renewConsumer(Name(reader.text()))
         case 7: self = try .cache(reader.read())
+        case 8: self = try .access(reader.read())
+        case 9: self = try .accessTable(known: reader.read())
         case let tag: throw .unknownTag(what: "request", value: UInt64(tag))
         }
     }
@@ -47,6 +52,7 @@ extension Response: ByteCodable {
         case .queue(let answer) where answer.calendar.isEmpty: writer.put(Byte(4), answer.response, answer.contents)
         case .cache(let information): writer.put(Byte(5), information)
         case .queue(let answer): writer.put(Byte(6), answer.response, answer.contents, answer.calendar)
+        case .access(let response): writer.put(Byte(7), response)
         }
     }
 
@@ -61,6 +67,7 @@ extension Response: ByteCodable {
             var answer = try QueueAnswer(reader.read(), contents: reader.read())
             answer.calendar = try reader.read()
             self = .queue(answer)
+        case 7: self = try .access(reader.read())
         case let tag: throw .unknownTag(what: "response", value: UInt64(tag))
         }
     }

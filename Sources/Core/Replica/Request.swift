@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import AccessCore
 package import CacheCore
 package import LockCore
 package import Primitives
@@ -20,6 +21,10 @@ package enum Request: Sendable, Equatable {
     case renewConsumer(Name)
     /// Of the cache; never in the log by itself.
     case cache(CacheInquiry)
+    /// This changes the principals. Whoever asks addresses it to the system shard.
+    indirect case access(AccessCommand)
+    /// This is a linearizable read of the principals, which leaves them out unless their version is above `known`.
+    indirect case accessTable(known: UInt64?)
 
     /// What decides the shard; nil when the request does not say.
     package var placementKey: Name? {
@@ -30,7 +35,7 @@ package enum Request: Sendable, Equatable {
         case .queue(let command): command.lane.map(LaneMap.placementKey(of:))
         case .queueQuery(let query, _): query.lane.map(LaneMap.placementKey(of:))
         case .renewConsumer: nil
-        case .cache: nil
+        case .cache, .access, .accessTable: nil
         }
     }
 
@@ -39,15 +44,17 @@ package enum Request: Sendable, Equatable {
         switch self {
         case .command(let command): .lock(command)
         case .queue(let command): .queue(command)
-        case .query, .renew, .queueQuery, .renewConsumer, .cache: nil
+        case .access(let command): .access(command)
+        case .query, .renew, .queueQuery, .renewConsumer, .cache, .accessTable: nil
         }
     }
 
-    /// What a node must know to read it.
-    package var rules: RuleSet {
+    /// A node must speak this version of the peer protocol to read the request.
+    var peerVersion: UInt16 {
         switch self {
-        case .queueQuery(.page, _), .cache(.leave): .second
-        default: .first
+        case .access, .accessTable: AccessState.peerVersion
+        case .queueQuery(.page, _), .cache(.leave): RuleSet.second.peerVersion
+        default: RuleSet.first.peerVersion
         }
     }
 
@@ -56,7 +63,7 @@ package enum Request: Sendable, Equatable {
         switch self {
         case .command(let command): command.mayWait
         case .queue(let command): command.mayWait
-        case .query, .renew, .queueQuery, .renewConsumer, .cache: false
+        case .query, .renew, .queueQuery, .renewConsumer, .cache, .access, .accessTable: false
         }
     }
 
@@ -65,15 +72,15 @@ package enum Request: Sendable, Equatable {
     package var isRenewal: Bool {
         switch self {
         case .renew, .renewConsumer, .cache(.lease): true
-        case .command, .query, .queue, .queueQuery, .cache: false
+        case .command, .query, .queue, .queueQuery, .cache, .access, .accessTable: false
         }
     }
 
     /// Whether an unanswered request may have changed something.
     package var isMutation: Bool {
         switch self {
-        case .command, .queue: true
-        case .query, .renew, .queueQuery, .renewConsumer, .cache: false
+        case .command, .queue, .access: true
+        case .query, .renew, .queueQuery, .renewConsumer, .cache, .accessTable: false
         }
     }
 }
@@ -110,6 +117,7 @@ package enum Response: Sendable, Equatable {
     case lock(LockResponse)
     case queue(QueueAnswer)
     case cache(CacheInformation)
+    indirect case access(AccessResponse)
     /// No answer from a leader with a quorum in time.
     case unavailable(Outcome, reason: String)
     /// A bound was reached; nothing was done; try again shortly.
@@ -186,7 +194,7 @@ package enum RoutedReply: Sendable, Equatable {
         switch response {
         case .lock(.renewed), .cache(.lease): return true
         case .queue(let answer): if case .renewed = answer.response { return true } else { return false }
-        case .lock, .cache, .unavailable, .busy: return false
+        case .lock, .cache, .access, .unavailable, .busy: return false
         }
     }
 }

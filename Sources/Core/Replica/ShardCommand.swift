@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import AccessCore
 package import CacheCore
 package import LockCore
 package import PlacementCore
@@ -17,6 +18,7 @@ package enum ShardCommand: Sendable, Equatable {
     case rules(RuleSet)
     /// The leader's wall clock, in milliseconds since 1970.
     case date(UInt64)
+    indirect case access(AccessCommand)
 
     private static let lockTag: UInt8 = 1
     private static let queueTag: UInt8 = 2
@@ -29,6 +31,7 @@ package enum ShardCommand: Sendable, Equatable {
         case .cache(let command): writer.put(Byte(4), command)
         case .rules(let rules): writer.put(Byte(5), rules)
         case .date(let milliseconds): writer.put(Byte(6), milliseconds)
+        case .access(let command): writer.put(Byte(7), command)
         }
     }
 
@@ -50,6 +53,7 @@ package enum ShardCommand: Sendable, Equatable {
         case 4: self = .cache(try CacheCommand(decoding: &reader))
         case 5: self = .rules(try reader.read())
         case 6: self = .date(try reader.varint())
+        case 7: self = .access(try reader.read())
         case let tag: throw .unknownTag(what: "shard command", value: UInt64(tag))
         }
     }
@@ -62,7 +66,7 @@ package enum ShardCommand: Sendable, Equatable {
         switch self {
         case .lock(let command): command.mayWait
         case .queue(let command): command.mayWait
-        case .cache, .placement, .rules, .date: false
+        case .cache, .placement, .rules, .date, .access: false
         }
     }
 
@@ -72,6 +76,7 @@ package enum ShardCommand: Sendable, Equatable {
         case .lock(let command): command.needsRoom
         case .queue(let command): command.needsRoom
         case .cache(let command): command.needsRoom
+        case .access(let command): command.needsRoom
         case .placement, .rules, .date: false
         }
     }
@@ -94,12 +99,14 @@ package enum ShardAnswer: Sendable, Equatable {
     case lock(LockResponse)
     case queue(QueueResponse)
     case cache(CacheResponse)
+    indirect case access(AccessResponse)
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .lock(let response): writer.put(Byte(1), response)
         case .queue(let response): writer.put(Byte(2), response)
         case .cache(let response): writer.put(Byte(3), response)
+        case .access(let response): writer.put(Byte(7), response)
         }
     }
 
@@ -108,6 +115,7 @@ package enum ShardAnswer: Sendable, Equatable {
         case 1: self = .lock(try LockResponse(decoding: &reader))
         case 2: self = .queue(try QueueResponse(decoding: &reader))
         case 3: self = .cache(try CacheResponse(decoding: &reader))
+        case 7: self = .access(try reader.read())
         case let tag: throw .unknownTag(what: "shard answer", value: UInt64(tag))
         }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import AccessCore
 package import CacheCore
 package import LockCore
 package import PlacementCore
@@ -11,6 +12,8 @@ package struct ShardState: Sendable {
     package private(set) var locks: LockState
     package private(set) var queues: QueueState
     package private(set) var cache: CacheState
+    /// Only the system shard has principals.
+    package private(set) var access = AccessState()
     /// Which nodes hold each shard: in the system shard once its first leader has proposed a table, nil in all others.
     package private(set) var placement: PlacementTable?
     package private(set) var requests = RequestTable()
@@ -31,10 +34,11 @@ package struct ShardState: Sendable {
 
     /// A hash of everything applied so far; equal on all replicas at the same index.
     package var digest: UInt64 {
-        StableHash.combine(
+        let common = StableHash.combine(
             StableHash.combine(history, cache.digest),
             StableHash.combine(locks.digest, queues.digest)
         )
+        return access.isUnused ? common : StableHash.combine(common, access.digest)
     }
 
     /// Applies a committed entry. Throws, having changed nothing, when the payload is of an unknown version or kind:
@@ -103,6 +107,7 @@ package struct ShardState: Sendable {
             let response = cache.apply(command, index: entry.index, stamp: stamp, into: &effects.cache)
             effects.cache.responses.append((entry.index.rawValue, response))
             finish(id, .cache(response), into: &effects)
+        case .access(let command): finish(id, .access(access.apply(command)), into: &effects)
         case .placement(let table):
             if table.version == (placement?.version ?? 0) &+ 1 { placement = table }
         case .rules(let newer):
@@ -127,6 +132,7 @@ package struct ShardState: Sendable {
         case .lock(let command): locks.validate(command).map { .lock(.refused($0)) }
         case .queue(let command):
             (queues.validate(command, by: rules) ?? QueuePlacement.refusal(of: command)).map { .queue(.refused($0)) }
+        case .access(let command): AccessState.validate(command).map { .access(.refused($0)) }
         case .cache, .placement, .rules, .date: nil
         }
     }
@@ -140,20 +146,24 @@ package struct ShardState: Sendable {
 }
 
 extension ShardState {
-    private static let version: UInt8 = 3
+    private static let version: UInt8 = 4
+    /// A shard that never had a principal writes this version, which nodes without tokens read.
+    private static let rulesVersion: UInt8 = 3
     /// Without the rules, which are the first ones, and the calendar: what nodes that know no others read.
     private static let plainVersion: UInt8 = 2
 
     package func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 4096)
-        writer.u8(rules == .first ? Self.plainVersion : Self.version)
+        let version = !access.isUnused ? Self.version : rules == .first ? Self.plainVersion : Self.rulesVersion
+        writer.u8(version)
         writer.put(stamp, applied, Fixed(history))
         requests.encode(into: &writer)
         locks.encode(into: &writer)
         queues.encode(into: &writer)
         cache.encode(into: &writer)
         writer.put(placement)
-        if rules > .first { writer.put(rules, calendar) }
+        if version >= Self.rulesVersion { writer.put(rules, calendar) }
+        if version == Self.version { writer.put(access) }
         return writer.bytes
     }
 
@@ -165,7 +175,7 @@ extension ShardState {
     ) throws(DecodingError) {
         var reader = ByteReader(bytes)
         let version = try reader.u8()
-        guard version == Self.version || version == Self.plainVersion else {
+        guard (Self.plainVersion...Self.version).contains(version) else {
             throw .otherVersion(what: "snapshot", found: version, known: Self.version)
         }
         stamp = try reader.varint()
@@ -180,10 +190,11 @@ extension ShardState {
             throw .invalidValue(what: "memory of the cache")
         }
         placement = try reader.read()
-        if version == Self.version {
+        if version >= Self.rulesVersion {
             rules = try reader.read()
             calendar = try ClusterCalendar(decoding: &reader)
         }
+        if version == Self.version { access = try reader.read() }
         queues.rules = rules
         try reader.expectEnd()
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 package import Primitives
 
 /// Decides from a peer's hello whether to talk to it. Both sides check: the one that accepted before its reply,
@@ -6,7 +7,7 @@ package import Primitives
 package struct HandshakePolicy: Sendable {
     /// Peer protocol versions that this build speaks, both inclusive.
     package static let minVersion: UInt16 = 1
-    package static let maxVersion: UInt16 = RuleSet.newest.peerVersion
+    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, AccessState.peerVersion)
 
     package var own: Hello
     /// The nodes of the cluster, this one included or not.

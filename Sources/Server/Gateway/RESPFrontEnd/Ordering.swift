@@ -42,7 +42,10 @@ struct Ordering: Equatable {
             mayWait = command.mayWait
         case .query, .queueQuery: kind = .read
         case .renew, .renewConsumer: kind = .renewal
-        case .cache: kind = .read
+        case .cache, .accessTable: kind = .read
+        case .access:
+            kind = .administration
+            isExclusive = true
         }
     }
 

@@ -89,11 +89,12 @@ extension ShardLoop: RequestPort {
 
     private func route(_ request: RoutedRequest, to node: NodeID) {
         guard node == context.node else {
-            // A peer that cannot read it would close the connection.
-            if let version = peerVersions[node], version < request.request.rules.peerVersion {
-                let reason = "the shard's leader runs an older version, which does not know the request"
+            if let reply = request.request.replyInPlaceOfPeer(
+                version: peerVersions[node],
+                isLeader: router.leader(of: request.shard) == node
+            ) {
                 return router.receive(
-                    .answer(.busy(reason: reason)),
+                    reply,
                     shard: request.shard,
                     id: request.id,
                     from: node,

@@ -208,6 +208,8 @@ package final class ShardLoop: @unchecked Sendable {
     }
 
     func peerDisconnected(_ node: NodeID) {
+        // The node may come back in another version.
+        peerVersions[node] = nil
         for case .some(let replica) in hosted { step(replica.shard, .peerDisconnected(node)) }
         router.peerDisconnected(node, now: NodeClock.now(), into: &routerEffects)
         scheduleTurn()

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+import AccessCore
+import Primitives
+import RaftCore
+
+extension Replica {
+    /// A replica that knows no tokens halts at the first access command in the log. That entry must therefore make a
+    /// principal, and it waits until every replica knows tokens. Later commands need only a quorum.
+    ///
+    /// This is mutating only in name, as `reply` is.
+    mutating func refusalAsFirst(_ command: AccessCommand) -> AccessRefusal? {
+        guard state.access.isUnused else { return nil }
+        var trial = AccessState()
+        if case .refused(let refusal) = trial.apply(command) { return refusal }
+        for node in configuration.raft.voters where node != configuration.raft.id {
+            guard peerVersions[node] ?? 0 >= AccessState.peerVersion else { return .olderNode }
+        }
+        return nil
+    }
+}
+
+extension Request {
+    /// Returns the reply that stands in for a peer's if the request must not be sent there, because a peer that cannot
+    /// read a request closes the link. The version is nil while the peer is not connected.
+    package func replyInPlaceOfPeer(version: UInt16?, isLeader: @autoclosure () -> Bool) -> RoutedReply? {
+        guard version ?? RuleSet.first.peerVersion < peerVersion else { return nil }
+        guard version != nil else { return .notLeader(hint: nil) }
+        let answer: AccessResponse
+        switch self {
+        case .access: answer = .refused(.olderNode)
+        case .accessTable(let known): answer = AccessState().table(newerThan: known)
+        default:
+            return .answer(.busy(reason: "the shard's leader runs an older version, which does not know the request"))
+        }
+        // A shard that an older node leads has no principals. An older follower proves nothing, as it may have halted.
+        return isLeader() ? .answer(.access(answer)) : .notLeader(hint: nil)
+    }
+}

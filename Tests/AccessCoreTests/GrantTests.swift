@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+import AccessCore
+import Testing
+
+@Suite("Grants")
+struct GrantTests {
+    private func meets(_ grant: String, _ name: String, _ extent: Demand.Extent = .exact) throws -> Bool {
+        try Grant(grant).meets(Demand(.read, .queue, Array(name.utf8), extent))
+    }
+
+    @Test(
+        "a grant is printed as it is written",
+        arguments: ["all", "read,write queue:orders.*", "admin lock:ns/a b", "read cache:ü:名*", "read node:*"]
+    )
+    func printed(text: String) throws { #expect(try Grant(text).description == text) }
+
+    @Test("the order and the spacing of verbs do not matter")
+    func verbs() throws { #expect(try Grant("write, read,write  cache:k") == Grant("read,write cache:k")) }
+
+    @Test(
+        "a mistake is refused with its reason",
+        arguments: [
+            ("", "neither"), ("read cache", "neither"), (":", "service"), ("read disk:x", "service"),
+            ("cache:x", "verbs"), ("all cache:x", "verbs"), ("read cache:", "no name"), ("read cache:a*b", "star"),
+            ("read cache:**", "star"), ("read node:node-0", "node:*"), ("write lock:invoices", "namespace"),
+            ("read cache:" + String(repeating: "x", count: 502), "512"),
+        ]
+    )
+    func mistakes(text: String, reason: String) {
+        let mistake = #expect(throws: Grant.Mistake.self) { try Grant(text) }
+        #expect(mistake?.reason.contains(reason) == true)
+    }
+
+    @Test("a name is exact unless it ends with a star")
+    func names() throws {
+        let names = ["order", "orders", "orders-secret", "Orders"]
+        #expect(try names.filter { try meets("read queue:orders", $0) } == ["orders"])
+        #expect(try names.filter { try meets("read queue:orders*", $0) } == ["orders", "orders-secret"])
+        #expect(try !meets("read queue:\u{e9}", "e\u{301}"), "names are compared by their bytes")
+    }
+
+    @Test("a demand may be for every name with a prefix, or for some name with it")
+    func extents() throws {
+        let names = ["a*", "ab*", "ab", "abc*", "abc", "a", "b*"]
+        #expect(try names.filter { try meets("read queue:" + $0, "ab", .every) } == ["a*", "ab*"])
+        #expect(try names.filter { try !meets("read queue:" + $0, "ab", .some) } == ["a", "b*"])
+    }
+
+    @Test("no verb or service implies another, and only 'all' is everything")
+    func separate() throws {
+        let demands = Verb.allCases.flatMap { verb in Service.allCases.map { Demand(verb, $0, [], .every) } }
+        for demand in demands {
+            let grant = try Grant(demand.description)
+            #expect((demands + [.all]).filter(grant.meets) == [demand])
+        }
+        #expect((demands + [.all]).allSatisfy { Grant.all.meets($0) })
+    }
+}
