@@ -33,7 +33,11 @@ package struct SynclineTool: AsyncParsableCommand {
         } catch let status as ExitStatus {
             Self.exit(withError: ExitCode(status.rawValue))
         } catch {
-            Self.exit(withError: error)
+            // The parser's messages repeat arguments.
+            let (text, code) = (fullMessage(for: error), exitCode(for: error))
+            if code.isSuccess || text.isEmpty { Self.exit(withError: error) }
+            Console.note(text)
+            Self.exit(withError: code)
         }
     }
 }

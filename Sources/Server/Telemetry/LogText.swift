@@ -34,26 +34,17 @@ enum LogText {
 
     /// Appends the text with quotes, backslashes and control characters escaped, so that it stays on its line.
     static func appendEscaped(_ text: String, to line: inout [UInt8]) {
-        for byte in text.utf8 {
-            switch byte {
-            case UInt8(ascii: "\""), UInt8(ascii: "\\"):
-                line.append(UInt8(ascii: "\\"))
-                line.append(byte)
-            case 0x0a: line.append(contentsOf: "\\n".utf8)
-            case 0x0d: line.append(contentsOf: "\\r".utf8)
-            case 0x09: line.append(contentsOf: "\\t".utf8)
-            case 0..<0x20, 0x7f:
-                line.append(contentsOf: (byte < 0x10 ? "\\u000" : "\\u00").utf8)
-                line.append(contentsOf: String(byte, radix: 16).utf8)
-            default: line.append(byte)
-            }
+        for scalar in text.unicodeScalars {
+            if scalar == "\"" || scalar == "\\" { line.append(UInt8(ascii: "\\")) }
+            if let escape = VisibleText.escape(scalar) { line += escape.utf8 } else { line += scalar.utf8 }
         }
     }
 
     /// As JSON does it, but in quotes only where a reader could not tell where the text ends.
     static func appendValue(_ text: String, to line: inout [UInt8]) {
-        let special: [UInt8] = [0x7f, UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "=")]
-        let plain = !text.isEmpty && text.utf8.allSatisfy { $0 > 0x20 && !special.contains($0) }
+        let special = " \"\\=".unicodeScalars
+        let plain =
+            !text.isEmpty && text.unicodeScalars.allSatisfy { VisibleText.escape($0) == nil && !special.contains($0) }
         if plain { line.append(contentsOf: text.utf8) } else { appendJSON(text, to: &line) }
     }
 }

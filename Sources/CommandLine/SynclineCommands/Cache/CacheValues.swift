@@ -5,7 +5,7 @@ import SynclineClient
 struct CacheGet: ClientSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "get",
-        abstract: "Print a key's value unchanged.",
+        abstract: "Print a key's value. A pipe or a file gets it unchanged.",
         discussion: "The exit status is 125 if the key does not exist."
     )
 

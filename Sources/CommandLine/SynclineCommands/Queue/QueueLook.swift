@@ -46,7 +46,7 @@ struct QueueGet: QueueSubcommand {
         usage: "syncline queue get <name> <id> [options]"
     )
 
-    @Flag(help: "Print only the body, unchanged.")
+    @Flag(help: "Print only the body. A pipe or a file gets it unchanged.")
     var body = false
 
     @OptionGroup var target: QueueArguments

@@ -25,7 +25,7 @@ struct QueueReceive: QueueSubcommand {
     @Flag(help: "Acknowledge the messages after printing them, which removes them from the queue.")
     var ack = false
 
-    @Flag(help: "Print only the bodies, unchanged, each followed by a newline.")
+    @Flag(help: "Print only the bodies, each followed by a newline. A pipe or a file gets them unchanged.")
     var bodies = false
 
     @OptionGroup var target: QueueArguments

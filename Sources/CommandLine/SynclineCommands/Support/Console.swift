@@ -1,5 +1,6 @@
-// SPDX-License-Identifier: Apache-2.0
 import FoundationEssentials
+// SPDX-License-Identifier: Apache-2.0
+import Telemetry
 
 #if canImport(Glibc)
     import Glibc
@@ -15,7 +16,16 @@ enum Console {
 
     static func note(_ text: String) { raw(text + "\n", to: STDERR_FILENO) }
 
-    static func raw(_ text: String, to descriptor: Int32 = STDOUT_FILENO) { writeAll(text.utf8, to: descriptor) }
+    /// Text may hold anybody's names, so only line feeds, tabs and the codes of `Style` act on a terminal. A pipe gets
+    /// the same, because it often ends at one.
+    static func raw(_ text: String, to descriptor: Int32 = STDOUT_FILENO) {
+        writeAll(Style.resolved(VisibleText.escaped(text, keepsLayout: true)).utf8, to: descriptor)
+    }
+
+    /// Replaces the last line of standard error, if that is a terminal.
+    static func status(_ text: String) {
+        if errorIsTerminal { writeAll("\r\u{1b}[K\(VisibleText.escaped(text))".utf8, to: STDERR_FILENO) }
+    }
 
     static var outIsTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
 
@@ -34,8 +44,10 @@ enum Console {
         return Int(size.ws_col)
     }
 
-    /// Bytes that need not be text.
-    static func raw(_ bytes: [UInt8]) { writeAll(bytes, to: STDOUT_FILENO) }
+    /// A pipe or a file gets exactly these bytes, and a terminal gets them as text.
+    static func raw(_ bytes: [UInt8]) {
+        if outIsTerminal { raw(String(decoding: bytes, as: UTF8.self)) } else { writeAll(bytes, to: STDOUT_FILENO) }
+    }
 
     /// Returns false, with `errno` set, if not all bytes could be written.
     @discardableResult
@@ -67,7 +79,17 @@ struct Style {
 
     func cyan(_ text: String) -> String { paint("36", text) }
 
-    private func paint(_ code: String, _ text: String) -> String { isOn ? "\u{1b}[\(code)m\(text)\u{1b}[0m" : text }
+    private func paint(_ code: String, _ text: String) -> String {
+        isOn ? "\(Self.mark)\(code)m\(text)\(Self.mark)0m" : text
+    }
+
+    /// This stands for the start of a colour code until the text is written. It is random, so no name can imitate it.
+    private static let mark = "<\(UInt64.random(in: .min ... .max))>"
+
+    fileprivate static func resolved(_ text: String) -> String {
+        guard text.utf8.contains(UInt8(ascii: "<")) else { return text }
+        return String(decoding: Array(text.utf8).replacing(mark.utf8, with: "\u{1b}[".utf8), as: UTF8.self)
+    }
 }
 
 /// Returns "1 message" or "2 messages".
@@ -81,6 +103,8 @@ func counted(_ count: Int, _ noun: String, were done: String) -> String {
 /// Lays out rows in aligned columns.
 enum TextTable {
     static func render(_ headers: [String], _ rows: [[String]], style: Style = Style()) -> String {
+        let headers = headers.map { VisibleText.escaped($0) }
+        let rows = rows.map { $0.map { VisibleText.escaped($0) } }
         let widths = headers.indices.map { column in
             ([headers] + rows).map { $0.indices.contains(column) ? $0[column].count : 0 }.max() ?? 0
         }

@@ -71,7 +71,10 @@ extension HTTPAnswer {
         case .text(let status, let contentType, let text):
             return HTTPReply(status, contentType, ByteBuffer(string: text))
         case .bytes(let status, let bytes):
-            return HTTPReply(status, "application/octet-stream", ByteBuffer(bytes: bytes))
+            var reply = HTTPReply(status, "application/octet-stream", ByteBuffer(bytes: bytes))
+            // A browser would otherwise run a stored value that a page names as its script.
+            reply.set(("X-Content-Type-Options", "nosniff"))
+            return reply
         case .fields(let fields, let answer):
             var reply = answer.reply
             for field in fields { reply?.set(field) }

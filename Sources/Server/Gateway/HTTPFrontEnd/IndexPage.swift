@@ -1,7 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+import Secrets
 
 /// The page at `/` says what this server is and lists its routes.
 enum IndexPage {
+    private static let style =
+        "body{font:16px/1.5 system-ui,sans-serif;margin:2rem auto;max-width:44rem;padding:0 1rem}"
+        + "td{padding:.1rem 1rem .1rem 0}code{font-size:.95em}"
+
+    /// A browser may apply the page's own style, and may load or run nothing else.
+    private static let policy =
+        "default-src 'none'; style-src 'sha256-\(Base64.encode(Cryptography.sha256(Array(style.utf8))))'; "
+        + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+
+    static func answer(_ html: String) -> HTTPAnswer {
+        .fields(
+            [("Content-Security-Policy", policy), ("X-Content-Type-Options", "nosniff")],
+            .text(200, contentType: "text/html; charset=utf-8", html)
+        )
+    }
+
     static func html(_ identity: ServerIdentity) -> String {
         let rows = HTTPRouteTable.routes.map { route in
             let isLink = route.method == .get && !route.path.contains("{") && route.path != "/v1/events"
@@ -10,8 +27,7 @@ enum IndexPage {
         }
         return """
             <!doctype html><html lang="en"><head><meta charset="utf-8"><title>Syncline</title>
-            <style>body{font:16px/1.5 system-ui,sans-serif;margin:2rem auto;max-width:44rem;padding:0 1rem}\
-            td{padding:.1rem 1rem .1rem 0}code{font-size:.95em}</style></head><body>
+            <style>\(style)</style></head><body>
             <h1>Syncline \(escape(identity.version))</h1>
             <p>This is node <b>\(escape(identity.nodeName))</b>. It serves locks, queues and a coherent
             cache. The RESP port (7700 by default) takes any Redis client; the routes below speak
@@ -24,5 +40,6 @@ enum IndexPage {
 
     private static func escape(_ text: String) -> String {
         text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing("\"", with: "&quot;")
+            .replacing(">", with: "&gt;").replacing("'", with: "&#39;")
     }
 }

@@ -53,7 +53,7 @@ enum NodeOperations {
             },
         NodeDefinition("index", "Returns a page that lists the routes.").route(.get, "/")
             .servesRaw("text/html") {
-                .text(200, contentType: "text/html; charset=utf-8", IndexPage.html($1.identity))
+                IndexPage.answer(IndexPage.html($1.identity))
             },
     ]
 

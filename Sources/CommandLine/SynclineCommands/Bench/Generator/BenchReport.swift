@@ -52,7 +52,7 @@ struct ProgressBar {
     let total: Double
 
     func show(_ done: Double, note: String) {
-        if Console.errorIsTerminal { Console.raw("\r\u{1b}[K" + line(done, note: note), to: 2) }
+        Console.status(line(done, note: note))
     }
 
     func line(_ done: Double, note: String) -> String {
@@ -64,6 +64,6 @@ struct ProgressBar {
     }
 
     static func clear() {
-        if Console.errorIsTerminal { Console.raw("\r\u{1b}[K", to: 2) }
+        Console.status("")
     }
 }
