@@ -128,10 +128,11 @@ let simulator = program("Sources/Proof/syncline-sim", ["Simulator", "Primitives"
 let outer: [Target] = [
     module("Sources/Client/RESP", [nioCore], common),
     module("Sources/Client/SynclineClient", nio + ["RESP"], common),
-    module("Sources/Server/Secrets", ["Primitives", nioSSL]),
+    .target(name: "CProcess", path: "Sources/Server/CProcess"),
+    module("Sources/Server/Secrets", ["Primitives", "CProcess", nioSSL]),
     module("Sources/Server/Telemetry", ["Primitives", "QueueCore", "CacheCore", logging]),
     module("Sources/Server/Transport", nio + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", logging]),
-    module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", nioSSL, logging]),
+    module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", "Secrets", nioSSL, logging]),
     module("Sources/Server/Gateway", cores + nio + ["RESP", "Secrets", "Telemetry", nioHTTP, logging]),
     module(
         "Sources/Server/Node",
@@ -139,7 +140,9 @@ let outer: [Target] = [
     ),
     module(
         "Sources/CommandLine/SynclineCommands",
-        cores + nio + ["Node", "Gateway", "Telemetry", "RESP", "SynclineClient", arguments, logging, histogram]
+        cores + nio + [
+            "Node", "Gateway", "Secrets", "Telemetry", "RESP", "SynclineClient", arguments, logging, histogram,
+        ]
     ),
     program("Sources/CommandLine/syncline", ["SynclineCommands"], link: staticRuntime),
     .target(name: "CStageCounts", path: "Sources/Proof/CStageCounts"),
@@ -153,10 +156,10 @@ let outer: [Target] = [
     tests("TransportTests", cores + nio + ["Transport", "FaultProxy", "Wire", "Telemetry", logging]),
     tests(
         "BackingStoreTests",
-        nio + ["BackingStore", "CacheCore", "Primitives", "RESP", "ClientTestSupport", logging]
+        nio + ["BackingStore", "CacheCore", "Primitives", "RESP", "Secrets", "ClientTestSupport", logging]
     ),
     tests("GatewayTests", cores + nio + ["Gateway", "RESP", nioHTTP, nioEmbedded, logging], data: "Scripts"),
-    tests("NodeTests", cores + ["Node", "Gateway", "BackingStore", "Storage", "Transport", "Wire"]),
+    tests("NodeTests", cores + ["Node", "Gateway", "BackingStore", "Secrets", "Storage", "Transport", "Wire"]),
     tests(
         "CommandLineTests",
         nio + ["SynclineCommands", "ClientTestSupport", "Node", "SynclineClient", "RESP", histogram, arguments]

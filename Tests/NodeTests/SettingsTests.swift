@@ -3,6 +3,7 @@ import BackingStore
 import FoundationEssentials
 import Gateway
 import Primitives
+import Secrets
 import TestSupport
 import Testing
 import Transport
@@ -179,7 +180,7 @@ struct SettingsTests {
         for host in ["localhost", "127.0.0.53", "::1"] { #expect(problems(["--host", host]).isEmpty) }
         #expect(problems(["--host", "127.example.org"]).count == 1)
         #expect(
-            problems(["--peers", "node-0=10.0.0.1:7702"]).first?.remedy.contains("--host 10.0.0.1 --insecure") == true
+            problems(["--peers", "node-0=10.0.0.1:7702"]).first?.remedy.contains("--host 10.0.0.1") == true
         )
     }
 
@@ -364,8 +365,10 @@ struct SettingsTests {
             environment: ["SYNCLINE_REDIS_PASSWORD": "hunter2"]
         )
         #expect(settings.redis.address?.description == "rediss+cluster://:***@a:6379,b:7000")
-        #expect(settings.redis.address?.password == "hunter2")
-        #expect(!SettingsReport.table(settings.resolved).contains("hunter2"))
+        #expect(settings.redis.address?.password?.revealed == "hunter2")
+        var shown = SettingsReport.table(settings.resolved) + String(reflecting: settings)
+        dump((settings, settings.redis.address), to: &shown)
+        #expect(shown.contains("redis-password") && !shown.contains("hunter2"))
         #expect(try ClusterMap(settings).configuration != ClusterMap(Settings()).configuration)
     }
 
@@ -378,7 +381,9 @@ struct SettingsTests {
         }
         let text = try String(contentsOf: page, encoding: .utf8)
         #expect(text == SettingsReport.markdown(), "run: syncline config docs > docs/CONFIGURATION.md")
-        for row in SettingDefinition.all { #expect(SettingsReport.help().contains(row.flag)) }
+        for row in SettingDefinition.all {
+            #expect(SettingsReport.help().contains(row.isFileOnly ? row.environmentName : row.flag))
+        }
     }
 
     @Test("edit distance counts a swap of neighbours as one")

@@ -24,9 +24,9 @@ struct LayerTests {
 
         "Wire": replicated + ["CChecksum"],
         "Storage": system + ["Primitives", "RaftCore", "Wire", "CChecksum"],
-        "Secrets": system + ["Primitives", "FoundationEssentials", "CNIOBoringSSL"],
+        "Secrets": system + ["Primitives", "FoundationEssentials", "CProcess", "CNIOBoringSSL"],
         "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Logging"],
-        "BackingStore": network + ["Primitives", "CacheCore", "RESP", "NIOSSL", "Logging"],
+        "BackingStore": network + ["Primitives", "CacheCore", "RESP", "Secrets", "NIOSSL", "Logging"],
         "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "Logging"],
         "Gateway": network + replicated + ["RESP", "Secrets", "Telemetry", "NIOHTTP1", "Logging"],
         "Node": process + cores + [
@@ -42,7 +42,7 @@ struct LayerTests {
     ]
     private static let replicated = cores.filter { $0 != "PlacementCore" }
     private static let commandLine = [
-        "RESP", "SynclineClient", "Telemetry", "Gateway", "Node", "ArgumentParser", "Histogram",
+        "RESP", "SynclineClient", "Secrets", "Telemetry", "Gateway", "Node", "ArgumentParser", "Histogram",
     ]
 
     private let sources = SourceTree.shared.swift.filter(\.isSource)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import ArgumentParser
+import Secrets
 import Telemetry
 
 /// The command line: `main` parses the arguments, runs the command and ends the process with its exit status.
@@ -36,7 +37,7 @@ package struct SynclineTool: AsyncParsableCommand {
             // The parser's messages repeat arguments.
             let (text, code) = (fullMessage(for: error), exitCode(for: error))
             if code.isSuccess || text.isEmpty { Self.exit(withError: error) }
-            Console.note(text)
+            Console.note(Secret.masking(text))
             Self.exit(withError: code)
         }
     }

@@ -5,6 +5,7 @@ package import Logging
 package import NIOCore
 import NIOSSL
 package import Primitives
+package import Secrets
 
 /// Redis as the cache's backing store, either one server or a Redis Cluster. Each node has one. It connects when it is
 /// made and reconnects whenever it must, until it is stopped.
@@ -65,6 +66,14 @@ package final class RedisBackingStore: Sendable {
         return eventLoop.submit {
             client.value?.stop()
             client.value = nil
+        }
+    }
+
+    /// Later connections log in with these. Open ones stay, since Redis does not ask them again.
+    package func logIn(as user: String?, password: Secret?) {
+        eventLoop.execute { [client] in
+            client.value?.address.user = user
+            client.value?.address.password = password
         }
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import Secrets
 
 /// Where Redis is and how to get in, from a URL:
 /// `redis://[user:password@]host[:port][/0]`, `redis+cluster://[user:password@]host[:port],host[:port]…`; with
@@ -25,18 +26,19 @@ package struct RedisAddress: Sendable, Equatable {
     package var usesTLS: Bool
     /// Nil: Redis' default user.
     package var user: String?
-    package var password: String?
+    package var password: Secret?
 }
 
+/// No case repeats what follows the scheme, because in a mistyped URL any part may be the password.
 package enum RedisAddressError: Error, Sendable, Equatable, CustomStringConvertible {
     case scheme(String)
     case noHost
     case severalHosts
-    case port(String)
-    case brackets(String)
+    case port
+    case brackets
     case noPassword
     case percent(String)
-    case database(String)
+    case database
     case parameters
 
     package var description: String {
@@ -45,11 +47,11 @@ package enum RedisAddressError: Error, Sendable, Equatable, CustomStringConverti
             "'\(text)' is not redis://, rediss://, redis+cluster:// or rediss+cluster:// with an address after it"
         case .noHost: "the address has no host"
         case .severalHosts: "only a Redis Cluster has several hosts: use redis+cluster://"
-        case .port(let text): "'\(text)' is not a port from 1 to 65535"
-        case .brackets(let text): "'\(text)' is not a host; write an IPv6 address in brackets"
+        case .port: "the port is not a number from 1 to 65535"
+        case .brackets: "the host is malformed; write an IPv6 address in brackets"
         case .noPassword: "user and password are written user:password@, or :password@ for the default user"
         case .percent(let text): "'\(text)' is not percent-encoded UTF-8"
-        case .database(let text): "database '\(text)' is not supported; use database 0"
+        case .database: "only database 0 is supported"
         case .parameters: "the address takes no parameters and no fragment"
         }
     }
@@ -79,13 +81,13 @@ extension RedisAddress {
             let password = try Self.decoded(credentials[credentials.index(after: colon)...], what: "password")
             guard !password.isEmpty else { throw .noPassword }
             self.user = user.isEmpty ? nil : user
-            self.password = password
+            self.password = Secret(password)
         }
 
         guard !rest.contains(where: { $0 == "?" || $0 == "#" }) else { throw .parameters }
         let authority = rest.prefix { $0 != "/" }
         let database = rest.dropFirst(authority.count).dropFirst()
-        guard database.isEmpty || database == "0" else { throw .database(String(database)) }
+        guard database.isEmpty || database == "0" else { throw .database }
         hosts = []
         for part in authority.split(separator: ",", omittingEmptySubsequences: false) {
             hosts.append(try Self.host(part))
@@ -97,18 +99,18 @@ extension RedisAddress {
         var name = text.prefix { $0 != ":" }
         var rest = text.dropFirst(name.count)
         if text.first == "[" {
-            guard let end = text.firstIndex(of: "]") else { throw .brackets(String(text)) }
+            guard let end = text.firstIndex(of: "]") else { throw .brackets }
             name = text[text.index(after: text.startIndex)..<end]
             rest = text[text.index(after: end)...]
-            guard name.contains(":") else { throw .brackets(String(text)) }
+            guard name.contains(":") else { throw .brackets }
         }
         guard !name.isEmpty else { throw .noHost }
         guard !rest.isEmpty else { return Host(String(name), defaultPort) }
-        guard rest.first == ":" else { throw .brackets(String(text)) }
+        guard rest.first == ":" else { throw .brackets }
         let digits = rest.dropFirst()
-        guard !digits.contains(":") else { throw .brackets(String(text)) }
+        guard !digits.contains(":") else { throw .brackets }
         guard digits.allSatisfy({ $0.isASCII && $0.isNumber }), let port = Int(digits), (1...65_535).contains(port)
-        else { throw .port(String(digits)) }
+        else { throw .port }
         return Host(String(name), port)
     }
 

@@ -12,7 +12,7 @@ final class RedisClient {
 
     static let redirectLimit = 8
 
-    let address: RedisAddress
+    var address: RedisAddress
     let layout: KeyLayout
     let configuration: RedisConfiguration
     let eventLoop: any EventLoop

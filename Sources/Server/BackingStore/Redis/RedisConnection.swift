@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import RESP
+import Secrets
 
 /// One connection to one server. Its answers come in the order of its commands.
 ///
@@ -70,20 +71,26 @@ final class RedisConnection: ChannelInboundHandler {
             if self.phase == .handshake { self.close("the handshake was not finished in time") }
         }
         var words = ["HELLO", "3"]
-        if let password = address.password { words += ["AUTH", address.user ?? "default", password] }
+        if let password = address.password?.revealed { words += ["AUTH", address.user ?? "default", password] }
         send(words + ["SETNAME", "syncline"], .hello)
     }
 
     private func greeted(_ reply: RESPValue) {
         if case .error(let text) = reply {
             guard text.hasPrefix("ERR unknown command") || text.hasPrefix("NOPROTO") else {
-                return close("HELLO was refused: \(text)")
+                return refused("HELLO", text)
             }
             // Older than version 6: RESP2, and AUTH is a command of its own.
-            guard let password = address.password else { return askInfo() }
+            guard let password = address.password?.revealed else { return askInfo() }
             return send(["AUTH"] + (address.user.map { [$0] } ?? []) + [password], .login)
         }
         askInfo()
+    }
+
+    /// Redis repeats the arguments of a command that it does not know, and the password is among them.
+    private func refused(_ command: String, _ text: String) {
+        let end = text.firstRange(of: ", with args")?.lowerBound ?? text.endIndex
+        close("\(command) was refused: \(text[..<end])")
     }
 
     private func askInfo() { send(["INFO"], .info) }
@@ -177,7 +184,7 @@ final class RedisConnection: ChannelInboundHandler {
         switch exchange {
         case .hello: greeted(value)
         case .login:
-            if case .error(let text) = value { close("AUTH was refused: \(text)") } else { askInfo() }
+            if case .error(let text) = value { refused("AUTH", text) } else { askInfo() }
         case .info: informed(value)
         // If it was refused, so is the command after it.
         case .asking: break

@@ -138,6 +138,12 @@ struct Node: Sendable {
         ) { [unowned context] loss in
             for loop in context.loops { loop.post(.perform { $0.backingStore?.lost(loss) }) }
         }
+        settings.redis.followPassword(
+            for: redis,
+            every: settings.reload,
+            on: context.loops[0].loop,
+            logger: context.log
+        )
         let storeLimit = settings.cacheStoreBytes / settings.shards
         for loop in context.loops {
             try await loop.loop.submit {

@@ -9,6 +9,7 @@ import NIOPosix
 import Primitives
 import RaftCore
 import Replica
+import Secrets
 import Storage
 import Telemetry
 import Transport
@@ -29,6 +30,9 @@ package struct NodeProcess: Sendable {
         for number in [SIGTERM, SIGINT] { signal(number) { _ in _exit(0) } }
         var logger = Logger(label: "syncline")
         logger.logLevel = Logger.Level(rawValue: settings.logLevel) ?? .info
+        if settings.holdsSecrets, !Secret.forbidDumps() {
+            logger.warning("the system does not let the node forbid core dumps, which would hold its secrets")
+        }
         let metrics = SynclineMetrics()
         let descriptors = DescriptorPlan(settings: settings, logger: logger)
         let door = HTTPDoor(

@@ -55,6 +55,8 @@ package struct SettingDefinition: Sendable, Equatable {
     package private(set) var summary = ""
     /// The documentation lists such settings in its second table.
     package private(set) var isAdvanced = false
+    /// Such a secret is refused as a flag, as a plain variable and as a value in the settings file.
+    package private(set) var isFileOnly = false
 
     package init(_ key: String, _ kind: SettingKind, default defaultText: String? = nil, secret: Bool = false) {
         self.key = key
@@ -85,6 +87,12 @@ package struct SettingDefinition: Sendable, Equatable {
         return row
     }
 
+    var onlyFromFile: Self {
+        var row = self
+        row.isFileOnly = true
+        return row
+    }
+
     /// Marks a setting that is bound to the cluster's data.
     var fixedAtFirstStart: Self { common(summary + " It is fixed at the cluster's first start.") }
 }
@@ -112,13 +120,10 @@ package enum SettingOrigin: Sendable, Equatable, CustomStringConvertible {
 /// A setting's value as text, with its origin.
 package struct ResolvedSetting: Sendable, Equatable {
     package let definition: SettingDefinition
-    /// This is nil if the setting is not set and has no default.
+    /// This is nil if the setting is not set and has no default. A secret stands here as `(hidden)`.
     package var text: String?
     package var origin: SettingOrigin
 
     /// This may be shown to anyone.
-    package var shownText: String {
-        guard let text else { return "" }
-        return definition.isSecret ? "(hidden)" : text
-    }
+    package var shownText: String { text ?? "" }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Gateway
+import Secrets
 import Transport
 
 /// A setting's text, read as its kind says.
@@ -7,6 +8,7 @@ enum SettingValue: Sendable, Equatable {
     case integer(Int)
     case boolean(Bool)
     case text(String)
+    case secret(Secret)
     case hexadecimal([UInt8])
     case peers([PeerAddress])
 

@@ -23,6 +23,7 @@ package struct Settings: Sendable {
 
     /// This lists each setting with its text and origin, in the table's order.
     package var resolved: [ResolvedSetting] { values.resolved }
+    var holdsSecrets: Bool { resolved.contains(where: values.isConfidential) }
 
     package var nodeID: String { values.text("node-id") ?? "" }
     package var peers: [PeerAddress] { values.peers("peers") }
@@ -110,7 +111,8 @@ extension Settings {
         var resolution = try SettingsResolution(sources, table: table)
         resolution.derive()
         if let memoryLimit { resolution.fit(into: memoryLimit) }
-        let settings = Settings(values: resolution, memoryLimit: memoryLimit, warnings: sources.warnings)
+        let warnings = sources.warnings + resolution.exposedPasswords
+        let settings = Settings(values: resolution, memoryLimit: memoryLimit, warnings: warnings)
         let problems = SettingsContradictions(settings, flags: flags).problems
         // A misunderstood value may well be the cause.
         guard problems.isEmpty else { throw SettingsError(problems + sources.warnings) }

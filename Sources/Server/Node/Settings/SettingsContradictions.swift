@@ -2,6 +2,7 @@
 import BackingStore
 import Gateway
 import Primitives
+import Secrets
 import Transport
 
 /// Finds values that are valid one by one but wrong together.
@@ -70,20 +71,54 @@ struct SettingsContradictions {
         }
         if Loopback.contains(settings.host), Loopback.isAddress(own.host), !Loopback.contains(own.host) {
             let cause = "peers will look for \(node) at \(own.host), but it would listen on \(settings.host) only"
-            add("host", cause, "use --host \(own.host) --insecure, or loopback addresses in peers")
+            add("host", cause, "use --host \(own.host), or loopback addresses in peers")
         }
     }
 
     private mutating func checkExposure(flags: [String]) {
-        guard !settings.insecure, !Loopback.contains(settings.host) else { return }
+        guard !mayLeaveLoopback, !Loopback.contains(settings.host) else { return }
         let command = (["syncline", "node"] + Self.hidingSecrets(flags) + ["--insecure"]).joined(separator: " ")
+        let ways =
+            protectingSteps + [
+                "or, on a network you trust, run: \(command)",
+                "(or set SYNCLINE_INSECURE=true); otherwise use --host 127.0.0.1",
+            ]
         add(
             "host",
-            "listening on \(settings.host) would let anyone who reaches it use and join the cluster: "
-                + "this version has neither tokens nor TLS",
-            "on a network you trust run: \(command)\n    (or set SYNCLINE_INSECURE=true); "
-                + "otherwise use --host 127.0.0.1"
+            "listening on \(settings.host) would let strangers in unless tls and auth are both required, "
+                + "but tls is \(settings.tls.rawValue) and auth is \(settings.auth.rawValue)",
+            ways.joined(separator: "\n    ")
         )
+    }
+
+    private var mayLeaveLoopback: Bool {
+        settings.insecure || (settings.tls == .required && settings.auth == .required)
+    }
+
+    private var protectingSteps: [String] {
+        let node = settings.nodeID
+        if settings.tlsCertificate == nil, settings.adminToken == nil {
+            let peers = settings.peers.map(\.text).joined(separator: ",")
+            return [
+                "make certificates and a token with: syncline init DIR --peers "
+                    + (peers.isEmpty ? "\(node)=HOST:\(settings.peerPort)" : peers),
+                "and start this node with: syncline node --config DIR/\(node)/node.conf",
+            ]
+        }
+        var steps: [String] = []
+        if settings.tlsCertificate == nil {
+            steps.append("make a certificate with: syncline certs ca && syncline certs node \(node) HOST")
+            steps.append("and name the files with --tls-cert, --tls-key and --tls-ca")
+        } else if settings.tls != .required {
+            steps.append("use --tls required")
+        }
+        if settings.adminToken == nil {
+            steps.append("make a token with: openssl rand -hex 32 > admin-token")
+            steps.append("and set SYNCLINE_ADMIN_TOKEN_FILE=admin-token")
+        } else if settings.auth != .required {
+            steps.append("use --auth required")
+        }
+        return steps
     }
 
     private mutating func checkCache() {
@@ -114,7 +149,7 @@ struct SettingsContradictions {
             return add("redis-url", cause, "use --redis-url redis://HOST:6379, or --memory cluster")
         }
         do throws(RedisAddressError) {
-            let (address, tls) = (try RedisAddress(url), settings.redis.configuration.tls)
+            let (address, tls) = (try RedisAddress(url.revealed), settings.redis.configuration.tls)
             if address.password != nil, settings.redis.password != nil {
                 add("redis-password", "redis-url already has a password", "leave one of the two out")
             }

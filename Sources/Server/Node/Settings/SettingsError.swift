@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Gateway
+import Secrets
 
 /// One thing that is wrong with the settings: where it is, why it is wrong and how to correct it.
 package struct SettingProblem: Sendable, Equatable, CustomStringConvertible {
@@ -11,7 +12,7 @@ package struct SettingProblem: Sendable, Equatable, CustomStringConvertible {
 
     package init(_ subject: String, _ cause: String, _ remedy: String) {
         self.subject = subject
-        self.cause = cause
+        self.cause = Secret.masking(cause)
         self.remedy = remedy
     }
 

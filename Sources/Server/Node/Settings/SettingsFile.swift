@@ -61,7 +61,11 @@ package struct SettingsFile: Sendable, Equatable {
         for entry in found {
             if let first = lines.updateValue(entry.line, forKey: entry.key) {
                 let both = first == entry.line ? "twice" : "on line \(first) as well"
-                throw problem(entry.line, "\(entry.written) is set \(both)", "keep one of the two")
+                throw problem(
+                    entry.line,
+                    "\(SettingDefinition.mention(entry.written)) is set \(both)",
+                    "keep one of the two"
+                )
             }
             if isRepaired, (entry.written + entry.value).contains("\u{fffd}") {
                 throw problem(entry.line, "it has a character that is not UTF-8", "save the file again as UTF-8")
@@ -82,7 +86,7 @@ package struct SettingsFile: Sendable, Equatable {
             guard let equals = line.firstIndex(of: "=") else {
                 throw SettingsJSON.Failure(
                     line: number + 1,
-                    cause: "'\(line)' has no '='",
+                    cause: "it has no '='",
                     remedy: "write key = value, and comments after #"
                 )
             }

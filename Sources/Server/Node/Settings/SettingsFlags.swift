@@ -12,7 +12,9 @@ struct SettingsFlags {
         var rest = arguments[...]
         while let argument = rest.popFirst() {
             guard argument.hasPrefix("--"), argument.count > 2 else {
-                problems.append(SettingProblem(argument, "it is not a flag", "write --key value; see --help"))
+                // It is named by its place, because it may be a secret whose flag was mistyped.
+                let place = "argument \(arguments.count - rest.count)"
+                problems.append(SettingProblem(place, "it is not a flag", "write --key value; see --help"))
                 continue
             }
             var name = String(argument.dropFirst(2))
@@ -43,11 +45,13 @@ struct SettingsFlags {
             }
             if given == nil, let next = rest.first, !next.hasPrefix("--") { rest.removeFirst() }
             let known = table.map(\.key) + ["config"]
-            let suggestion = Suggestion.nearest(to: name, in: known).map { "did you mean --\($0)? " } ?? ""
+            let nearest = Suggestion.nearest(to: name, in: known)
+            let secret = table.first { name == $0.key + "-file" ? $0.isSecret : $0.isFileOnly && $0.key == nearest }
+            let suggestion = nearest.map { "did you mean --\($0)? " } ?? ""
             return SettingProblem(
-                "--\(name)",
+                "--\(SettingDefinition.mention(name))",
                 "there is no such flag",
-                suggestion + "syncline node --help lists them all"
+                secret?.fileRemedy ?? suggestion + "syncline node --help lists them all"
             )
         }
         if value == nil, definition?.kind == .boolean {

@@ -99,7 +99,7 @@ struct SettingsJSON {
             }
             let count = reader.entries.count
             try reader.skipBlanks()
-            guard reader.accept(":") else { throw reader.failure("a colon is missing after \"\(name)\"") }
+            guard reader.accept(":") else { throw reader.failure("a colon is missing after a name") }
             try reader.skipBlanks()
             let key = prefix.isEmpty ? name : "\(prefix).\(name)"
             guard let first = read[name] else {
@@ -160,8 +160,8 @@ struct SettingsJSON {
             return try JSONParser.parse(token)
         } catch {
             throw failure(
-                token.isEmpty ? "a value is missing" : "\(token) is not a JSON value: \(error.reason)",
-                "write strings in double quotes"
+                token.isEmpty ? "a value is missing" : "a value is not valid JSON",
+                "write strings in double quotes, and double each backslash in them"
             )
         }
     }

@@ -37,7 +37,8 @@ package enum SettingsReport {
         for row in rows {
             let defaultText = row.defaultText.map { "`\($0)`" } ?? "—"
             let variable = "`\(row.environmentName)`" + (row.isSecret ? ", `\(row.environmentName)_FILE`" : "")
-            let cells = ["`\(row.flag)`", variable, "`\(row.fileKey)`", row.kind.summary, defaultText, row.summary]
+            var cells = ["`\(row.flag)`", variable, "`\(row.fileKey)`", row.kind.summary, defaultText, row.summary]
+            if row.isFileOnly { cells[..<4] = ["—", "`\(row.environmentName)_FILE`", "`\(row.fileKey).file`", "path"] }
             text += "| \(cells.joined(separator: " | ")) |\n"
         }
         return text
@@ -56,13 +57,17 @@ package enum SettingsReport {
             SETTINGS:
 
             """
-        let rows = SettingDefinition.all
+        let rows = SettingDefinition.all.filter { !$0.isFileOnly }
         let width = (rows.map { $0.flag.count }.max() ?? 0) + 2
         text += "  \("--config".padded(to: width))This file holds JSON or lines of key = value. (SYNCLINE_CONFIG)\n"
         let indent = String(repeating: " ", count: width + 2)
         for row in rows {
             let defaultText = row.defaultText.map { "; default: \($0)" } ?? ""
             text += "  \(row.flag.padded(to: width))\(row.summary)\n\(indent)(\(row.kind.summary)\(defaultText))\n"
+        }
+        text += "\nSECRETS (a variable or a key of the settings file names the file that holds each):\n"
+        for row in SettingDefinition.all where row.isFileOnly {
+            text += "  \(row.environmentName)_FILE, \(row.fileKey).file\n\(indent)\(row.summary)\n"
         }
         return text
     }

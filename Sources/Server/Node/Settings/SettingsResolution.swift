@@ -31,9 +31,11 @@ struct SettingsResolution {
                 // A word is shown as it was understood.
                 let shown = if case .text(let word) = value { word } else { text }
                 resolved.append(ResolvedSetting(definition: definition, text: shown, origin: origin))
+                if definition.isSecret, let shown { hide(shown) }
             } catch {
                 let subject = definition.isSecret ? "\(definition.key)" : sources.subject(definition, origin)
-                let cause = definition.isSecret ? "its value is not \(definition.kind.summary)" : error.cause
+                let isHidden = definition.isSecret && text?.isEmpty == false
+                let cause = isHidden ? "its value is not \(definition.kind.summary)" : error.cause
                 problems.append(SettingProblem(subject, cause, error.remedy))
             }
         }
@@ -64,6 +66,13 @@ struct SettingsResolution {
         } catch {
             throw SettingValueError("the file \(path) is not UTF-8", "save the file \(path) again as UTF-8")
         }
+    }
+
+    /// Keeps the setting that was resolved last out of every listing and dump.
+    private mutating func hide(_ text: String) {
+        let (last, secret) = (resolved.count - 1, Secret(text))
+        resolved[last].text = secret.description
+        if case .text = resolved[last].definition.kind { values[resolved[last].definition.key] = .secret(secret) }
     }
 
     /// Fills in what other settings imply and the operator did not write.
@@ -118,6 +127,7 @@ struct SettingsResolution {
     func boolean(_ key: String) -> Bool { values[key] == .boolean(true) }
 
     func text(_ key: String) -> String? {
+        if case .secret(let value) = values[key] { return value.revealed }
         guard case .text(let value) = values[key] else { return nil }
         return value
     }

@@ -27,8 +27,15 @@ struct SettingsSources {
         } catch {
             problems += error.problems
         }
-        problems += unknownVariables(table) + unknownKeys(table)
+        problems += unknownVariables(table) + unknownKeys(table) + table.filter(\.isFileOnly).compactMap(inlineSecret)
         guard problems.isEmpty else { throw SettingsError(problems) }
+    }
+
+    private func inlineSecret(_ definition: SettingDefinition) -> SettingProblem? {
+        lookup(definition).map {
+            let cause = "this secret is read only from a file of its own, because others could see it here"
+            return SettingProblem(subject(definition, $0.origin), cause, definition.fileRemedy)
+        }
     }
 
     /// These values are used as they stand, although the operator may have meant something else.
@@ -45,7 +52,9 @@ struct SettingsSources {
 
     private func entry(_ definition: SettingDefinition) -> SettingsEntry? { entries.first { $0.key == definition.key } }
 
-    private func subject(_ entry: SettingsEntry) -> String { "\(entry.written) in \(filePath), line \(entry.line)" }
+    private func subject(_ entry: SettingsEntry) -> String {
+        "\(SettingDefinition.mention(entry.written)) in \(filePath), line \(entry.line)"
+    }
 
     /// Names a setting as the operator wrote it, so that it can be found and corrected.
     func subject(_ definition: SettingDefinition, _ origin: SettingOrigin) -> String {

@@ -33,7 +33,7 @@ extension SettingDefinition {
         Self("peer-port", .integer(1...65535), default: "7702")
             .common("Other nodes connect to this port. It defaults to the port of this node's entry in `peers`."),
         Self("insecure", .boolean, default: "false")
-            .common("The node may listen beyond loopback, although nothing is authenticated or encrypted."),
+            .common("The node may listen beyond loopback without `tls` and `auth` required. It turns neither off."),
         Self("loops", .integer(0...64), default: "1")
             .advanced(
                 "The node runs this many event loops, or one for each core if this is 0. A single loop avoids "
@@ -54,7 +54,7 @@ extension SettingDefinition {
             .common("This PEM file holds the authorities that sign the certificates of nodes."),
         Self("auth", .choice(["off", "optional", "required"]), default: "off")
             .common("This says whether clients need a token. With `admin-token` the default is `required`."),
-        Self("admin-token", .text(maximumBytes: 4096), secret: true)
+        Self("admin-token", .text(maximumBytes: 4096), secret: true).onlyFromFile
             .common("Whoever holds this token may do everything. Its file may have two, one on each line."),
         Self("rate-ops", .integer(0...1_000_000_000), default: "0")
             .common(
@@ -65,7 +65,7 @@ extension SettingDefinition {
             .common("Like `rate-ops`, this limits the bytes of requests and answers in a second."),
         Self("cache-sealed", .text(maximumBytes: 4096))
             .common("The node encrypts the values of keys with these prefixes, as in `card:,user:`, or all with `*`."),
-        Self("cache-keys", .text(maximumBytes: 4096), secret: true)
+        Self("cache-keys", .text(maximumBytes: 4096), secret: true).onlyFromFile
             .common("These keys, one on each line, open sealed values. The first one also seals."),
         Self("reload-ms", .integer(50...3_600_000), default: "10000")
             .advanced("The node reads the files of its certificates and secrets again at this interval."),
