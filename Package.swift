@@ -130,7 +130,7 @@ let outer: [Target] = [
     module("Sources/Client/SynclineClient", nio + ["RESP"], common),
     .target(name: "CProcess", path: "Sources/Server/CProcess"),
     module("Sources/Server/Secrets", ["Primitives", "CProcess", nioSSL]),
-    module("Sources/Server/Telemetry", ["Primitives", "QueueCore", "CacheCore", logging]),
+    module("Sources/Server/Telemetry", ["Primitives", "QueueCore", "CacheCore", "Secrets", logging]),
     module("Sources/Server/Transport", nio + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", logging]),
     module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", "Secrets", nioSSL, logging]),
     module("Sources/Server/Gateway", cores + nio + ["RESP", "Secrets", "Telemetry", nioHTTP, logging]),

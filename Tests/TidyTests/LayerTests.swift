@@ -25,7 +25,7 @@ struct LayerTests {
         "Wire": replicated + ["CChecksum"],
         "Storage": system + ["Primitives", "RaftCore", "Wire", "CChecksum"],
         "Secrets": system + ["Primitives", "FoundationEssentials", "CProcess", "CNIOBoringSSL"],
-        "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Logging"],
+        "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Secrets", "Logging"],
         "BackingStore": network + ["Primitives", "CacheCore", "RESP", "Secrets", "NIOSSL", "Logging"],
         "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "Logging"],
         "Gateway": network + replicated + ["RESP", "Secrets", "Telemetry", "NIOHTTP1", "Logging"],

@@ -39,7 +39,8 @@ package struct LineLogHandler: LogHandler {
         self.label = label
         self.node = node
         self.format = format
-        self.logLevel = level
+        // The setting that quiets a log must not switch the audit off.
+        self.logLevel = label == AuditChain.label ? .trace : level
         self.sink = sink
         self.metadataProvider = metadataProvider
     }
@@ -54,16 +55,15 @@ package struct LineLogHandler: LogHandler {
         fields.merge(metadata) { _, own in own }
         if let given = event.metadata { fields.merge(given) { _, given in given } }
         if let error = event.error, fields[LogKeys.error] == nil { fields[LogKeys.error] = "\(error)" }
+        let isAudit = label == AuditChain.label
         // Two equal keys in one object mean different things to different readers.
-        for key in LogKeys.reserved {
+        for key in isAudit ? LogKeys.reserved.union(AuditChain.keys) : LogKeys.reserved {
             if let value = fields.removeValue(forKey: key) { fields[key + "_"] = value }
         }
         let sorted = fields.sorted { $0.key < $1.key }
         let message = event.message.description
-        switch format {
-        case .json: sink.write(jsonLine(event.level, message, sorted))
-        case .text: sink.write(textLine(event.level, message, sorted))
-        }
+        let line = format == .json ? jsonLine(event.level, message, sorted) : textLine(event.level, message, sorted)
+        if isAudit { sink.writeChained(line, format) } else { sink.write(line) }
     }
 
     private typealias Fields = [(key: String, value: Logger.MetadataValue)]
@@ -126,5 +126,5 @@ package struct LineLogHandler: LogHandler {
 
 extension Logger {
     /// Administrative acts and refusals are logged under this label.
-    package static var audit: Logger { Logger(label: "syncline.audit") }
+    package static var audit: Logger { Logger(label: AuditChain.label) }
 }

@@ -5,23 +5,30 @@ import Synchronization
 /// Writes whole lines to one file descriptor, one at a time, each at once: a line that was logged before a crash is
 /// there after it. Logging never fails; a line that cannot be written is lost.
 package final class LogSink: Sendable {
-    /// Guards the order of lines; holds the descriptor.
-    private let descriptor: Mutex<Int32>
+    private let descriptor: Int32
+    /// This says whether only a part of the last line was written. Its lock guards the order of lines.
+    private let isTorn = Mutex(false)
+    private let chain = Mutex(AuditChain())
 
     /// The descriptor stays the caller's.
-    package init(descriptor: Int32) { self.descriptor = Mutex(descriptor) }
+    package init(descriptor: Int32) { self.descriptor = descriptor }
 
     package static let standardOutput = LogSink(descriptor: STDOUT_FILENO)
 
+    /// The line is numbered and written under one lock, so numbers are in order and a lost line leaves a gap.
+    func writeChained(_ line: [UInt8], _ format: LogFormat) { chain.withLock { write($0.link(line, format)) } }
+
     /// `line` ends with a newline.
     package func write(_ line: [UInt8]) {
-        descriptor.withLock { descriptor in
+        isTorn.withLock { isTorn in
+            let line = isTorn ? [UInt8(ascii: "\n")] + line : line
             line.withUnsafeBytes { bytes in
                 var offset = 0
                 while offset < bytes.count {
                     let written = Glibc.write(descriptor, bytes.baseAddress.map { $0 + offset }, bytes.count - offset)
                     if written > 0 {
                         offset += written
+                        isTorn = offset < bytes.count
                     } else if written < 0 && errno == EINTR {
                         continue
                     } else if written < 0 && errno == EAGAIN {

@@ -33,6 +33,7 @@ package struct NodeProcess: Sendable {
         if settings.holdsSecrets, !Secret.forbidDumps() {
             logger.warning("the system does not let the node forbid core dumps, which would hold its secrets")
         }
+        defer { Logger.audit.notice("\(AuditChain.closing)") }
         let metrics = SynclineMetrics()
         let descriptors = DescriptorPlan(settings: settings, logger: logger)
         let door = HTTPDoor(

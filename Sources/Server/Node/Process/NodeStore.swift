@@ -45,6 +45,7 @@ struct NodeStore {
             configuration: map.configuration,
             acceptsLoss: settings.acceptDataLoss
         )
+        Logger.auditOpening(incarnation: directory.identity.incarnation, acceptsDataLoss: settings.acceptDataLoss)
         if settings.acceptDataLoss {
             logger.warning(
                 "peers are asked to admit this node despite any lost data; start it without accept-data-loss next time"
