@@ -131,6 +131,7 @@ let outer: [Target] = [
     .target(name: "CProcess", path: "Sources/Server/CProcess"),
     module("Sources/Server/Secrets", ["Primitives", "CProcess", nioSSL]),
     module("Sources/Server/Telemetry", ["Primitives", "QueueCore", "CacheCore", "Secrets", logging]),
+    module("Sources/Server/TLS", nio + ["Primitives", "Secrets", "Telemetry", nioSSL, logging]),
     module("Sources/Server/Transport", nio + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", logging]),
     module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", "Secrets", nioSSL, logging]),
     module("Sources/Server/Gateway", cores + nio + ["RESP", "Secrets", "Telemetry", nioHTTP, logging]),
@@ -141,7 +142,7 @@ let outer: [Target] = [
     module(
         "Sources/CommandLine/SynclineCommands",
         cores + nio + [
-            "Node", "Gateway", "Secrets", "Telemetry", "RESP", "SynclineClient", arguments, logging, histogram,
+            "Node", "Gateway", "Secrets", "Telemetry", "TLS", "RESP", "SynclineClient", arguments, logging, histogram,
         ]
     ),
     program("Sources/CommandLine/syncline", ["SynclineCommands"], link: staticRuntime),

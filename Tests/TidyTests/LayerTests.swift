@@ -26,6 +26,7 @@ struct LayerTests {
         "Storage": system + ["Primitives", "RaftCore", "Wire", "CChecksum"],
         "Secrets": system + ["Primitives", "FoundationEssentials", "CProcess", "CNIOBoringSSL"],
         "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Secrets", "Logging"],
+        "TLS": process + ["Primitives", "Secrets", "Telemetry", "NIOSSL", "NIOTLS", "CNIOBoringSSL"],
         "BackingStore": network + ["Primitives", "CacheCore", "RESP", "Secrets", "NIOSSL", "Logging"],
         "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "Logging"],
         "Gateway": network + replicated + ["RESP", "Secrets", "Telemetry", "NIOHTTP1", "Logging"],
@@ -42,7 +43,7 @@ struct LayerTests {
     ]
     private static let replicated = cores.filter { $0 != "PlacementCore" }
     private static let commandLine = [
-        "RESP", "SynclineClient", "Secrets", "Telemetry", "Gateway", "Node", "ArgumentParser", "Histogram",
+        "RESP", "SynclineClient", "Secrets", "Telemetry", "TLS", "Gateway", "Node", "ArgumentParser", "Histogram",
     ]
 
     private let sources = SourceTree.shared.swift.filter(\.isSource)
