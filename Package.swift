@@ -159,7 +159,11 @@ let outer: [Target] = [
         "BackingStoreTests",
         nio + ["BackingStore", "CacheCore", "Primitives", "RESP", "Secrets", "ClientTestSupport", logging]
     ),
-    tests("GatewayTests", cores + nio + ["Gateway", "RESP", nioHTTP, nioEmbedded, logging], data: "Scripts"),
+    tests(
+        "GatewayTests",
+        cores + nio + ["Gateway", "RESP", "Secrets", "Telemetry", nioHTTP, nioEmbedded, logging],
+        data: "Scripts"
+    ),
     tests("NodeTests", cores + ["Node", "Gateway", "BackingStore", "Secrets", "Storage", "Transport", "Wire"]),
     tests(
         "CommandLineTests",

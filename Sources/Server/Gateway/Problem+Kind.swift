@@ -6,7 +6,7 @@ extension Problem {
         case methodNotAllowed, held, sessionExists, notHeld, reentry, deadlock, wrongKind, cancelled, staleSeq
         case exists, full, paused, fenced, consumerExists, inFlight, stale, notLeader, notReplica, leadsAlready
         case sessionEnded, ended, conditionFailed, tooLarge, limit, noCredit, unavailable, busy, backendDown
-        case partlyDone, notReady, unknown, oom
+        case partlyDone, notReady, unknown, oom, keyMissing, badSeal
 
         /// Programs branch on the status and the code, so released ones never change.
         var names: (status: Int, code: String, title: String) {
@@ -48,6 +48,8 @@ extension Problem {
             case .unavailable: (503, "unavailable", "Unavailable")
             case .busy: (503, "busy", "Busy")
             case .backendDown: (503, "backend_down", "Backing store unreachable")
+            case .keyMissing: (503, "key_missing", "Sealing key missing")
+            case .badSeal: (500, "bad_seal", "Value not properly sealed")
             case .partlyDone: (503, "partly_done", "Done in part")
             case .notReady: (503, "not_ready", "Not ready")
             case .unknown: (504, "unknown", "Outcome unknown")

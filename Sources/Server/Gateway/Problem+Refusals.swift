@@ -116,6 +116,8 @@ extension Problem {
         case .unknown(let reason):
             self.init(.unknown, "\(reason); the outcome is unknown: read the key to see whether it was done")
         case .partly(let reason): self.init(.partlyDone, "\(reason); the rest was done")
+        case .keyMissing(let reason): self.init(.keyMissing, "\(reason); nothing was done")
+        case .badSeal(let reason): self.init(.badSeal, "\(reason); nothing was done")
         case .backingStoreDown(let reason): self.init(.backendDown, "\(reason); nothing was done, try again")
         case .disabled: self.init(.invalid, "this node does not serve the cache (roles)")
         }

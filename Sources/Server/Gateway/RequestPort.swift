@@ -179,6 +179,8 @@ package struct NodeStatus: Sendable, Equatable {
     package var incarnation: UInt64
     package var uptimeMilliseconds: UInt64
     package var dataDirectory: String
+    package var sealedPrefixes: [String] = []
+    package var cacheKeyIDs: [String] = []
     package var members: [MemberStatus]
     package var shards: [ShardStatus]
     package var checks: [ReadinessCheck]

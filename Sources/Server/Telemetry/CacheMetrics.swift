@@ -14,6 +14,7 @@ package struct CacheMetrics: Sendable {
         Histogram("cache_memory_fetch_seconds", "A read from Redis took this long to succeed or fail.")
     package let losses = Counter("cache_memory_losses_total", "A shard found Redis emptied or restarted this often.")
     package let connected = Gauge("cache_memory_connected", "This is 1 while every shard has a connected Redis server.")
+    package let sealing = SealMetrics()
 
     private static var lines: [Figure<CacheStatistics>] {
         [

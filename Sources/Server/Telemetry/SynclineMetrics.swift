@@ -112,7 +112,7 @@ package struct GatewayMetrics: Sendable {
         values: [
             "BACKENDDOWN", "BUSY", "DEADLOCK", "ERR", "EXISTS", "FENCED", "FULL", "LIMIT", "NOAUTH", "NOCONSUMER",
             "NOCREDIT", "NOPROTO", "NOQUEUE", "NOSESSION", "NOTHELD", "OOM", "PAUSED", "REENTRY", "STALE", "TOOLARGE",
-            "UNAVAILABLE", "UNKNOWN", "WRONGTYPE",
+            "UNAVAILABLE", "UNKNOWN", "WRONGTYPE", "KEYMISSING", "BADSEAL",
         ]
     )
     /// It runs from the request's last byte to the answer's first.

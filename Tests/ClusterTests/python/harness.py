@@ -106,6 +106,8 @@ class Node:
         self.cluster, self.name = cluster, name
         self.binary, self.flags, self.env = cluster.binary, [], {}
         self.port, self.http_port, self.peer_port = free_port(), free_port(), free_port()
+        # Peers dial this port instead if a relay stands in front of the node.
+        self.announced_port = None
         self.endpoint = f"{HOST}:{self.port}"
         self.data, self.log_path = cluster.path(name), cluster.write(f"{name}.log", "")
         self.process = None
@@ -113,7 +115,7 @@ class Node:
         self.busy, self.in_service = threading.Lock(), False
 
     def command(self):
-        peers = ",".join(f"{node.name}={HOST}:{node.peer_port}" for node in self.cluster)
+        peers = ",".join(f"{node.name}={HOST}:{node.announced_port or node.peer_port}" for node in self.cluster)
         return [self.binary, "node", "--node-id", self.name, "--client-port", self.port, "--http-port", self.http_port,
                 "--peer-port", self.peer_port, "--data-dir", self.data, "--peers", peers,
                 *self.cluster.flags, *self.flags]

@@ -195,6 +195,10 @@ package enum CacheFailure: Error, Sendable, Equatable {
     case partly(reason: String)
     /// Redis cannot be reached.
     case backingStoreDown(reason: String)
+    /// The value is sealed with a key that this node lacks. Nothing was done.
+    case keyMissing(reason: String)
+    /// The value is damaged, moved or not sealed as it should be. Nothing was done.
+    case badSeal(reason: String)
     /// This node does not serve the cache (`roles`).
     case disabled
 }

@@ -18,12 +18,14 @@ package enum CacheRequest: Sendable, Equatable {
     case statistics
     case flush(everywhere: Bool)
     case evict(CacheKey)
+    /// This rewrites the sealed values on one page of a scan that do not have the first of `cache-keys`.
+    case reseal(cursor: UInt64, count: Int)
 
     /// It looks at or changes more than the keys it names, so nothing of the same client may be in flight beside it.
     var isAboutAll: Bool {
         switch self {
         case .read, .readMany, .write, .writeMany: false
-        case .scan, .keys, .count, .removeAll, .inspect, .statistics, .flush, .evict: true
+        case .scan, .keys, .count, .removeAll, .inspect, .statistics, .flush, .evict, .reseal: true
         }
     }
 }
@@ -75,6 +77,7 @@ package enum CacheResult: Sendable, Equatable {
     case statistics(CacheStatistics)
     case flushed(Int)
     case evicted(Bool)
+    indirect case resealed(ResealPage)
     indirect case failed(Problem)
 
     /// The result takes roughly this much memory while it waits for its turn.

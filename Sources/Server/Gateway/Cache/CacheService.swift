@@ -46,6 +46,11 @@ package final class CacheService {
         case .statistics: completion(.statistics(port.statistics))
         case .flush(let everywhere): port.flush(everywhere: everywhere) { completion(Self.result($0) { .flushed($0) }) }
         case .evict(let key): port.evict(key) { completion(Self.result($0) { .evicted($0) }) }
+        case .reseal(let cursor, let count):
+            guard let sealed = port as? SealedCachePort else {
+                return completion(.failed(Problem(.invalid, "this node seals no values; set cache-sealed first")))
+            }
+            ResealWalk(sealed, completion).begin(cursor: cursor, count: count)
         }
     }
 

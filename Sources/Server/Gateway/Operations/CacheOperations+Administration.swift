@@ -37,6 +37,13 @@ extension CacheOperations {
             .command(.cacheFlush, "CACHE.FLUSH", "write admin").route(.post, "/v1/cache/flush")
             .takes([everywhere]) { try .flush(everywhere: $0[everywhere]) }
             .answers(.single(.named("lines", Int.view))) { if case .flushed(let lines) = $0 { lines } else { nil } },
+        CacheDefinition("resealCache", "Rewrites one page of sealed values with the first key of `cache-keys`.")
+            .note("Prefer `syncline cache reseal`, which first checks that all nodes have the same keys.")
+            .route(.post, "/v1/cache/reseal")
+            .takes([cursor, CommonFields.pageSize]) {
+                try .reseal(cursor: $0[cursor] ?? 0, count: $0[CommonFields.pageSize])
+            }
+            .answers(ResealPage.view) { if case .resealed(let page) = $0 { page } else { nil } },
         CacheDefinition("getLine", "Shows the state, version and lease with which each node holds a key.")
             .command(.line, "LINE", "readonly").route(.get, "/v1/cache/{key}/line")
             .takes([key]) { try .inspect($0[key]) }

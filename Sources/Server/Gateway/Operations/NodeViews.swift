@@ -58,6 +58,8 @@ extension NodeStatus {
         Member("incarnation", \.incarnation, "This number counts the node's starts."),
         Member("uptime_ms", \.uptimeMilliseconds),
         Member("data_directory", \.dataDirectory),
+        Member("cache_sealed", \.sealedPrefixes, "The node seals the values of keys with these prefixes."),
+        Member("cache_key_ids", \.cacheKeyIDs, "These name the lines of `cache-keys` in force, in their order."),
         Member("ready", \.notReady.isEmpty),
         Member("not_ready", \.notReady),
         Member("nodes", \.members),

@@ -57,7 +57,7 @@ struct CacheEncoder {
         case .keys(let found): keys(found, into: &writer)
         case .count(let count): writer.integer(count)
         case .removedAll: writer.simple("OK")
-        case .line, .statistics, .flushed, .evicted: return Problem.unanswered.line
+        case .line, .statistics, .flushed, .evicted, .resealed: return Problem.unanswered.line
         case .failed(let problem): return problem.line
         }
         return nil

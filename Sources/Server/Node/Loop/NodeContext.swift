@@ -7,6 +7,7 @@ import NIOPosix
 import Primitives
 import RaftCore
 import Replica
+import Secrets
 import Storage
 import Synchronization
 import Telemetry
@@ -37,6 +38,7 @@ package final class NodeContext: @unchecked Sendable {
     /// These are set once, before anything runs.
     var loops: [ShardLoop] = []
     var transport: PeerTransport!
+    var sealer: ValueSealer?
     private var loopOfOrigin: [UInt64: ShardLoop] = [:]
 
     init(

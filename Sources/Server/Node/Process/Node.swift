@@ -56,6 +56,7 @@ struct Node: Sendable {
         let loops = makeLoops(settings, group, context)
         context.adopt(loops)
         try await attachCache(settings, &store, context)
+        try await context.attachSealing(settings, cluster: identity.clusterID)
         try await hostShards(settings, &store, context)
         let redis = try await attachBackingStore(settings, identity, context)
         let addresses = MemberAddresses()
@@ -311,7 +312,7 @@ struct Node: Sendable {
             administration: administrator,
             observer: GatewayMetricsObserver(metrics: context.metrics.gateway),
             logger: context.log,
-            cache: { context.port(on: $0).cache }
+            cache: { context.cachePort(on: $0) }
         ) { context.port(on: $0) }
     }
 
@@ -327,7 +328,7 @@ struct Node: Sendable {
             requests: AsyncRequests(
                 loops: context.loops.map(\.loop),
                 timeout: settings.requestTimeout,
-                cache: { context.port(on: $0).cache }
+                cache: { context.cachePort(on: $0) }
             ) { context.port(on: $0) },
             administration: administrator,
             observer: GatewayMetricsObserver(metrics: context.metrics.gateway)

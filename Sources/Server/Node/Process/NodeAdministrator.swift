@@ -6,6 +6,7 @@ import NIOCore
 import Primitives
 import RaftCore
 import Replica
+import Secrets
 import Storage
 import Synchronization
 import Telemetry
@@ -32,7 +33,7 @@ final class NodeAdministrator: NodeAdministration {
         }
         shards.sort { $0.shard < $1.shard }
         let identity = directory.identity
-        return NodeStatus(
+        var status = NodeStatus(
             name: identity.nodeName,
             version: SynclineVersion.current,
             clusterID: identity.clusterText,
@@ -43,6 +44,9 @@ final class NodeAdministrator: NodeAdministration {
             shards: shards,
             checks: shards.map(Self.check)
         )
+        status.sealedPrefixes = context.sealer?.prefixes.names ?? []
+        status.cacheKeyIDs = context.sealer?.ring.ids ?? []
+        return status
     }
 
     private func members() -> [MemberStatus] {

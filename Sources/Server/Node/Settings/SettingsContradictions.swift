@@ -122,6 +122,7 @@ struct SettingsContradictions {
     }
 
     private mutating func checkCache() {
+        problems += settings.sealingProblems
         let namespaces = settings.cacheNamespaces
         if DurabilityRules.namespaces(namespaces) == nil {
             add(

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+package import CacheCore
+package import NIOCore
+package import Primitives
+package import Secrets
+package import Telemetry
+
+/// Encrypts the values under the sealed prefixes before anything else sees them, and decrypts them for the answers.
+package final class SealedCachePort: CachePort {
+    private let inner: any CachePort
+    private let values: CountedSealer
+    private let writer: SealedWriter
+    private let loop: any EventLoop
+    private let owner: (CacheKey) -> any EventLoop
+    private let port: @Sendable (any EventLoop) -> SealedCachePort?
+
+    /// - Parameters:
+    ///   - timeout: It applies to writes that name none.
+    ///   - owner: All writes of a key go through this loop, so that the loops of a node do not race each other.
+    ///   - port: It is called on another loop and returns that loop's port.
+    package init(
+        _ inner: any CachePort,
+        _ sealer: ValueSealer,
+        metrics: SealMetrics,
+        timeout: Interval,
+        loop: any EventLoop,
+        owner: @escaping (CacheKey) -> any EventLoop,
+        port: @escaping @Sendable (any EventLoop) -> SealedCachePort?
+    ) {
+        self.inner = inner
+        values = CountedSealer(sealer: sealer, metrics: metrics)
+        writer = SealedWriter(inner, values, timeout: timeout, loop: loop)
+        self.loop = loop
+        self.owner = owner
+        self.port = port
+    }
+
+    func covers(_ key: CacheKey) -> Bool { values.sealer.prefixes.covers(key.bytes) }
+
+    // MARK: Values
+
+    package func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, _ body: (CacheHit) -> Void) -> Bool {
+        guard values.sealer.prefixes.covers(key) else { return inner.withHit(key, at: now, body) }
+        // The line is copied, because other loops wait for its shard while it is lent.
+        let key = CacheKey(Array(key))
+        guard let read = inner.held(key) else { return false }
+        let exists = read.value != nil
+        guard let value = exists ? try? values.open(read.value, key, isFinal: false) : [] else { return false }
+        value.withUnsafeBytes {
+            body(
+                CacheHit(value: $0, exists: exists, version: read.version, state: read.state, remaining: read.remaining)
+            )
+        }
+        return true
+    }
+
+    package func setHit(
+        _ key: UnsafeRawBufferPointer,
+        _ value: UnsafeRawBufferPointer,
+        _ durability: CacheDurability?
+    ) -> Bool {
+        !values.sealer.prefixes.covers(key) && inner.setHit(key, value, durability)
+    }
+
+    package func read(_ key: CacheKey, _ options: CacheReadOptions, completion: @escaping (CacheReadResult) -> Void) {
+        guard covers(key) else { return inner.read(key, options, completion: completion) }
+        inner.read(key, options) { result in
+            guard case .found(var read) = result else { return completion(result) }
+            do throws(CacheFailure) {
+                read.value = try self.values.open(read.value, key)
+                completion(.found(read))
+            } catch {
+                completion(.failed(error))
+            }
+        }
+    }
+
+    package func write(
+        _ key: CacheKey,
+        _ operation: CacheOperation,
+        _ options: CacheWriteOptions,
+        completion: @escaping (CacheWriteResult) -> Void
+    ) {
+        guard covers(key) else { return inner.write(key, operation, options, completion: completion) }
+        let isTooLong = operation.storedBytes > CountedSealer.valueBytes
+        if let refusal = operation.validate(key: key) ?? (isTooLong ? .tooLong : nil) {
+            return completion(.answered(.refused(refusal), version: .zero))
+        }
+        submit(key, SealedChange(operation), options, completion)
+    }
+
+    /// Answers `done` if the value had to be rewritten. The write is logged whatever the key's durability is, because
+    /// the value that it replaces will not open once the old key is gone.
+    func reseal(_ key: CacheKey, completion: @escaping (CacheWriteResult) -> Void) {
+        submit(key, .reseal, CacheWriteOptions(durability: .replicated)) { result in
+            if case .answered(.done, _) = result { self.values.metrics.resealed.increment() }
+            completion(result)
+        }
+    }
+
+    private func submit(
+        _ key: CacheKey,
+        _ change: SealedChange,
+        _ options: CacheWriteOptions,
+        _ completion: @escaping (CacheWriteResult) -> Void
+    ) {
+        let owner = owner(key)
+        guard owner !== loop else { return writer.submit(key, change, options, completion) }
+        let caller = NIOLoopBound(completion, eventLoop: loop)
+        owner.execute { [port, loop] in
+            guard let writer = port(owner)?.writer else { invariantFailure("a loop of the node has no sealed port") }
+            writer.submit(key, change, options) { result in loop.execute { caller.value(result) } }
+        }
+    }
+
+    // MARK: What carries no value
+
+    package var statistics: CacheStatistics { inner.statistics }
+
+    package func hitTime() -> Instant { inner.hitTime() }
+
+    package func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void) {
+        inner.inspect(key, completion: completion)
+    }
+
+    package func flush(everywhere: Bool, completion: @escaping (Result<Int, CacheFailure>) -> Void) {
+        inner.flush(everywhere: everywhere, completion: completion)
+    }
+
+    package func evict(_ key: CacheKey, completion: @escaping (Result<Bool, CacheFailure>) -> Void) {
+        inner.evict(key, completion: completion)
+    }
+
+    package func scan(cursor: UInt64, count: Int, completion: @escaping (Result<CachePage, CacheFailure>) -> Void) {
+        inner.scan(cursor: cursor, count: count, completion: completion)
+    }
+
+    package func count(completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
+        inner.count(completion: completion)
+    }
+
+    package func removeAll(completion: @escaping (CacheFailure?) -> Void) { inner.removeAll(completion: completion) }
+
+    package func track(_ key: CacheKey, _ tracker: any CacheTracker) { inner.track(key, tracker) }
+
+    package func trackPrefix(_ prefix: [UInt8], _ tracker: any CacheTracker) { inner.trackPrefix(prefix, tracker) }
+
+    package func untrack(_ tracker: any CacheTracker) { inner.untrack(tracker) }
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The lines of `cache-keys`. The first line that applies to a name says how its value is written, and all are read.
+package struct KeyRing: Sendable {
+    /// The reason never quotes a line, because that may be most of a key.
+    package struct Mistake: Error, Equatable {
+        package let reason: String
+    }
+
+    package static let maxLines = 32
+
+    /// Each line is named here in a form that anyone may see.
+    package private(set) var ids: [String] = []
+    private(set) var keys: [SealingKey] = []
+    private var plain: [(prefixes: SealedPrefixes, isWritten: Bool)] = []
+
+    package init(_ text: Secret) throws(Mistake) {
+        let lines = text.lines
+        guard lines.count <= Self.maxLines else { throw Mistake(reason: "it has more than \(Self.maxLines) lines") }
+        for (number, line) in zip(1..., lines) {
+            if let key = SealingKey(line) {
+                let id = SealingKey.text(of: key.id)
+                guard !ids.contains(id) else { throw Mistake(reason: "it has the key \(id) twice") }
+                keys.append(key)
+                ids.append(id)
+                continue
+            }
+            let words = line.revealed.split(maxSplits: 1, whereSeparator: \.isWhitespace).map(String.init)
+            let scope = words.count > 1 ? words[1] : "*"
+            // A key that lost its line end must not be shown as a prefix.
+            guard words.first == "plain", SealingKey(Secret(String(scope.suffix(64)))) == nil,
+                let prefixes = SealedPrefixes(scope)
+            else {
+                throw Mistake(reason: "its entry \(number) is neither 64 hexadecimal digits nor `plain [PREFIX,…]`")
+            }
+            plain.append((prefixes, keys.isEmpty))
+            ids.append(scope == "*" ? "plain" : "plain " + prefixes.names.joined(separator: ","))
+        }
+        guard !keys.isEmpty else { throw Mistake(reason: "it has no key") }
+    }
+
+    package var allowsPlain: Bool { !plain.isEmpty }
+
+    func readsPlain(_ name: [UInt8]) -> Bool { plain.contains { $0.prefixes.covers(name) } }
+
+    /// Returns nil if the value is written unsealed.
+    func writingKey(_ name: [UInt8]) -> SealingKey? {
+        plain.contains { $0.isWritten && $0.prefixes.covers(name) } ? nil : keys[0]
+    }
+}

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+import Synchronization
+
+/// Seals and opens the cache's values on all loops of a node. A *name* is a key of the cache, and a *key* encrypts.
+package final class ValueSealer: Sendable {
+    package enum Failure: Error, Equatable {
+        case keyMissing(id: String)
+        /// The value was changed, or it was sealed for another name or cluster.
+        case damaged
+        case notSealed
+        /// The value is to be stored unsealed, but it would then be taken for a sealed one.
+        case ambiguous
+    }
+
+    /// A sealed value is this many bytes longer.
+    package static let overhead = SealingKey.overhead
+
+    package let prefixes: SealedPrefixes
+    private let cluster: [UInt8]
+    private let current: Mutex<KeyRing>
+
+    /// - Parameter cluster: All ids have the same length, so the id and the name need nothing between them.
+    package init(_ prefixes: SealedPrefixes, _ ring: KeyRing, cluster: [UInt8]) {
+        self.prefixes = prefixes
+        self.cluster = cluster
+        current = Mutex(ring)
+    }
+
+    package var ring: KeyRing {
+        get { current.withLock { $0 } }
+        set { current.withLock { $0 = newValue } }
+    }
+
+    package func seal(_ value: [UInt8], name: [UInt8]) throws(Failure) -> [UInt8] {
+        if let key = ring.writingKey(name) { return key.seal(value, place: cluster + name) }
+        guard !SealingKey.looksSealed(value) else { throw .ambiguous }
+        return value
+    }
+
+    package func open(_ stored: [UInt8], name: [UInt8]) throws(Failure) -> [UInt8] {
+        guard SealingKey.looksSealed(stored) else {
+            guard ring.readsPlain(name) else { throw .notSealed }
+            return stored
+        }
+        guard let id = SealingKey.id(in: stored) else { throw .damaged }
+        guard let key = ring.keys.first(where: { $0.id[...] == id }) else {
+            throw .keyMissing(id: SealingKey.text(of: id))
+        }
+        guard let value = key.open(stored, place: cluster + name) else { throw .damaged }
+        return value
+    }
+
+    /// Tells whether a value that opens is stored as `seal` would store it.
+    package func isCurrent(_ stored: [UInt8], name: [UInt8]) -> Bool {
+        SealingKey.id(in: stored) == ring.writingKey(name)?.id[...]
+    }
+}
