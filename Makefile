@@ -42,9 +42,10 @@ rewrite: tools ## Write the actual answers into the text scenarios. Read the dif
 	@SYNCLINE_REWRITE=1 scripts/core.sh --filter ScriptTests
 	@git --no-pager diff --stat -- 'Tests/*/Scripts/*'
 
-docs: test-build ## Write the generated pages: COMMANDS.md, the settings and the table of metrics.
-	@SYNCLINE_REWRITE=1 scripts/swift.sh test test --skip-build --filter 'CatalogueTests|SettingsTests|MetricsPageTests'
-	@git --no-pager diff --stat -- docs
+docs: test-build ## Write the generated pages: COMMANDS.md, the settings, the metrics and the access matrix.
+	@SYNCLINE_REWRITE=1 scripts/swift.sh test test --skip-build --filter \
+		'AccessMatrixTests|CatalogueTests|SettingsTests|MetricsPageTests'
+	@git --no-pager diff --stat -- docs Tests/GatewayTests/Scripts
 
 test: ## Run the linter and all unit, simulation and cluster tests, after installing what they need.
 	@scripts/test.sh

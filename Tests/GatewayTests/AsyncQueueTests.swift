@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-import Gateway
 import LockCore
 import NIOCore
 import Primitives
 import QueueCore
 import Replica
 import Testing
+
+@testable import Gateway
 
 @Suite("Queue operations as async calls")
 struct AsyncQueueTests {
@@ -38,5 +39,13 @@ struct AsyncQueueTests {
         if bySignal { signal.fire() } else { task.cancel() }
         #expect(await task.value.refusal == .cancelled)
         #expect(try await ports.with { $0.cancelled.count } == 1)
+    }
+}
+
+extension AsyncRequests {
+    fileprivate func perform(_ operation: QueueOperation, until signal: DisconnectSignal? = nil) async -> QueueResult {
+        let result = await AsyncCaller(Clearance(Gatekeeper()), self, as: "").perform(.queue(operation), until: signal)
+        if case .queue(let result) = result { return result }
+        return .denied(.unanswered)
     }
 }

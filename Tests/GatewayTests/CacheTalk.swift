@@ -18,7 +18,7 @@ final class CacheWorld {
     /// Milliseconds since 1970, of the node and of its cache.
     static let now: UInt64 = 1_700_000_000_000
 
-    init(_ configuration: RESPServerConfiguration = RESPServerConfiguration()) {
+    init(_ configuration: RESPServerConfiguration = RESPServerConfiguration(), gatekeeper: Gatekeeper = Gatekeeper()) {
         cache = CacheModelPort { Self.now }
         port = FakePort(eventLoop: loop)
         services = RESPServices(
@@ -27,6 +27,7 @@ final class CacheWorld {
             administration: FakeAdministration(),
             observer: observer,
             logger: Logger(label: "test"),
+            gatekeeper: gatekeeper,
             wallClock: { Int64(Self.now) }
         )
     }
@@ -37,12 +38,17 @@ final class CacheTalk {
     let world: CacheWorld
     let channel: EmbeddedChannel
 
-    init(_ world: CacheWorld = CacheWorld(), protocol version: Int = 2, hasCache: Bool = true) throws {
+    init(
+        _ world: CacheWorld = CacheWorld(),
+        protocol version: Int = 2,
+        hasCache: Bool = true,
+        port: (any RequestPort)? = nil
+    ) throws {
         self.world = world
         channel = EmbeddedChannel(loop: world.loop)
         let handler = RESPConnectionHandler(
             services: world.services,
-            port: world.port,
+            port: port ?? world.port,
             cache: hasCache ? world.cache : nil
         )
         try channel.pipeline.syncOperations.addHandler(handler)

@@ -31,6 +31,7 @@ struct CatalogueTests {
                 #expect(text.first?.isUppercase == true && text.last == ".", "\(operation.id): '\(text)'")
             }
             #expect(Set(fields.map(\.id)).count == fields.count, "\(operation.id)")
+            #expect(operation.needs != nil, "\(operation.id) does not say what it needs")
             #expect((operation.request == nil) != (operation.serve == nil), "\(operation.id)")
             #expect(operation.command == nil ? operation.route != nil : operation.request != nil, "\(operation.id)")
         }

@@ -17,6 +17,8 @@ enum CommandsPage {
           DELETE or beside a raw body, and otherwise in a JSON body. An unknown field is an error, and `null` counts as
           absent.
         * Times are in milliseconds. A word such as `drop_oldest` may also be written `DROPOLDEST`.
+        * Where tokens are on, each operation needs the grant that it names. An option that names a further lock or
+          queue needs more; [SECURITY.md](SECURITY.md#permissions) has those rules and the ones for Redis' commands.
         """
 
     private static let errors = """
@@ -69,7 +71,7 @@ enum CommandsPage {
         }
         return [
             "### \(operation.command?.name ?? route ?? "")",
-            ([operation.summary] + operation.notes).joined(separator: "\n"),
+            ([operation.summary] + operation.notes + operation.accessNotes).joined(separator: "\n"),
             usage == nil ? "" : ["```text", usage, route, "```"].compactMap { $0 }.joined(separator: "\n"),
             table(["RESP", "HTTP", "type", "default", "meaning"], fields),
             answers.map { "* \($0)" }.joined(separator: "\n"),

@@ -30,7 +30,7 @@ extension HTTPTests {
         let closed = ports.loop.makePromise(of: Void.self)
         let long = LongRequests(limit: 1)
         let stream = EventStream(
-            services: HTTPServices(
+            call: HTTPServices(
                 configuration: HTTPConfiguration(),
                 identity: ServerIdentity(nodeName: "node-0", version: "0.1.0"),
                 requests: AsyncRequests(loops: [ports.loop], port: ports.provider),
@@ -39,10 +39,10 @@ extension HTTPTests {
                 metrics: { "" },
                 longRequests: long,
                 largeBodies: LargeBodies(limit: 0)
-            ),
+            ).call("", by: Clearance(Gatekeeper())),
             namespace: "default",
             names: [],
-            place: try long.take(),
+            places: [try long.take()],
             signal: nil,
             disconnect: { closed.fail(ChannelError.ioOnClosedChannel) },
             bound: 8

@@ -129,7 +129,8 @@ extension HTTPTests {
         let exchanges = HTTPExchangeHandler(observer: SilentObserver())
         let connection = HTTPConnectionHandler(observer: SilentObserver(), configuration: HTTPConfiguration())
         try channel.pipeline.syncOperations.addHandlers([
-            exchanges, connection, HTTPDirectHandler(exchanges, connection, table: { table }),
+            exchanges, connection,
+            HTTPDirectHandler(exchanges, connection, HTTPAdmission(channel, nil), table: { table }),
         ])
         return (channel, port)
     }

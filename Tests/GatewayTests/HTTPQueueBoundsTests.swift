@@ -248,7 +248,8 @@ extension HTTPTests {
         else { throw RawConnection.TimedOut(received: "no route") }
         let body = HTTPBody.json(.object(("wait_ms", .integer(1_000))))
         await #expect(throws: Problem.self) {
-            _ = try await table.run(route, parameters: parameters, body: body, query: "") { signal }
+            let call = table.services.call(route.name, by: Clearance(Gatekeeper()))
+            _ = try await table.run(route, call, parameters: parameters, body: body, query: "") { signal }
         }
         let last = try await ports.with { $0.requests.last }
         let giveBack = Settlement.giveBack(delayMilliseconds: 0)

@@ -34,6 +34,7 @@ struct HTTPTests {
         administration: FakeAdministration = FakeAdministration(),
         observer: any GatewayObserver = SilentObserver(),
         cache: @escaping @Sendable (any EventLoop) -> (any CachePort)? = { _ in nil },
+        gatekeeper: Gatekeeper = Gatekeeper(),
         metrics: @escaping @Sendable () -> String = { "syncline_up 1\n" },
         _ body: @escaping @Sendable (Int) async throws -> Void
     ) async throws {
@@ -43,6 +44,7 @@ struct HTTPTests {
             requests: AsyncRequests(loops: [ports.loop], cache: cache, port: ports.provider),
             administration: administration,
             observer: observer,
+            gatekeeper: gatekeeper,
             metrics: metrics
         )
         let door = HTTPDoor(configuration: configuration, observer: observer, logger: Self.logger)
@@ -73,10 +75,12 @@ struct HTTPTests {
         }
     }
 
-    func exchange(_ port: Int, _ method: String, _ path: String, _ body: String = "") async throws -> Reply {
+    func exchange(_ port: Int, _ method: String, _ path: String, _ body: String = "", header: String? = nil)
+        async throws -> Reply
+    {
         let connection = try await RawConnection(port: port)
         try await connection.send(
-            "\(method) \(path) HTTP/1.1\r\nHost: x\r\nConnection: close\r\n"
+            "\(method) \(path) HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\(header.map { $0 + "\r\n" } ?? "")"
                 + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
         )
         return Reply(try await connection.untilClosed())

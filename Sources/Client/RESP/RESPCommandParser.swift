@@ -6,7 +6,7 @@ package import NIOCore
 /// Incremental: it remembers how far it has looked, so a command that arrives byte by byte costs no more than one
 /// that arrives whole. After it has thrown, the stream has no known framing and must be closed.
 package struct RESPCommandParser {
-    package let limits: RESPLimits
+    package var limits: RESPLimits
     var buffer = ByteBuffer()
     /// How far the current command is understood, counted from `buffer.readerIndex`.
     var position = 0

@@ -3,6 +3,7 @@
 extension Problem {
     enum Kind: Sendable, CaseIterable {
         case badRequest, invalid, malformedHTTP, notFound, noSession, noQueue, noMessage, noConsumer, noKey
+        case unauthenticated, wrongToken, forbidden, crossSite, rateLimited, loading, conflict
         case methodNotAllowed, held, sessionExists, notHeld, reentry, deadlock, wrongKind, cancelled, staleSeq
         case exists, full, paused, fenced, consumerExists, inFlight, stale, notLeader, notReplica, leadsAlready
         case sessionEnded, ended, conditionFailed, tooLarge, limit, noCredit, unavailable, busy, backendDown
@@ -14,6 +15,13 @@ extension Problem {
             case .badRequest: (400, "bad_request", "Bad request")
             case .invalid: (400, "invalid", "Bad request")
             case .malformedHTTP: (400, "malformed_http", "Malformed HTTP")
+            case .unauthenticated: (401, "unauthenticated", "No valid token")
+            case .wrongToken: (401, "unauthenticated", "Wrong token")
+            case .forbidden: (403, "forbidden", "Not allowed")
+            case .crossSite: (403, "cross_site", "Request from another site")
+            case .rateLimited: (429, "rate_limited", "Over the rate")
+            case .loading: (503, "loading", "Tokens not known yet")
+            case .conflict: (409, "conflict", "Principal or token exists")
             case .notFound: (404, "not_found", "Not found")
             case .noSession: (404, "no_session", "No such session")
             case .noQueue: (404, "no_queue", "No such queue")

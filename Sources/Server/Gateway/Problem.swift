@@ -15,8 +15,11 @@ package struct Problem: Error, Equatable, Sendable {
     var retryAfterSeconds: Int?
     /// The connection's framing or the rest of the body cannot be trusted.
     var closesConnection = false
+    /// RESP says this instead of the detail, where Redis clients recognise an error by Redis' own words.
+    private let redisDetail: String?
 
-    init(_ kind: Kind, _ detail: String, members: [JSONValue.Member] = []) {
+    init(_ kind: Kind, _ detail: String, members: [JSONValue.Member] = [], inRedis: String? = nil) {
+        redisDetail = inRedis
         self.kind = kind
         self.detail = detail
         self.members = members
@@ -28,8 +31,15 @@ package struct Problem: Error, Equatable, Sendable {
 
     var status: Int { kind.names.status }
     var code: String { kind.names.code }
-    var firstWord: String { status == 400 ? "ERR" : code.respWord }
-    var line: String { firstWord + " " + detail }
+    var firstWord: String {
+        switch kind {
+        case .unauthenticated: "NOAUTH"
+        case .wrongToken: "WRONGPASS"
+        case .forbidden: "NOPERM"
+        default: status == 400 ? "ERR" : code.respWord
+        }
+    }
+    var line: String { firstWord + " " + (redisDetail ?? detail) }
     var json: JSONValue { .object(Self.common.compactMap { $0.json(self) } + members) }
 
     private static let common: [Member<Self>] = [

@@ -184,6 +184,8 @@ package struct NodeStatus: Sendable, Equatable {
     package var members: [MemberStatus]
     package var shards: [ShardStatus]
     package var checks: [ReadinessCheck]
+    var auth = "off"
+    var accessVersion: UInt64?
     /// This has a sentence for each thing that the node lacks, so it is empty when the node is ready.
     package var notReady: [String] {
         checks.compactMap { check in check.failure.map { "\(check.name) \($0)" } }

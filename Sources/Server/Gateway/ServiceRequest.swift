@@ -2,11 +2,12 @@
 import QueueCore
 import Replica
 
-/// A front end asks this of one of the three services.
+/// A front end asks this of one of the three services, or about tokens.
 enum ServiceRequest: Sendable {
     case lock(Request)
     case queue(QueueOperation)
     case cache(CacheRequest)
+    indirect case token(TokenRequest)
 
     /// A short request waits for nobody, and its answer is small however much is stored.
     var isShort: Bool {
@@ -16,7 +17,7 @@ enum ServiceRequest: Sendable {
         case .queue(.publish), .queue(.settle): true
         case .queue(.receive(let receive)): receive.waitMilliseconds == 0 && receive.count == 1
         case .cache(.read), .cache(.write): true
-        case .queue, .cache: false
+        case .queue, .cache, .token: false
         }
     }
 }
@@ -26,14 +27,16 @@ enum ServiceResult: Sendable {
     case lock(Response)
     case queue(QueueResult)
     case cache(CacheResult)
+    indirect case token(TokenResult)
+    indirect case denied(Problem)
 
     /// This is nil when the request was carried out.
     var problem: Problem? {
         switch self {
         case .lock(let response): Problem(response)
         case .queue(.failed(let response)): Problem(response) ?? .unanswered
-        case .cache(.failed(let problem)): problem
-        case .queue, .cache: nil
+        case .cache(.failed(let problem)), .queue(.denied(let problem)), .denied(let problem): problem
+        case .queue, .cache, .token: nil
         }
     }
 }

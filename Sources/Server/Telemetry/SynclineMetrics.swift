@@ -112,8 +112,14 @@ package struct GatewayMetrics: Sendable {
         values: [
             "BACKENDDOWN", "BUSY", "DEADLOCK", "ERR", "EXISTS", "FENCED", "FULL", "LIMIT", "NOAUTH", "NOCONSUMER",
             "NOCREDIT", "NOPROTO", "NOQUEUE", "NOSESSION", "NOTHELD", "OOM", "PAUSED", "REENTRY", "STALE", "TOOLARGE",
-            "UNAVAILABLE", "UNKNOWN", "WRONGTYPE", "KEYMISSING", "BADSEAL",
+            "UNAVAILABLE", "UNKNOWN", "WRONGTYPE", "KEYMISSING", "BADSEAL", "WRONGPASS", "NOPERM", "LOADING",
         ]
+    )
+    package let access = LabelledCounters(
+        "gateway_access_events_total",
+        "This many requests passed without an optional token, had a wrong one, were refused or met a rate limit.",
+        label: "event",
+        values: ["anonymous", "failed_login", "refused", "throttled"]
     )
     /// It runs from the request's last byte to the answer's first.
     package let requestTime = Histogram("gateway_request_seconds", "A request took this long, not counting lock waits.")

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import CacheCore
+package import CacheCore
 package import Primitives
 
 /// Carries out requests of one event loop on its cache port: several keys become several calls, a pattern becomes a
@@ -21,8 +21,12 @@ package final class CacheService {
         self.timeout = timeout
     }
 
-    /// `completion` is called exactly once, possibly before this returns.
-    package func perform(_ request: CacheRequest, completion: @escaping (CacheResult) -> Void) {
+    /// `completion` is called exactly once, possibly before this returns. Lists have only the keys that are shown.
+    package func perform(
+        _ request: CacheRequest,
+        showing isShown: @escaping (CacheKey) -> Bool = { _ in true },
+        completion: @escaping (CacheResult) -> Void
+    ) {
         switch request {
         case .read(let key):
             port.read(key, CacheReadOptions(timeout: timeout)) { result in
@@ -35,8 +39,8 @@ package final class CacheService {
             write(key, operation, options, completion)
         case .readMany(let keys): ReadBatch(port, timeout, keys, completion).begin()
         case .writeMany(let writes): CacheWriteBatch(writes, completion).begin(port, timeout)
-        case .scan(let scan): page(scan, completion)
-        case .keys(let pattern): KeyWalk(port, pattern, completion).next(0)
+        case .scan(let scan): page(scan, isShown, completion)
+        case .keys(let pattern): KeyWalk(port, { pattern.matches($0.bytes) && isShown($0) }, completion).next(0)
         case .count: port.count { completion(Self.result($0) { .count($0) }) }
         case .removeAll:
             port.removeAll { failure in
@@ -71,16 +75,16 @@ package final class CacheService {
         }
     }
 
-    private func page(_ scan: CacheScan, _ completion: @escaping (CacheResult) -> Void) {
+    private func page(
+        _ scan: CacheScan,
+        _ isShown: @escaping (CacheKey) -> Bool,
+        _ completion: @escaping (CacheResult) -> Void
+    ) {
         port.scan(cursor: scan.cursor, count: scan.count) { result in
             completion(
                 Self.result(result) { page in
                     var page = page
-                    if scan.isNothing {
-                        page.keys = []
-                    } else if let pattern = scan.pattern {
-                        page.keys.removeAll { !pattern.matches($0.bytes) }
-                    }
+                    page.keys.removeAll { scan.isNothing || scan.pattern?.matches($0.bytes) == false || !isShown($0) }
                     return .page(page)
                 }
             )
@@ -163,7 +167,7 @@ private final class ReadBatch {
 /// This is a full walk over all keys for `KEYS`. Those that come twice are named once.
 private final class KeyWalk {
     private let port: any CachePort
-    private let pattern: KeyPattern
+    private let isWanted: (CacheKey) -> Bool
     private let completion: (CacheResult) -> Void
     private var keys: [CacheKey] = []
     private var seen: Set<CacheKey> = []
@@ -172,9 +176,10 @@ private final class KeyWalk {
     private var isAsking = false
     private var nextCursor: UInt64?
 
-    init(_ port: any CachePort, _ pattern: KeyPattern, _ completion: @escaping (CacheResult) -> Void) {
+    init(_ port: any CachePort, _ isWanted: @escaping (CacheKey) -> Bool, _ completion: @escaping (CacheResult) -> Void)
+    {
         self.port = port
-        self.pattern = pattern
+        self.isWanted = isWanted
         self.completion = completion
     }
 
@@ -193,7 +198,7 @@ private final class KeyWalk {
         switch result {
         case .failure(let failure): completion(.failed(Problem(failure)))
         case .success(let page):
-            for key in page.keys where pattern.matches(key.bytes) && seen.insert(key).inserted {
+            for key in page.keys where isWanted(key) && seen.insert(key).inserted {
                 bytes += key.bytes.count
                 keys.append(key)
             }

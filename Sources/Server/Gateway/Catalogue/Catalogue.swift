@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 import RESP
 
 /// The catalogue describes each operation once. Both parsers, both writers, `COMMAND DOCS`, the suggestions, the
@@ -25,6 +26,7 @@ enum Catalogue {
         Section("messages", .queue, PublishOperations.all + MessageOperations.all + SettleOperations.all),
         Section("consumers", .queue, ConsumerOperations.all),
         Section("cache", .cache, CacheOperations.values + CacheOperations.administration),
+        Section("tokens", .cluster, TokenOperations.all),
         Section("cluster", .cluster, NodeOperations.cluster),
         Section("node", .cluster, NodeOperations.node),
     ]
@@ -39,7 +41,13 @@ struct APIOperation: Sendable {
     var fields: [FieldInfo] = []
     /// An operation has either `request`, which a service carries out, or `serve`, by which the node answers itself.
     var request: (@Sendable (Arguments) throws -> ServiceRequest)?
-    var serve: (@Sendable (Arguments, HTTPServices) async throws -> HTTPAnswer)?
+    var serve: (@Sendable (Arguments, HTTPCall) async throws -> HTTPAnswer)?
+    /// `serve` demands this. What a request demands follows from the request.
+    var demands: [Demand]?
+    /// Anybody may ask for it, even where tokens are required.
+    var isOpen = false
+    /// No rate applies, because a limit must not lose a lock or a message, or fail a health check.
+    var isFree = false
 
     /// The name has two words for a subcommand.
     var command: (id: CommandID, name: String, flags: String)?

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 import LockCore
 import Primitives
 import RESP
@@ -18,6 +19,8 @@ struct Definition<Result: Sendable>: Sendable {
     }
 
     func note(_ sentence: String) -> Self { with { $0.notes.append(sentence) } }
+
+    var free: Self { with { $0.isFree = true } }
 
     /// `flags` are those of `COMMAND INFO`, separated by blanks.
     func command(_ id: CommandID, _ name: String, _ flags: String) -> Self { with { $0.command = (id, name, flags) } }
@@ -99,6 +102,7 @@ struct Definition<Result: Sendable>: Sendable {
 typealias LockDefinition = Definition<LockResponse>
 typealias QueueDefinition = Definition<QueueResult>
 typealias CacheDefinition = Definition<CacheResult>
+typealias TokenDefinition = Definition<TokenResult>
 typealias NodeDefinition = Definition<Never>
 
 extension LockDefinition {
@@ -119,10 +123,21 @@ extension CacheDefinition {
     }
 }
 
+extension TokenDefinition {
+    func takes(_ fields: [any AnyField], _ make: @escaping @Sendable (Arguments) throws -> TokenRequest) -> Self {
+        asks(fields, { .token(try make($0)) }, { if case .token(let result) = $0 { result } else { nil } })
+    }
+}
+
 extension NodeDefinition {
-    typealias Serve<Shown> = @Sendable (Arguments, HTTPServices) async throws -> Shown
+    typealias Serve<Shown> = @Sendable (Arguments, HTTPCall) async throws -> Shown
 
     func takes(_ fields: [any AnyField]) -> Self { with { $0.fields = fields.map(\.info) } }
+
+    /// An operation that says neither this nor `open` demands the grant `all`.
+    func demands(_ demands: Demand...) -> Self { with { $0.demands = demands } }
+
+    var open: Self { with { $0.isOpen = true } }
 
     func serves<Shown>(_ view: View<Shown>, _ serve: @escaping Serve<Shown>) -> Self {
         with { $0.httpSchema = view.schema }.servesRaw(operation.contentType) { [status = operation.status] in

@@ -13,6 +13,8 @@ struct FieldInfo: Sendable, Equatable {
         case flag(Bool)
         /// The field's word is followed by a name and a value, and it may be repeated.
         case pairs
+        /// The field's word is followed by one value, and it may be repeated.
+        case repeated
         /// What JSON has as one object, RESP has as several options.
         case group([FieldInfo])
         case httpOnly

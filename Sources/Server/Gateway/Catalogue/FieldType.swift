@@ -51,6 +51,13 @@ struct FieldType<Value: Sendable>: Sendable {
         }
     }
 
+    /// In RESP each element is an option of its own.
+    func repeated(_ count: ClosedRange<Int>) -> FieldType<[Value]> {
+        var type = list(count)
+        type.form = .repeated
+        return type
+    }
+
     private func elements(of argument: Argument, _ field: FieldInfo) throws -> [Argument] {
         if let values = argument.json?.array { return values.map(Argument.json) }
         guard case .list(let words) = argument else { throw BadRequest.wrongType(field.json, expected: "an array") }

@@ -7,11 +7,11 @@ import Primitives
 /// away.
 /// A client too slow to take them is disconnected rather than left with a gap.
 struct EventStream: Sendable {
-    let services: HTTPServices
+    let call: HTTPCall
     let namespace: Name
     let names: [Name]
     /// Held while the stream is open.
-    let place: LongRequests.Place
+    let places: [Allowance.Part]
     let signal: DisconnectSignal?
     /// Closes the connection. A client that does not read keeps the stream where it writes, so ending the stream would
     /// not be noticed there.
@@ -23,15 +23,18 @@ struct EventStream: Sendable {
 
     /// Writes until the client goes away or falls behind. `write` returns when the client has room for more.
     func run(_ write: (ByteBuffer) async throws -> Void) async throws {
-        defer { withExtendedLifetime(place) {} }
+        defer { withExtendedLifetime(places) {} }
         let (chunks, source) = AsyncStream<String>.makeStream(bufferingPolicy: .bufferingOldest(bound))
         let registration = signal?.register { source.finish() }
         defer { if let registration { signal?.unregister(registration) } }
+        let login = call.clearance.login
+        let ending = login.ended.register { source.finish() }
+        defer { login.ended.unregister(ending) }
         // Sent at once, so that a client sees the stream is open before anything happens.
         try await write(ByteBuffer(string: ": syncline events\n\n"))
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
-                for await event in services.requests.events(namespace: namespace, names: names) {
+                for await event in call.cluster.events(namespace: namespace, names: names) {
                     let text = EventText(event)
                     send(Self.frame(text.kind, text.json), to: source)
                 }
@@ -59,18 +62,18 @@ struct EventStream: Sendable {
 
     /// Compares the node's status once a second: leadership, membership and the cache have no events of their own.
     private func watchCluster(_ source: AsyncStream<String>.Continuation) async throws {
-        let beats = max(1, Int(services.configuration.heartbeat.nanoseconds / 1_000_000_000))
-        var last = await services.administration.status()
-        var cache = await services.requests.cacheStatistics().map { CacheWatch($0) }
+        let beats = max(1, Int(call.services.configuration.heartbeat.nanoseconds / 1_000_000_000))
+        var last = await call.node.status()
+        var cache = await call.cluster.cacheStatistics().map { CacheWatch($0) }
         var turn = 0
         while !Task.isCancelled {
             do { try await Task.sleep(for: .seconds(Self.pollSeconds)) } catch { return }
             turn += 1
             if turn.isMultiple(of: beats) { send(": alive\n\n", to: source) }
-            let status = await services.administration.status()
+            let status = await call.node.status()
             for chunk in Self.changes(from: last, to: status) { send(chunk, to: source) }
             last = status
-            guard cache != nil, let statistics = await services.requests.cacheStatistics() else { continue }
+            guard cache != nil, let statistics = await call.cluster.cacheStatistics() else { continue }
             for event in cache?.changes(statistics) ?? [] { send(Self.frame("cache", event), to: source) }
         }
     }

@@ -16,6 +16,7 @@ struct HTTPConnection: Sendable {
 
     let stream: Stream
     let door: HTTPDoor
+    let admission: HTTPAdmission
     let signal: DisconnectSignal
 
     /// Returns when the connection has closed. An error means that the client is gone, so there is nobody to tell.
@@ -64,6 +65,8 @@ struct HTTPConnection: Sendable {
             case .problem(let problem): throw problem
             case .route(let route, let parameters):
                 family = route.family
+                let call = services.call(route.name, by: try await admission.admit(head, route, services.gatekeeper))
+                call.clearance.charge(route, operations: 1)
                 let limit = route.size.limit(services.configuration)
                 // It is held until the answer is ready: until then the body, or what became of it, is in memory.
                 let allowance = try allowance(for: head, upTo: limit, services)
@@ -72,15 +75,19 @@ struct HTTPConnection: Sendable {
                     stream.channel.triggerUserOutboundEvent(HTTPExchangeHandler.BodyEvent.wanted, promise: nil)
                 }
                 let body = try await body(&parts, upTo: limit)
+                call.clearance.charge(route, bytes: body.readableBytes)
                 let answer = try await table.run(
                     route,
+                    call,
                     parameters: parameters,
                     body: try HTTPBody(body, of: route, contentType: head["content-type"]),
                     query: query,
                     preconditions: head.preconditions,
                     signal: { signal }
                 )
-                return try outcome(of: answer, services)
+                let outcome = try outcome(of: answer, call)
+                if case .reply(let reply) = outcome { call.clearance.charge(route, bytes: reply.body.readableBytes) }
+                return outcome
             }
         } catch {
             services.observer.errorReplied(.http, code: error.code)
@@ -113,15 +120,15 @@ struct HTTPConnection: Sendable {
         throw problem
     }
 
-    private func outcome(of answer: HTTPAnswer, _ services: HTTPServices) throws(Problem) -> Outcome {
+    private func outcome(of answer: HTTPAnswer, _ call: HTTPCall) throws(Problem) -> Outcome {
         guard case .events(let namespace, let names) = answer else {
             return .reply(answer.reply ?? Problem.unanswered.reply)
         }
         let events = EventStream(
-            services: services,
+            call: call,
             namespace: namespace,
             names: names,
-            place: try services.longRequests.take(),
+            places: try call.takePlaces(),
             signal: signal,
             disconnect: { stream.channel.close(promise: nil) }
         )

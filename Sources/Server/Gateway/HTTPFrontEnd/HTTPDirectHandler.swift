@@ -15,6 +15,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
     private struct Request: Sendable {
         let head: HTTPRequestHead
         let route: HTTPRoute
+        let call: HTTPCall
         let parameters: [[UInt8]]
         let query: Substring
         var body = ByteBuffer()
@@ -23,6 +24,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
 
     private let exchanges: HTTPExchangeHandler
     private let connection: HTTPConnectionHandler
+    private let admission: HTTPAdmission
     private let findTable: @Sendable () -> HTTPRouteTable?
     /// Nil while the node starts.
     private var table: HTTPRouteTable?
@@ -34,10 +36,12 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
     init(
         _ exchanges: HTTPExchangeHandler,
         _ connection: HTTPConnectionHandler,
+        _ admission: HTTPAdmission,
         table: @escaping @Sendable () -> HTTPRouteTable?
     ) {
         self.exchanges = exchanges
         self.connection = connection
+        self.admission = admission
         findTable = table
     }
 
@@ -75,8 +79,12 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         guard case .route(let route, let parameters) = HTTPRouteTable.find(head.method.rawValue, path: path) else {
             return nil
         }
-        if route.isLocal { return nil }
-        return Request(head: head, route: route, parameters: parameters, query: query)
+        // The connection's task words every refusal of a head.
+        guard !route.isLocal, let clearance = admission.glance(at: head, route, table.services.gatekeeper) else {
+            return nil
+        }
+        let call = table.services.call(route.name, by: clearance)
+        return Request(head: head, route: route, call: call, parameters: parameters, query: query)
     }
 
     /// Hands the request to the connection's task.
@@ -107,17 +115,18 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
 
     /// False, and nothing done, when the request may wait for others or its answer may be long.
     private func begin(_ request: Request, _ table: HTTPRouteTable, _ context: ChannelHandlerContext) -> Bool {
-        let (call, operation): (Arguments, ServiceRequest)
+        let (given, operation): (Arguments, ServiceRequest)
         do throws(Problem) {
-            call = try table.arguments(
+            given = try table.arguments(
                 request.route,
                 request.parameters,
                 try HTTPBody(request.body, of: request.route, contentType: request.head["content-type"]),
                 request.query,
                 request.head.preconditions
             )
-            operation = try request.route.request(call)
+            operation = try request.route.request(given)
         } catch {
+            request.call.clearance.charge(request.route, operations: 1, bytes: request.body.readableBytes)
             // After this read: if the connection ends with the answer, all that has come must have been looked at.
             context.eventLoop.assumeIsolated().execute {
                 self.send(request, table.services) { () throws(Problem) in throw error }
@@ -128,12 +137,13 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         let loop = context.eventLoop
         let handler = NIOLoopBound(self, eventLoop: loop)
         let signal = exchanges.signal
-        table.services.requests.begin(operation, from: loop) { outcome in
+        request.call.clearance.charge(request.route, operations: 1, bytes: request.body.readableBytes)
+        request.call.cluster.begin(operation, from: loop) { outcome in
             loop.enter {
-                table.keep(outcome, of: operation, signal) { outcome in
+                table.keep(outcome, of: operation, request.call, signal) { outcome in
                     loop.enter {
                         handler.value.send(request, table.services) { () throws(Problem) in
-                            try request.route.answer(outcome, call)
+                            try request.route.answer(outcome, given)
                         }
                     }
                 }
@@ -152,6 +162,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         }
         let seconds = Double((NIODeadline.now() - request.began).nanoseconds) / 1e9
         services.observer.commandFinished(request.route.family, frontEnd: .http, seconds: seconds)
+        request.call.clearance.charge(request.route, bytes: reply.body.readableBytes)
         guard let context else { return }
         reply = reply.stamped()
         connection.answered(context)

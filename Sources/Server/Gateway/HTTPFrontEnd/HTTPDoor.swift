@@ -86,8 +86,9 @@ package final class HTTPDoor: Sendable {
         let deadlines = HTTPConnectionHandler(observer: observer, configuration: configuration)
         let place = HTTPPlaceHandler(places, observer: observer)
         try pipeline.addHandlers([exchanges, deadlines])
+        let admission = HTTPAdmission(channel, table?.services)
         if place.hasPlace, answersDirectly {
-            try pipeline.addHandler(HTTPDirectHandler(exchanges, deadlines) { self.table })
+            try pipeline.addHandler(HTTPDirectHandler(exchanges, deadlines, admission) { self.table })
         }
         try pipeline.addHandler(place)
         let (id, signal) = (ObjectIdentifier(channel), exchanges.signal)
@@ -95,7 +96,7 @@ package final class HTTPDoor: Sendable {
             guard !sockets.isStopping else { throw ChannelError.ioOnClosedChannel }
             let stream = try HTTPConnection.Stream(wrappingChannelSynchronously: channel)
             let task = Task {
-                await HTTPConnection(stream: stream, door: self, signal: signal).serve()
+                await HTTPConnection(stream: stream, door: self, admission: admission, signal: signal).serve()
                 self.sockets.withLock { $0.connections[id] = nil }
             }
             sockets.connections[id] = (channel, task)

@@ -13,6 +13,7 @@ package struct HTTPGateway: Sendable {
         requests: AsyncRequests,
         administration: any NodeAdministration,
         observer: any GatewayObserver,
+        gatekeeper: Gatekeeper = Gatekeeper(),
         metrics: @escaping @Sendable () -> String
     ) {
         services = HTTPServices(
@@ -23,7 +24,8 @@ package struct HTTPGateway: Sendable {
             observer: observer,
             metrics: metrics,
             longRequests: LongRequests(limit: configuration.maximumLongRequests),
-            largeBodies: LargeBodies(limit: max(configuration.largeBodyBytes, configuration.messagesBodyBytes))
+            largeBodies: LargeBodies(limit: max(configuration.largeBodyBytes, configuration.messagesBodyBytes)),
+            gatekeeper: gatekeeper
         )
     }
 }

@@ -89,6 +89,7 @@ extension Problem {
         var reply = HTTPReply(status, "application/problem+json", json.line)
         if !allow.isEmpty { reply.set(("Allow", allow.joined(separator: ", "))) }
         if let retryAfterSeconds { reply.set(("Retry-After", String(retryAfterSeconds))) }
+        if status == 401 { reply.set(("WWW-Authenticate", "Bearer realm=\"syncline\"")) }
         if closesConnection { reply.set(("Connection", "close")) }
         return reply
     }

@@ -26,6 +26,8 @@ final class HTTPRoute: Sendable {
     let operation: APIOperation
     let method: HTTPMethod
     let path: String
+    /// This is the method with the path.
+    let name: String
     let family: CommandFamily
     let parameters: [FieldInfo]
     let query: [FieldInfo]
@@ -38,6 +40,7 @@ final class HTTPRoute: Sendable {
     init?(_ operation: APIOperation, _ family: CommandFamily) {
         guard let (method, path) = operation.route else { return nil }
         (self.operation, self.method, self.path, self.family) = (operation, method, path, family)
+        name = "\(method.rawValue) \(path)"
         let parts = path.split(separator: "/")
         segments = parts.map { $0.hasPrefix("{") ? nil : Array($0.utf8) }
         parameters = parts.compactMap { part in operation.fields.first { part == "{\($0.json)}" } }

@@ -72,6 +72,7 @@ struct HTTPRouteTable: Sendable {
     /// Runs a route. `signal` is asked for only when the request may wait for others.
     func run(
         _ route: HTTPRoute,
+        _ call: HTTPCall,
         parameters: [[UInt8]],
         body: HTTPBody,
         query: Substring,
@@ -80,9 +81,9 @@ struct HTTPRouteTable: Sendable {
     ) async throws(Problem) -> HTTPAnswer {
         let given = try arguments(route, parameters, body, query, preconditions)
         if let serve = route.operation.serve {
-            do { return try await serve(given, services) } catch { throw error.problem }
+            do { return try await serve(given, call) } catch { throw error.problem }
         }
-        return try route.answer(await perform(route.request(given), signal), given)
+        return try route.answer(await perform(route.request(given), call, signal), given)
     }
 
     func arguments(
@@ -100,25 +101,21 @@ struct HTTPRouteTable: Sendable {
 
     private func perform(
         _ operation: ServiceRequest,
+        _ call: HTTPCall,
         _ signal: @Sendable () async -> DisconnectSignal?
     ) async throws(Problem) -> ServiceResult {
-        let requests = services.requests
+        let mayWait: Bool
         switch operation {
-        case .lock(let request):
-            guard request.mayWait else { return .lock(await requests.submit(request)) }
-            let place = try services.longRequests.take()
-            defer { withExtendedLifetime(place) {} }
-            return .lock(await requests.submit(request, until: await signal()))
-        case .queue(.receive(let receive)):
-            let place = receive.waitMilliseconds > 0 ? try services.longRequests.take() : nil
-            defer { withExtendedLifetime(place) {} }
-            let signal = await signal()
-            let outcome = ServiceResult.queue(await requests.perform(.receive(receive), until: signal))
-            return await withCheckedContinuation { continuation in
-                keep(outcome, of: operation, signal) { continuation.resume(returning: $0) }
-            }
-        case .queue(let operation): return .queue(await requests.perform(operation))
-        case .cache(let request): return .cache(await requests.perform(request))
+        case .lock(let request) where request.mayWait: mayWait = true
+        case .queue(.receive(let receive)): mayWait = receive.waitMilliseconds > 0
+        default: return await call.cluster.perform(operation)
+        }
+        let places = mayWait ? try call.takePlaces() : []
+        defer { withExtendedLifetime(places) {} }
+        let signal = await signal()
+        let outcome = await call.cluster.perform(operation, until: signal)
+        return await withCheckedContinuation { continuation in
+            keep(outcome, of: operation, call, signal) { continuation.resume(returning: $0) }
         }
     }
 
@@ -127,6 +124,7 @@ struct HTTPRouteTable: Sendable {
     func keep(
         _ outcome: ServiceResult,
         of operation: ServiceRequest,
+        _ call: HTTPCall,
         _ signal: DisconnectSignal?,
         completion: @escaping @Sendable (ServiceResult) -> Void
     ) {
@@ -135,8 +133,6 @@ struct HTTPRouteTable: Sendable {
         else { return completion(outcome) }
         let cancelled = ServiceResult.queue(.failed(.queue(QueueAnswer(.refused(.cancelled)))))
         guard !messages.isEmpty else { return completion(cancelled) }
-        let receipts = messages.map(\.delivery.receipt)
-        let settle = Settle(queue: receive.queue, receipts: receipts, settlement: .giveBack(delayMilliseconds: 0))
-        services.requests.begin(.queue(.settle(settle))) { _ in completion(cancelled) }
+        call.cluster.giveBack(messages.map(\.delivery.receipt), of: receive.queue) { completion(cancelled) }
     }
 }

@@ -4,8 +4,11 @@
 final class HTTPServices: Sendable {
     let configuration: HTTPConfiguration
     let identity: ServerIdentity
-    let requests: AsyncRequests
-    let administration: any NodeAdministration
+    private let requests: AsyncRequests
+    private let administration: any NodeAdministration
+    let gatekeeper: Gatekeeper
+    /// Connections that have not shown a token share these.
+    let strangerSeats: Allowance
     let observer: any GatewayObserver
     let metrics: @Sendable () -> String
     let longRequests: LongRequests
@@ -19,8 +22,11 @@ final class HTTPServices: Sendable {
         observer: any GatewayObserver,
         metrics: @escaping @Sendable () -> String,
         longRequests: LongRequests,
-        largeBodies: LargeBodies
+        largeBodies: LargeBodies,
+        gatekeeper: Gatekeeper = Gatekeeper()
     ) {
+        self.gatekeeper = gatekeeper
+        strangerSeats = Allowance(limit: configuration.maximumConnections / 2)
         self.configuration = configuration
         self.identity = identity
         self.requests = requests
@@ -29,5 +35,13 @@ final class HTTPServices: Sendable {
         self.metrics = metrics
         self.longRequests = longRequests
         self.largeBodies = largeBodies
+    }
+
+    func call(_ name: String, by clearance: Clearance) -> HTTPCall {
+        HTTPCall(
+            services: self,
+            cluster: AsyncCaller(clearance, requests, as: name),
+            node: NodeCaller(clearance, administration)
+        )
     }
 }

@@ -10,13 +10,19 @@ enum OpenAPIDocument {
         ]),
         "tags": .array(Catalogue.sections.map { object(["name": $0.name.json]) }),
         "paths": .object(paths),
-        "components": object(["schemas": .object(definitions.map { .init($0.name, json($0.schema)) })]),
+        // The empty requirement stands for a node that asks for no token.
+        "security": .array([object(["token": .array([])]), object([:])]),
+        "components": object([
+            "securitySchemes": object(["token": object(["type": "http".json, "scheme": "bearer".json])]),
+            "schemas": .object(definitions.map { .init($0.name, json($0.schema)) }),
+        ]),
     ]).text
 
     private static let description = """
         Syncline serves locks, semaphores, leader elections, queues and a coherent cache. Any node answers any \
         request. Times are in milliseconds. Every error is a problem document (RFC 9457) with a stable code and an \
-        outcome: not_done, partly_done or unknown.
+        outcome: not_done, partly_done or unknown. Where tokens are required, a request without a valid one gets 401, \
+        and one without the grant that it needs gets 403. A caller that is over its rate gets 429 with Retry-After.
         """
 
     /// Returns each named schema once, in the order of their first use.
@@ -52,7 +58,8 @@ enum OpenAPIDocument {
             "operationId": operation.id.json,
             "tags": Catalogue.sections.filter { $0.operations.contains { $0.id == operation.id } }.map(\.name).json,
             "summary": operation.summary.json,
-            "description": operation.notes.isEmpty ? nil : operation.notes.joined(separator: " ").json,
+            "description": (operation.notes + operation.accessNotes).joined(separator: " ").json,
+            "security": operation.isOpen ? .array([]) : nil,
             "parameters": parameters.isEmpty ? nil : .array(parameters),
             "requestBody": content == object([:]) ? nil : object(["required": needsBody.json, "content": content]),
             "responses": responses(operation),

@@ -28,15 +28,15 @@ enum ConsumerOperations {
                 if case .consumerOpened(let id, let ttl) = $0 { (id, ttl) } else { nil }
             },
         QueueDefinition("renewConsumer", "Renews a consumer and returns the milliseconds that it has left.")
-            .command(.queueConsumer, "QUEUE.CONSUMER RENEW", "write").route(.post, "\(path)/{id}/renew")
+            .command(.queueConsumer, "QUEUE.CONSUMER RENEW", "write").route(.post, "\(path)/{id}/renew").free
             .takes([name, id]) { try .renewConsumer($0[name], $0[id]) }
             .answers(.single(.number("ttl_ms"))) { if case .consumerRenewed(let ttl) = $0 { ttl } else { nil } },
         QueueDefinition("closeConsumer", "Ends a consumer and returns how many deliveries that gave back.")
-            .command(.queueConsumer, "QUEUE.CONSUMER CLOSE", "write").route(.delete, "\(path)/{id}")
+            .command(.queueConsumer, "QUEUE.CONSUMER CLOSE", "write").route(.delete, "\(path)/{id}").free
             .takes([name, id]) { try .closeConsumer($0[name], $0[id]) }
             .answers(.single(.number("returned"))) { if case .consumerClosed(let count) = $0 { count } else { nil } },
         QueueDefinition("resumeConsumer", "Keeps the named deliveries after a lost connection and returns the others.")
-            .command(.queueConsumer, "QUEUE.CONSUMER RESUME", "write").route(.post, "\(path)/{id}/resume")
+            .command(.queueConsumer, "QUEUE.CONSUMER RESUME", "write").route(.post, "\(path)/{id}/resume").free
             .body(.receipts)
             .takes([name, id, receipts]) { try .resumeConsumer($0[name], $0[id], $0[receipts]) }
             .answersRESP(resumed(SettleOutcome.view.list)) {

@@ -25,7 +25,7 @@ extension LockOperations {
             }
             .answers(.pair(.number("token"), .number("permits"), bare: true)) { $0.grant },
         LockDefinition("releaseSemaphore", "Gives permits back and returns how many the session has left.")
-            .command(.semaphoreRelease, "SEMAPHORE.RELEASE", "write").route(.post, "/v1/semaphores/{name}/release")
+            .command(.semaphoreRelease, "SEMAPHORE.RELEASE", "write").route(.post, "/v1/semaphores/{name}/release").free
             .takes([name, session, permits, sequence]) { try release(.semaphore, $0, permits: $0[permits]) }
             .answers(.single(.number("permits")), \.holdsLeft),
         inspect("getSemaphore", "semaphore").route(.get, "/v1/semaphores/{name}").note("By RESP, use `LOCK.INFO`."),
@@ -51,7 +51,7 @@ extension LockOperations {
             }
             .absent(when: "the election has no leader"),
         LockDefinition("resign", "Gives up leadership and returns how many holds the session has left.")
-            .command(.electionResign, "ELECTION.RESIGN", "write").route(.post, "/v1/elections/{name}/resign")
+            .command(.electionResign, "ELECTION.RESIGN", "write").route(.post, "/v1/elections/{name}/resign").free
             .takes([name, session, sequence]) { try release(.election, $0) }
             .answers(.single(.number("holds")), \.holdsLeft),
     ]

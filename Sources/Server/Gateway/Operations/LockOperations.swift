@@ -62,7 +62,7 @@ enum LockOperations {
                 if case .converted(let token) = $0 { (token, try $1[newMode]) } else { nil }
             },
         LockDefinition("releaseLock", "Releases a lock once and returns how many holds the session has left.")
-            .command(.lockRelease, "LOCK.RELEASE", "write").route(.post, "/v1/locks/{name}/release")
+            .command(.lockRelease, "LOCK.RELEASE", "write").route(.post, "/v1/locks/{name}/release").free
             .takes([name, session, sequence]) { try release(.lock, $0) }
             .answers(.single(.number("holds")), \.holdsLeft),
         inspect("getLock", "lock").command(.lockInfo, "LOCK.INFO", "readonly").route(.get, "/v1/locks/{name}"),

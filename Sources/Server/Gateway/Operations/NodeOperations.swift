@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 import Primitives
 
 /// The node answers these operations itself.
@@ -13,47 +14,61 @@ enum NodeOperations {
 
     static let cluster: [NodeDefinition] = [
         NodeDefinition("getCluster", "Shows the cluster's nodes as this node sees them.").route(.get, "/v1/cluster")
-            .serves(.record(NodeStatus.cluster, named: "Cluster")) { await $1.administration.status() },
+            .demands(.node(.read))
+            .serves(.record(NodeStatus.cluster, named: "Cluster")) { await $1.node.status() },
         NodeDefinition("getShards", "Shows the shards with their leaders and logs.").route(.get, "/v1/cluster/shards")
-            .serves(.single(.named("shards", ShardStatus.view.list))) { await $1.administration.status().shards },
+            .demands(.node(.read))
+            .serves(.single(.named("shards", ShardStatus.view.list))) { await $1.node.status().shards },
         NodeDefinition("transferLeadership", "Begins to hand over leadership and returns the shards concerned.")
-            .route(.post, "/v1/cluster/transfer", status: 202).takes([shard, target])
-            .serves(.single(.named("shards", ShardID.view.list)), transfer),
-        NodeDefinition("watchEvents", "Streams events of locks, sessions, leadership, membership and the cache.")
-            .route(.get, "/v1/events").takes([CommonFields.namespace, lock])
-            .servesRaw("text/event-stream") { given, _ in
-                try .events(namespace: given[CommonFields.namespace], names: given[lock].map { [$0] } ?? [])
+            .route(.post, "/v1/cluster/transfer", status: 202).takes([shard, target]).demands(.node(.admin))
+            .serves(.single(.named("shards", ShardID.view.list))) { given, call in
+                try await call.node.transferLeadership(
+                    shard: given[shard].map { ShardID(UInt16($0)) },
+                    to: given[target]
+                )
             },
+        NodeDefinition("watchEvents", "Streams events of locks, sessions, leadership, membership and the cache.")
+            .note("An event of a lock needs `read` for that lock, and the other events need `read node:*`.")
+            .route(.get, "/v1/events").takes([CommonFields.namespace, lock]).demands()
+            .servesRaw("text/event-stream", events),
     ]
 
     static let node: [NodeDefinition] = [
         NodeDefinition("livez", "Tells that the process is alive, without asking other nodes.")
-            .route(.get, "/livez").takes([isVerbose])
+            .route(.get, "/livez").takes([isVerbose]).open.free
             .servesRaw("text/plain") { given, _ in try given[isVerbose] == nil ? plain("ok\n") : verbose("livez", []) },
         NodeDefinition("readyz", "Tells whether the node has caught up and knows the leaders.")
-            .route(.get, "/readyz").takes([isVerbose]).status(503, "The node is not ready.")
-            .servesRaw("text/plain") { given, services in
-                let status = await services.administration.status()
+            .route(.get, "/readyz").takes([isVerbose]).open.free.status(503, "The node is not ready.")
+            .servesRaw("text/plain") { given, call in
+                let status = await call.node.status()
                 guard try given[isVerbose] == nil else { return verbose("readyz", status.checks) }
                 guard status.notReady.isEmpty else { throw Problem.notReady(status.notReady) }
                 return plain("ok\n")
             },
         NodeDefinition("health", "Sums up the node's health for people.").route(.get, "/health")
-            .serves(.record(NodeStatus.health, named: "Health")) { await $1.administration.status() },
+            .demands(.node(.read))
+            .serves(.record(NodeStatus.health, named: "Health")) { await $1.node.status() },
         NodeDefinition("status", "Shows everything that the node knows about itself.").route(.get, "/status")
-            .serves(.record(NodeStatus.everything, named: "Status")) { await $1.administration.status() },
+            .demands(.node(.read))
+            .serves(.record(NodeStatus.everything, named: "Status")) { await $1.node.status() },
         NodeDefinition("metrics", "Returns the metrics for Prometheus.").route(.get, "/metrics")
+            .demands(.node(.read))
             .servesRaw("text/plain") {
-                .text(200, contentType: "text/plain; version=0.0.4; charset=utf-8", $1.metrics())
+                .text(200, contentType: "text/plain; version=0.0.4; charset=utf-8", $1.services.metrics())
             },
         NodeDefinition("version", "Returns the server's name and version.").route(.get, "/version")
-            .serves(ServerIdentity.view) { $1.identity },
-        NodeDefinition("openapi", "Returns the OpenAPI document of all routes.").route(.get, "/openapi.json")
+            .demands()
+            .serves(ServerIdentity.view) { $1.services.identity },
+        NodeDefinition("whoami", "Shows the caller's principal and grants.").route(.get, "/v1/whoami").demands()
+            .serves(.pair(.named("name", String.view), .named("grants", Grant.view.list))) {
+                ($1.clearance.login.name, $1.clearance.login.grants)
+            },
+        NodeDefinition("openapi", "Returns the OpenAPI document of all routes.").route(.get, "/openapi.json").open
             .servesRaw("application/json") { _, _ in .text(200, contentType: "application/json", OpenAPIDocument.text)
             },
-        NodeDefinition("index", "Returns a page that lists the routes.").route(.get, "/")
+        NodeDefinition("index", "Returns a page that lists the routes.").route(.get, "/").open
             .servesRaw("text/html") {
-                IndexPage.answer(IndexPage.html($1.identity))
+                IndexPage.answer($1.clearance.login.kind == .nobody ? "" : IndexPage.html($1.services.identity))
             },
     ]
 
@@ -71,18 +86,19 @@ enum NodeOperations {
         return plain(text, status: isPassed ? 200 : 503)
     }
 
-    private static func transfer(_ given: Arguments, _ services: HTTPServices) async throws -> [ShardID] {
-        let (shard, target) = try (given[shard].map { ShardID(UInt16($0)) }, given[target])
-        do {
-            return try await services.administration.transferLeadership(shard: shard, to: target)
-        } catch {
-            throw Problem(error)
+    /// A stream that could never show anything is refused.
+    private static func events(_ given: Arguments, _ call: HTTPCall) throws -> HTTPAnswer {
+        let (namespace, name) = try (given[CommonFields.namespace], given[lock])
+        if name != nil || !call.node.mayRead {
+            let demand = Demand.lock(.read, namespace, name ?? "", name == nil ? .some : .exact)
+            try call.clearance.require([demand], for: "GET /v1/events")
         }
+        return .events(namespace: namespace, names: name.map { [$0] } ?? [])
     }
 }
 
 extension Problem {
-    fileprivate init(_ error: AdministrationError) {
+    init(_ error: AdministrationError) {
         switch error {
         case .unknownNode(let name): self = .notFound("there is no node '\(name)'; GET /v1/cluster lists them")
         case .unknownShard(let shard):

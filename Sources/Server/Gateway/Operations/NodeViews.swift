@@ -60,6 +60,8 @@ extension NodeStatus {
         Member("data_directory", \.dataDirectory),
         Member("cache_sealed", \.sealedPrefixes, "The node seals the values of keys with these prefixes."),
         Member("cache_key_ids", \.cacheKeyIDs, "These name the lines of `cache-keys` in force, in their order."),
+        Member("auth", \.auth, "This is the node's setting `auth`."),
+        Member("access_version", \.accessVersion, "The node enforces this version of the table of principals."),
         Member("ready", \.notReady.isEmpty),
         Member("not_ready", \.notReady),
         Member("nodes", \.members),

@@ -19,7 +19,7 @@ extension CommandTable {
         Row(.hello, "HELLO [protover [AUTH username password] [SETNAME name]]", "noscript fast")
             .does("Chooses the protocol version (2 or 3) and describes the server."),
         Row(.auth, "AUTH [username] password", "noscript fast")
-            .does("Accepts the user default with any password, because the server has no passwords."),
+            .does("Logs in with a token as the password. The user name is the token's principal, or default."),
         Row(.client, "CLIENT \(clientSubcommands)", "noscript", arity: -2).does("Shows and manages connections."),
         Row(.command, "COMMAND [COUNT|DOCS name|INFO name|LIST]", "loading").does("Describes the server's commands."),
         Row(.config, "CONFIG GET parameter", "admin noscript", arity: -2)
@@ -28,7 +28,7 @@ extension CommandTable {
             .does("Answers as Redis does without cluster mode, because any node serves any request.", .cluster),
         Row(.info, "INFO [section …]", "loading").does("Returns facts about this server."),
         Row(.select, "SELECT index", "fast").does("Selects database 0, which is the only one."),
-        Row(.reset, "RESET", "noscript fast").does("Resets the connection's state."),
+        Row(.reset, "RESET", "noscript fast").does("Resets the connection's state and logs it out."),
         Row(.quit, "QUIT", "noscript fast", arity: -1).does("Closes the connection."),
         Row(.time, "TIME", "fast").does("Returns the server's wall clock in seconds and microseconds."),
         Row(.multi, "MULTI", "noscript loading stale fast")

@@ -57,13 +57,13 @@ enum SessionOperations {
             .takes([id]) { try .query(.session($0[id]), .readIndex) }
             .answers(SessionView.view) { if case .session(let view) = $0 { view } else { nil } },
         LockDefinition("closeSession", "Closes a session and returns how many locks that released.")
-            .command(.sessionClose, "SESSION.CLOSE", "write").route(.delete, "/v1/sessions/{id}")
+            .command(.sessionClose, "SESSION.CLOSE", "write").route(.delete, "/v1/sessions/{id}").free
             .takes([id]) { try .command(.closeSession($0[id])) }
             .answers(.single(.number("locks_released"))) {
                 if case .sessionClosed(let count) = $0 { count } else { nil }
             },
         LockDefinition("renewSession", "Renews a session and returns the milliseconds that it has left.")
-            .command(.sessionRenew, "SESSION.RENEW", "fast").route(.post, "/v1/sessions/{id}/renew")
+            .command(.sessionRenew, "SESSION.RENEW", "fast").route(.post, "/v1/sessions/{id}/renew").free
             .takes([id]) { try .renew($0[id]) }
             .answers(.single(.number("ttl_ms"))) { if case .renewed(let ttl) = $0 { ttl } else { nil } },
     ]

@@ -45,7 +45,7 @@ enum SettleOperations {
         QueueDefinition(verb, summary)
             .note("It returns how many deliveries it changed. A message that is already gone is no error.")
             .command(id, "QUEUE.\(verb.uppercased())", "write").route(.post, "/v1/queues/{name}/\(verb)")
-            .body(.receipts)
+            .body(.receipts).free
             .takes([name, receipts, receipt] + options) {
                 try .settle(Settle(queue: $0[name], receipts: named($0), settlement: settlement($0)))
             }

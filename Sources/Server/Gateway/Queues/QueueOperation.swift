@@ -68,6 +68,8 @@ package enum QueueResult: Sendable {
     indirect case consumer(ConsumerView?)
     /// The operation was refused or got no answer, and `Problem(response)` puts that into words.
     indirect case failed(Response)
+    /// The caller may not do this.
+    indirect case denied(Problem)
 }
 
 /// This is a message's id as users of its queue see it. Each lane has a log of its own, so its number tells messages of

@@ -166,6 +166,7 @@ extension QueueService {
         _ after: Name,
         _ limit: Int,
         _ timeout: Interval?,
+        showing isShown: @escaping (Name) -> Bool,
         _ completion: @escaping Completion
     ) {
         let limit = max(1, min(limit, QueueLimits.pageEntries))
@@ -179,13 +180,17 @@ extension QueueService {
                 if next.byteCount > 0 { horizon = min(horizon ?? next, next) }
             }
             if let horizon { views.removeAll { $0.name > horizon } }
-            var queues = views.filter { $0.name.queue == $0.name }.sorted { $0.name < $1.name }
+            var queues = views.filter { $0.name.queue == $0.name && isShown($0.name) }.sorted { $0.name < $1.name }
             var next = horizon ?? ""
             if queues.count > limit {
                 queues = Array(queues.prefix(limit))
                 next = queues[limit - 1].name
             }
-            if queues.isEmpty, let horizon { return self.list(prefix, horizon, limit, timeout, completion) }
+            if queues.isEmpty, let horizon {
+                return self.list(prefix, horizon, limit, timeout, showing: isShown, completion)
+            }
+            // The cursor is a name too.
+            if next.byteCount > 0, !isShown(next.queue), let last = queues.last { next = last.name }
             self.fold(views, into: queues, timeout, completion) { completion(.list($0, next: next)) }
         }
     }

@@ -52,7 +52,8 @@ package final class QueueService {
         case .cancelRedrive(let name): cancelRedrive(name, timeout, completion)
         case .cancel(let name, let id): cancel(name, id, timeout, completion)
         case .stats(let name): stats(name, timeout, completion)
-        case .list(let prefix, let after, let limit): list(prefix, after, limit, timeout, completion)
+        case .list(let prefix, let after, let limit):
+            list(prefix, after, limit, timeout, showing: { _ in true }, completion)
         case .peek(let name, let state, let after, let limit):
             peek(name, state, after: after, limit, timeout, completion)
         case .message(let name, let id): message(name, id, timeout, completion)
@@ -170,6 +171,7 @@ package struct QueueCall {
     let receiving: Receiving?
     /// It went by a guess. To keep the order of a queue's messages, nothing more is sent to it before the answer.
     package let isTentative: Bool
+    var second: SecondAttempt?
 
     init(_ receiving: Receiving? = nil, isTentative: Bool = false) {
         self.receiving = receiving

@@ -6,6 +6,9 @@ import Synchronization
 final class ClientEntry: Sendable {
     struct Description: Sendable {
         var name = ""
+        var user = "default"
+        /// This many of its commands were held because of a rate limit.
+        var throttled = 0
         var library = ""
         var libraryVersion = ""
         var protocolVersion: UInt8 = 2
@@ -34,15 +37,10 @@ final class ClientEntry: Sendable {
     init(id: UInt64, channel: any Channel, now: NIODeadline) {
         self.id = id
         self.channel = channel
-        address = Self.text(channel.remoteAddress)
-        localAddress = Self.text(channel.localAddress)
+        address = ClientAddress(channel.remoteAddress).text
+        localAddress = ClientAddress(channel.localAddress).text
         connectedAt = now
         description = Mutex(Description(lastActivity: now))
-    }
-
-    private static func text(_ address: SocketAddress?) -> String {
-        guard let address, let host = address.ipAddress, let port = address.port else { return "?:0" }
-        return host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
     /// One line in the form of Redis' `CLIENT LIST`. Its fields are all there, since clients fail without them, and no
@@ -59,7 +57,7 @@ final class ClientEntry: Sendable {
             + "flags=\(flags.isEmpty ? "N" : flags) db=0 sub=\(seen.watches) psub=0 ssub=0 "
             + "multi=\(seen.isInTransaction ? 0 : -1) watch=0 qbuf=\(seen.inputBytes) qbuf-free=0 "
             + "argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=\(seen.outputBytes) oll=0 omem=\(seen.outputBytes) "
-            + "tot-mem=\(seen.inputBytes + seen.outputBytes) events=r cmd=\(command) user=default "
+            + "tot-mem=\(seen.inputBytes + seen.outputBytes) events=r cmd=\(command) user=\(seen.user) "
             + "redir=\(seen.redirect) resp=\(seen.protocolVersion) "
             + "lib-name=\(seen.library) lib-ver=\(seen.libraryVersion)"
     }

@@ -10,6 +10,7 @@ enum CommandID: UInt8, Sendable, CaseIterable {
     case lockWatch, lockUnwatch
     case semaphoreAcquire, semaphoreRelease
     case electionCampaign, electionLeader, electionResign
+    case tokenCreate, tokenList, tokenUpdate, tokenRevoke
     // The families below stand together, so that two comparisons tell them.
     case queueDeclare, queueUpdate, queueDelete, queuePurge, queuePause, queueResume, queueStats, queueList
     case queuePublish, queuePublishMany, queueReceive, queueSubscribe, queueUnsubscribe

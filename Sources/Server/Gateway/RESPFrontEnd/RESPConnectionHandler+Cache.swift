@@ -15,24 +15,24 @@ extension RESPConnectionHandler {
     /// What is no such command or no hit stays in the input.
     func takePlainCommands() {
         guard isPlainRead, queue.isEmpty, !isConfined, !isInTransaction, !isSilent, silentNumber != headNumber,
-            let cache,
-            let input = parser.freshInput
+            let input = parser.freshInput, let hits = cache?.hits
         else {
             return
         }
-        let limits = services.configuration.limits
-        let now = cache.hitTime()
+        let (limits, quota) = (services.configuration.limits, meter?.quota ?? .max)
         var taken = 0
         var position = 0
         input.withUnsafeReadableBytes { bytes in
-            while writer.buffer.readableBytes <= Self.flushBytes, !isClosing,
-                let command = RESPPlainCommand(bytes, at: position, limits), answer(command, cache, now)
+            while writer.buffer.readableBytes <= Self.flushBytes, !isClosing, taken < quota,
+                let command = RESPPlainCommand(bytes, at: position, limits), answer(command, hits)
             {
                 position = command.end
                 taken += 1
             }
         }
         guard taken > 0 else { return }
+        meter?.spend(operations: taken, bytes: position)
+        if isScreened { cache?.count(hits: taken) }
         parser.drop(position)
         partialSince = nil
         lastCommand = .get
@@ -47,10 +47,10 @@ extension RESPConnectionHandler {
     }
 
     /// Returns false, and does nothing, when the command is not a hit.
-    private func answer(_ command: RESPPlainCommand, _ cache: any CachePort, _ now: Instant) -> Bool {
+    private func answer(_ command: RESPPlainCommand, _ hits: CacheCaller.Hits) -> Bool {
         guard command.key.count <= CacheLimits.keyBytes else { return false }
         guard let value = command.value else {
-            return cache.withHit(command.key, at: now) { hit in
+            return hits.get(command.key) { hit in
                 let before = writer.buffer.readableBytes
                 if hit.exists { writer.bulk(hit.value) } else { writer.null() }
                 solicitedBytes += writer.buffer.readableBytes - before
@@ -62,7 +62,7 @@ extension RESPConnectionHandler {
             guard option.name.isWord("durability"), option.word.isWord("volatile") else { return false }
             durability = .volatile
         }
-        guard isPlainWrite, value.count <= CacheLimits.valueBytes, cache.setHit(command.key, value, durability) else {
+        guard isPlainWrite, value.count <= CacheLimits.valueBytes, hits.set(command.key, value, durability) else {
             return false
         }
         writer.simple("OK")
@@ -77,7 +77,7 @@ extension RESPConnectionHandler {
 
     /// Begins the first slot that has not been started; its state is already "in flight".
     func start(_ call: ParsedCacheCommand, _ order: Ordering) {
-        guard let cacheService else { return }
+        guard let cache else { return }
         let number = headNumber + UInt64(started)
         if order.bytes > 0 {
             let position = queue.index(queue.startIndex, offsetBy: started)
@@ -94,7 +94,7 @@ extension RESPConnectionHandler {
             trackReads(request.readKeys, slot: number)
             beginOwnWrites(request, slot: number)
         }
-        cacheService.perform(request) { result in
+        cache.perform(request, as: startedName) { result in
             self.flights.end(request)
             if self.tracking != nil { self.endOwnWrites(request, result) }
             self.answer(number, .cache(result, shape))

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 import NIOCore
 import RESP
 import Synchronization
@@ -61,6 +62,17 @@ extension RESPConnectionHandler {
         writer.buffer.moveWriterIndex(to: before)
     }
 
+    func isOwn(_ other: ClientEntry) -> Bool { other.description.withLock(\.user) == caller.login.name }
+
+    /// Writes the refusal and returns false if some belong to another principal and the caller does not administer
+    /// nodes.
+    private func mayEnd(_ others: [ClientEntry], as name: String) -> Bool {
+        if others.allSatisfy(isOwn) { return true }
+        guard isAllowed(name, [.node(.admin)]) else { return false }
+        caller.clearance.record(name, [.node(.admin)], nil)
+        return true
+    }
+
     private var loopNow: NIODeadline { context?.eventLoop.now ?? .now() }
 
     private func setInfo(_ entry: ClientEntry, attribute: String, value: String) {
@@ -78,6 +90,7 @@ extension RESPConnectionHandler {
     /// `CLIENT LIST [ID id …]`; other filters are refused rather than ignored.
     private func list(_ command: RESPCommand) {
         var entries = services.registry.entries
+        if !caller.login.may(.node(.admin)) { entries = entries.filter(isOwn) }
         if command.count > 2 {
             guard command.text(2).uppercased() == "ID", command.count > 3 else {
                 return writeError("ERR syntax error; usage: CLIENT LIST [ID id …]")
@@ -87,7 +100,10 @@ extension RESPConnectionHandler {
             entries.removeAll { !ids.contains($0.id) }
         }
         let now = loopNow
-        writer.verbatim(entries.map { $0.line(now: now) + "\n" }.joined())
+        let lines = entries.map {
+            $0.line(now: now) + (isScreened ? " throttled=\($0.description.withLock(\.throttled))\n" : "\n")
+        }
+        writer.verbatim(lines.joined())
     }
 
     /// The old form `CLIENT KILL addr:port`, or filters ID, ADDR and SKIPME.
@@ -97,6 +113,7 @@ extension RESPConnectionHandler {
             guard let victim = services.registry.entries.first(where: { $0.address == address }) else {
                 return writeError("ERR No such client")
             }
+            guard mayEnd([victim], as: "CLIENT KILL") else { return }
             writer.simple("OK")
             return end(victim, own: own)
         }
@@ -119,6 +136,7 @@ extension RESPConnectionHandler {
             (id == nil || entry.id == id) && (address == nil || entry.address == address)
                 && !(skipsOwn && entry.id == own.id)
         }
+        guard mayEnd(victims, as: "CLIENT KILL") else { return }
         writer.integer(victims.count)
         for victim in victims { end(victim, own: own) }
     }
@@ -134,9 +152,9 @@ extension RESPConnectionHandler {
             return writeError("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
         }
         guard let id = UInt64(command.text(2)) else { return writeError("ERR value is not an integer or out of range") }
-        guard let other = services.registry.entry(id), other.description.withLock({ $0.isBlocked }) else {
-            return writer.integer(0)
-        }
+        guard let other = services.registry.entry(id) else { return writer.integer(0) }
+        guard mayEnd([other], as: "CLIENT UNBLOCK") else { return }
+        guard other.description.withLock(\.isBlocked) else { return writer.integer(0) }
         other.channel.pipeline.fireUserInboundEventTriggered(ConnectionEvent.unblock(withError: how == "ERROR"))
         writer.integer(1)
     }

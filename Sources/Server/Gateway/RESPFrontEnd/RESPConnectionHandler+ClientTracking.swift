@@ -52,8 +52,11 @@ extension RESPConnectionHandler {
                 guard let id = StrictInteger.parse([UInt8](buffer: command.argument(index))) else {
                     throw .notInteger
                 }
-                guard let target = UInt64(exactly: id), services.registry.entry(target) != nil else {
+                guard let target = UInt64(exactly: id), let other = services.registry.entry(target) else {
                     throw .other("ERR The client ID you want redirect to does not exist")
+                }
+                guard isOwn(other) else {
+                    throw .other("NOPERM invalidations can be redirected only to a connection of the same principal")
                 }
                 terms.redirect = target
             case "BCAST": terms.isBroadcast = true

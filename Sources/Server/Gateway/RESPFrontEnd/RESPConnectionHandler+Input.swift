@@ -20,7 +20,7 @@ extension RESPConnectionHandler {
                     }
                     // What is left of the input belongs to a command that began to arrive later.
                     partialSince = nil
-                    accept(command)
+                    if isScreened { screen(command) } else { accept(command) }
                 }
             } catch {
                 // What came before the violation is good and starts as far as it may.
@@ -41,7 +41,7 @@ extension RESPConnectionHandler {
     static let flushBytes = 256 << 10
 
     /// Starts the command at once where it may, and queues it otherwise.
-    private func accept(_ command: RESPCommand) {
+    func accept(_ command: RESPCommand) {
         if let refusal = command.refusal { return refuse(.ping, limitLine(refusal, command)) }
         // `withArguments` is not used, because its generic result and error cost more than the parsing.
         command.buffer.withUnsafeReadableBytes { bytes in
@@ -78,6 +78,7 @@ extension RESPConnectionHandler {
         case .queue(.receive(let receive)): accept(id, .receive(receive), .receive(form, receive.queue))
         case .queue(.settle(let settle)): accept(id, .settle(settle), .settle(form, settle))
         case .queue(let operation): accept(id, operation, .plain(form))
+        case .token(let request): append(id, lastActivity, .token(request, form))
         case .cache(let request): accept(id, ParsedCacheCommand(request, .catalogued(id)))
         }
     }
@@ -116,7 +117,7 @@ extension RESPConnectionHandler {
         isAdvancing = false
     }
 
-    private func refuse(_ id: CommandID, _ line: String) { append(id, lastActivity, .answered(.error(line))) }
+    func refuse(_ id: CommandID, _ line: String) { append(id, lastActivity, .answered(.error(line))) }
 
     func append(_ id: CommandID, _ arrived: NIODeadline, _ state: SlotState) {
         queue.append(Slot(id: id, arrived: arrived, state: state))

@@ -7,7 +7,7 @@ import Synchronization
 extension RESPConnectionHandler {
     /// True while the client must be made to wait: too much is unanswered or unread.
     var isPushingBack: Bool {
-        if queue.count >= services.configuration.pipelineDepth { return true }
+        if isHolding || queue.count >= services.configuration.pipelineDepth { return true }
         if writer.buffer.readableBytes > services.configuration.outboundBytes { return true }
         return context.map { !$0.channel.isWritable } ?? false
     }
@@ -85,7 +85,7 @@ extension RESPConnectionHandler {
     /// Of a command that will not be carried out.
     private func dropPartialInput() {
         partialInput = []
-        parser = RESPCommandParser(limits: services.configuration.limits)
+        parser = RESPCommandParser(limits: parser.limits)
     }
 
     private func checkTimeouts() {
@@ -101,7 +101,7 @@ extension RESPConnectionHandler {
             return close(afterError: "ERR Protocol error: the command did not arrive whole in time")
         }
         let isWatching = !watches.isEmpty || !subscriptions.isEmpty || tracking != nil || isListening
-        let isIdle = queue.isEmpty && !isWatching
+        let isIdle = queue.isEmpty && !isHolding && !isWatching
         if let idle = configuration.idleTimeout, isIdle, now - lastActivity >= idle {
             cutOff("idle for \(idle.nanoseconds / 1_000_000) ms")
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 import CacheCore
 import NIOCore
 import RESP
@@ -7,6 +8,9 @@ import Synchronization
 extension RESPConnectionHandler {
     /// Answers a command that needs no other node. A future when the answer comes later.
     func runLocal(_ id: CommandID, _ command: RESPCommand) -> EventLoopFuture<String>? {
+        guard caller.login.kind != .nobody || Self.allowedBeforeLogin.contains(id) || isAllowed(table[id].name) else {
+            return nil
+        }
         switch id {
         case .ping:
             if command.count > 2 {
@@ -50,22 +54,6 @@ extension RESPConnectionHandler {
         return nil
     }
 
-    /// No password is set, so Redis' one user may come with any. A password alone is taken for a mistake, as there.
-    private func authenticate(_ command: RESPCommand) {
-        switch command.count {
-        case 2: writeError(Self.noPassword)
-        case 3 where command.text(1) == Self.user: writer.simple("OK")
-        case 3: writeError(Self.wrongUser)
-        default: writeError(CacheMistake.syntax.line)
-        }
-    }
-
-    private static let user = "default"
-    private static let wrongUser = "WRONGPASS invalid username-password pair or user is disabled."
-    private static let noPassword =
-        "ERR AUTH <password> called without any password configured for the default user. "
-        + "Are you sure your configuration is correct?"
-
     func arityError(_ id: CommandID) { writeError(table[id].arityError) }
 
     func unknownSubcommand(_ command: RESPCommand, _ known: [String]) {
@@ -88,10 +76,8 @@ extension RESPConnectionHandler {
     }
 
     private func reset() {
-        unwatchAll()
-        endSubscriptions()
-        endTracking()
-        endListening()
+        endPushes()
+        becomeStranger()
         isSilent = false
         writer.version = .two
         entry?.description.withLock {
@@ -121,7 +107,6 @@ extension RESPConnectionHandler {
         while index < command.count {
             let option = command.text(index).uppercased()
             if option == "AUTH", index + 2 < command.count {
-                guard command.text(index + 1) == Self.user else { return writeError(Self.wrongUser) }
                 index += 3
                 continue
             }
@@ -133,6 +118,10 @@ extension RESPConnectionHandler {
             name = text
             index += 2
         }
+        if let credentials = credentials(.hello, command) {
+            do { try logIn(credentials) } catch { return writeError(error.line) }
+        }
+        guard caller.login.kind != .nobody || isAllowed("HELLO") else { return }
         writer.version = version
         entry?.description.withLock {
             $0.protocolVersion = version.rawValue
@@ -181,11 +170,14 @@ extension RESPConnectionHandler {
             writeError("ERR This instance has cluster support disabled; any node serves any request")
             return nil
         }
+        guard isAllowed("CLUSTER INFO", [.node(.read)]) else { return nil }
         return status { status in ServerInfo.clusterInfo(status) }
     }
 
     private func info(_ command: RESPCommand) -> EventLoopFuture<String>? {
-        let sections = (1..<command.count).map { command.text($0).lowercased() }
+        // Client libraries ask before anything else, so who may not read the node's figures gets no error.
+        let mayRead = caller.login.may(.node(.read))
+        let sections = mayRead ? (1..<command.count).map { command.text($0).lowercased() } : ["server"]
         let facts = ServerInfo.Facts(
             services: services,
             protocolPort: context?.channel.localAddress?.port ?? services.configuration.port,
@@ -214,20 +206,20 @@ extension RESPConnectionHandler {
     private func countKeys(_ status: NodeStatus, _ completion: @escaping (UInt64?) -> Void) {
         let known = status.shards.compactMap { $0.keys?.count }
         guard let cache, known.count == status.shards.count else { return completion(nil) }
-        guard known.count < port.shardCount else { return completion(known.reduce(0, +)) }
+        guard known.count < caller.shardCount else { return completion(known.reduce(0, +)) }
         var isDone = false
         func finish(_ count: UInt64?) {
             if !isDone { completion(count) }
             isDone = true
         }
         context?.eventLoop.assumeIsolated().scheduleTask(in: Self.longestCount) { finish(nil) }
-        cache.count { finish(try? $0.get()) }
+        cache.perform(.count, as: "INFO") { if case .count(let count) = $0 { finish(count) } else { finish(nil) } }
     }
 
     private func status<Value: Sendable>(_ body: @escaping @Sendable (NodeStatus) -> Value) -> EventLoopFuture<Value>? {
         guard let context else { return nil }
-        let administration = services.administration
-        return context.eventLoop.makeFutureWithTask { body(await administration.status()) }
+        let node = services.node(as: caller.clearance)
+        return context.eventLoop.makeFutureWithTask { body(await node.status()) }
     }
 }
 

@@ -54,7 +54,7 @@ extension RESPConnectionHandler {
 
     private func write(_ reply: Reply) {
         switch reply {
-        case .response(let response, let form): write(.lock(response), as: form)
+        case .result(let result, let form): write(result, as: form)
         case .queue(let result, let shape): write(result, shape)
         case .cache(let result, let shape): write(result, shape)
         case .error(let line), .fatal(let line): writeError(line)
@@ -113,6 +113,12 @@ extension RESPConnectionHandler {
             queue[index].state = .inFlight(nil)
             start(call, order)
             return true
+        case .token(let request, let form):
+            guard started == 0 else { return false }
+            queue[index].state = .inFlight(nil)
+            (started, unanswered, order) = (1, 1, nil)
+            caller.perform(request, as: startedName) { [headNumber] in self.answer(headNumber, .result($0, form)) }
+            return true
         case .local(let command):
             guard started == 0 else { return false }
             headNumber += 1
@@ -140,6 +146,9 @@ extension RESPConnectionHandler {
         }
     }
 
+    /// This is the name of the command that has just been started.
+    var startedName: String { table[queue[offset: started - 1].id].name }
+
     func mayStart(_ next: Ordering) -> Bool {
         // Answers that the client does not read must not bring more.
         guard writer.buffer.readableBytes <= services.configuration.outboundBytes,
@@ -160,16 +169,14 @@ extension RESPConnectionHandler {
         started += 1
         unanswered += 1
         self.order = order
-        let handle = port.submit(request, timeout: services.configuration.requestTimeout) { response in
-            self.answer(number, .response(response, shape))
-        }
+        let call = caller.submit(request, as: startedName) { self.answer(number, .result($0, shape)) }
         // It may have been answered before `submit` returned.
         guard number >= headNumber, number - headNumber < UInt64(queue.count) else { return }
         let position = queue.index(queue.startIndex, offsetBy: Int(number - headNumber))
         if order.mayWait, case .inFlight = queue[position].state {
-            queue[position].state = .inFlight(.wait(handle))
+            queue[position].state = .inFlight(.wait(call))
             entry?.description.withLock { $0.isBlocked = true }
-            if mustNotWait { port.cancel(handle) }
+            if mustNotWait { caller.cancel(call) }
         }
     }
 
@@ -178,7 +185,7 @@ extension RESPConnectionHandler {
         started += 1
         unanswered += 1
         self.order = order
-        let call = queues.perform(operation, timeout: services.configuration.requestTimeout) { result in
+        let call = caller.perform(operation, as: startedName) { result in
             self.answer(number, .queue(result, shape))
         }
         guard call.isTentative || call.isCancellable, number >= headNumber, number - headNumber < UInt64(queue.count)
@@ -192,7 +199,7 @@ extension RESPConnectionHandler {
         promisedBytes += order.bytes
         guard order.mayWait else { return }
         entry?.description.withLock { $0.isBlocked = true }
-        if mustNotWait { queues.cancel(call) }
+        if mustNotWait { caller.cancel(call) }
     }
 
     // MARK: Answers
@@ -234,8 +241,8 @@ extension RESPConnectionHandler {
         let isTimeout = unblockAsTimeout
         unblockAsTimeout = false
         switch reply {
-        case .response(.lock(.refused(.cancelled)), let shape) where isTimeout:
-            return .response(.lock(.notAcquired(holders: [])), shape)
+        case .result(.lock(.lock(.refused(.cancelled))), let shape) where isTimeout:
+            return .result(.lock(.lock(.notAcquired(holders: []))), shape)
         case .queue(.failed(let response), let shape) where isTimeout && response.queueRefusal == .cancelled:
             return .queue(.received([]), shape)
         default: return reply
@@ -254,8 +261,8 @@ extension RESPConnectionHandler {
         unblockAsTimeout = asTimeout && !waiting.isEmpty
         for cancellable in waiting {
             switch cancellable {
-            case .wait(let handle): port.cancel(handle)
-            case .receive(let call, _): queues.cancel(call)
+            case .wait(let call): caller.cancel(call)
+            case .receive(let call, _): caller.cancel(call)
             }
         }
     }
@@ -282,6 +289,10 @@ extension RESPConnectionHandler {
         // calls here again. A large storage is let go, another is used again once the socket took it all.
         let output = writer.buffer
         writer.buffer = ByteBuffer()
+        if meter != nil {
+            meter?.bytes += output.readableBytes
+            charge()
+        }
         context.writeAndFlush(wrapOutboundOut(output), promise: nil)
         if writer.buffer.capacity == 0, output.capacity <= 64 << 10 {
             writer.buffer = output

@@ -78,7 +78,7 @@ extension RESPConnectionHandler {
         subscription.hasEnded = true
         subscription.retry?.cancel()
         subscription.retry = nil
-        if let call = subscription.call { queues.cancel(call) }
+        if let call = subscription.call { caller.cancel(call) }
         subscription.call = nil
         let now = loopTime
         for (receipt, message) in unsettled where message.subscription === subscription && message.deadline <= now {
@@ -107,12 +107,11 @@ extension RESPConnectionHandler {
         while !left.isEmpty {
             let part = Array(left.prefix(QueueLimits.receipts))
             left = left.dropFirst(part.count)
-            let settle = Settle(queue: queue, receipts: part, settlement: .giveBack(delayMilliseconds: 0))
-            queues.perform(.settle(settle), timeout: services.configuration.requestTimeout) { _ in }
+            caller.giveBack(part, of: queue)
         }
     }
 
-    private var loopTime: NIODeadline { port.eventLoop.now }
+    private var loopTime: NIODeadline { caller.now }
 
     // MARK: Pushing
 
@@ -123,12 +122,15 @@ extension RESPConnectionHandler {
         }
         let free = Int(subscription.terms.count) - subscription.unsettled
         guard free > 0 else { return awaitLease(subscription) }
+        let debt = charge()
+        guard debt == .zero else { return pumpLater(subscription, after: min(debt, Self.longestHold)) }
+        meter?.spend(operations: 1, bytes: 0)
         var receive = subscription.terms
         receive.count = UInt64(min(free, Self.batchCount))
         receive.maxBytes = Self.batchBytes
         receive.waitMilliseconds = Self.pollMilliseconds
         subscription.isReceiving = true
-        let call = queues.perform(.receive(receive), timeout: services.configuration.requestTimeout) { result in
+        let call = caller.perform(.receive(receive), as: "QUEUE.SUBSCRIBE") { result in
             subscription.isReceiving = false
             subscription.call = nil
             self.received(result, subscription)
@@ -157,6 +159,7 @@ extension RESPConnectionHandler {
         case .failed(let response):
             guard !subscription.hasEnded else { return }
             failed(response, subscription)
+        case .denied(let problem): if !subscription.hasEnded { end(subscription, reason: problem.line) }
         default: break
         }
     }
@@ -177,14 +180,16 @@ extension RESPConnectionHandler {
     private func failed(_ response: Response, _ subscription: Subscription) {
         switch response.queueRefusal {
         case nil, .noCredit, .lanes, .limit, .cancelled: pumpLater(subscription, after: Self.retryDelay)
-        case .some:
-            end(subscription)
-            subscriptions.removeAll { $0 === subscription }
-            noteSubscriptions()
-            let reason = Problem(response)?.line ?? "ERR"
-            DeliveryEncoder.pushEnd(of: subscription.terms.queue, reason: reason, into: &writer)
-            schedulePushFlush()
+        case .some: end(subscription, reason: Problem(response)?.line ?? "ERR")
         }
+    }
+
+    private func end(_ subscription: Subscription, reason: String) {
+        end(subscription)
+        subscriptions.removeAll { $0 === subscription }
+        noteSubscriptions()
+        DeliveryEncoder.pushEnd(of: subscription.terms.queue, reason: reason, into: &writer)
+        schedulePushFlush()
     }
 
     private func pumpLater(_ subscription: Subscription, after delay: TimeAmount) {

@@ -17,7 +17,7 @@ extension RESPConnectionHandler: CacheTracker {
         guard let cache, let terms = tracking?.terms else { return }
         let isCounted = tracking?.tracksReads(of: slot) == true
         guard isCounted || terms.isBroadcast else { return }
-        for key in keys {
+        for key in keys where cache.mayRead(key) {
             tracking?.noteRead(key, slot: slot, written: headNumber)
             guard isCounted else { continue }
             // What cannot be tracked must not be kept: the client is told so behind the reply.
@@ -96,8 +96,8 @@ extension RESPConnectionHandler: CacheTracker {
                 guard reserve(key) else { return announce(key) }
                 cache.track(key, self)
             }
-            cache.read(key, CacheReadOptions(timeout: services.configuration.requestTimeout)) { result in
-                if case .found(let read) = result, read.version == version, read.state != .invalid { return }
+            cache.perform(.read(key), as: "CLIENT TRACKING") { result in
+                if case .read(let read) = result, read.version == version, read.state != .invalid { return }
                 self.tracking?.forgetOwnWrite(key)
                 self.announce(key)
             }
@@ -134,7 +134,8 @@ extension RESPConnectionHandler: CacheTracker {
             return
         }
         if let target = services.registry.entry(redirect) {
-            target.channel.pipeline.fireUserInboundEventTriggered(ConnectionEvent.invalidated(key))
+            let event = ConnectionEvent.invalidated(key, principal: caller.login.name)
+            target.channel.pipeline.fireUserInboundEventTriggered(event)
             return
         }
         self.tracking?.isRedirectBroken = true
@@ -190,7 +191,7 @@ extension RESPConnectionHandler: CacheTracker {
             guard known.count + new.count <= RequestLimits.watches else {
                 return writeError("LIMIT a connection may track \(RequestLimits.watches) prefixes")
             }
-            for prefix in new { cache.trackPrefix(prefix, self) }
+            do { try cache.track(prefixes: new, self) } catch { return writeError(error.line) }
             known += new
             terms.prefixes = known.sorted { $0.lexicographicallyPrecedes($1) }
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 import LockCore
 import NIOCore
 import Primitives
@@ -24,12 +25,13 @@ extension RESPConnectionHandler {
             return writeError("ERR LOCK.WATCH pushes messages, which needs RESP3; say HELLO 3 first")
         }
         let (namespace, names) = try watchArguments(command, needsName: true)
+        try caller.clearance.require(names.map { .lock(.read, namespace, $0) }, for: "LOCK.WATCH")
         let new = names.filter { name in !watches.contains { $0.namespace == namespace && $0.name == name } }
         guard watches.count + new.count <= RequestLimits.watches else {
             return writeError("LIMIT a connection may watch \(RequestLimits.watches) names; unwatch some first")
         }
         for name in new where !watches.contains(where: { $0.namespace == namespace && $0.name == name }) {
-            let handle = port.watch(namespace: namespace, names: [name]) { event in self.push(event) }
+            let handle = caller.watch(namespace: namespace, names: [name]) { event in self.push(event) }
             watches.append(Watch(namespace: namespace, name: name, handle: handle))
         }
         writer.integer(watches.count)
@@ -42,14 +44,14 @@ extension RESPConnectionHandler {
             guard all || (watch.namespace == namespace && (names.isEmpty || names.contains(watch.name))) else {
                 return false
             }
-            port.unwatch(watch.handle)
+            caller.unwatch(watch.handle)
             return true
         }
         writer.integer(watches.count)
     }
 
     func unwatchAll() {
-        for watch in watches { port.unwatch(watch.handle) }
+        for watch in watches { caller.unwatch(watch.handle) }
         watches = []
     }
 

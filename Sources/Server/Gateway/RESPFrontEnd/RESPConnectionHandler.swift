@@ -14,7 +14,7 @@ import Replica
 ///
 /// It stays on the channel's event loop. It is split into `+Input`, `+Pipeline` (slots), `+Limits` (timeouts and
 /// back-pressure), `+Local` (commands the connection answers itself), `+Cache` (keys and values), `+Transactions`,
-/// `+Closing`, `+Watch`, `+Subscriptions` and `+Tracking` (pushes).
+/// `+Login`, `+Screening` (rates), `+Closing`, `+Watch`, `+Subscriptions` and `+Tracking` (pushes).
 package final class RESPConnectionHandler: ChannelDuplexHandler {
     package typealias InboundIn = ByteBuffer
     package typealias OutboundIn = ByteBuffer
@@ -22,7 +22,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
 
     /// This is what fills a slot's turn.
     enum Reply {
-        case response(Response, RESPOperation)
+        case result(ServiceResult, RESPOperation)
         indirect case queue(QueueResult, QueueShape)
         indirect case cache(CacheResult, CacheShape)
         case error(String)
@@ -45,6 +45,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         indirect case request(Request, Ordering, RESPOperation)
         indirect case operation(QueueOperation, Ordering, QueueShape)
         indirect case cache(ParsedCacheCommand, Ordering)
+        indirect case token(TokenRequest, RESPOperation)
         case local(RESPCommand)
         /// The answer comes later. The value is what must be cancelled if the client goes.
         case inFlight(Cancellable?)
@@ -54,7 +55,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     /// This is a request in flight whose answer somebody must be there to take. A change that is under way is not
     /// cancelled.
     enum Cancellable {
-        case wait(RequestHandle)
+        case wait(LockCall)
         /// This is a receive; it may answer this many bytes.
         case receive(QueueCall, mayWait: Bool)
     }
@@ -68,11 +69,14 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     }
 
     let services: RESPServices
-    let port: any RequestPort
-    let queues: QueueService
-    let cache: (any CachePort)?
-    /// This is nil when `cache` is.
-    let cacheService: CacheService?
+    let caller: Caller
+    let cache: CacheCaller?
+    var seat = Seat()
+    /// This is nil if no rate applies.
+    var meter: Meter?
+    var isScreened = false
+    /// A command waits for its rate or for news of its token, and no other is taken meanwhile.
+    var isHolding = false
     let table = CommandTable.shared
     var context: ChannelHandlerContext?
     /// This is nil before the channel is active and when the connection was refused.
@@ -137,15 +141,12 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     /// This timer cuts off a client that does not close its side.
     var ending: Scheduled<Void>?
 
-    /// Without `cache` every command of the cache is refused: the node does not serve it.
-    package init(services: RESPServices, port: any RequestPort, cache: (any CachePort)? = nil) {
+    init(_ services: RESPServices, _ caller: Caller) {
         self.services = services
-        self.port = port
-        self.cache = cache
-        cacheService = cache.map { CacheService($0, timeout: services.configuration.requestTimeout) }
+        self.caller = caller
+        cache = caller.cache
         isPlainRead = cache != nil
         isPlainWrite = cache != nil
-        queues = services.queues.service(port)
         parser = RESPCommandParser(limits: services.configuration.limits)
     }
 
@@ -182,6 +183,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     package func channelReadComplete(context: ChannelHandlerContext) {
         isReading = false
         notePartialFrame()
+        if meter != nil, writer.buffer.readableBytes == 0 { charge() }
         flush()
         context.fireChannelReadComplete()
     }
@@ -206,7 +208,9 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         case ConnectionEvent.unblock(let withError):
             cancelWaiting(asTimeout: !withError)
         case ConnectionEvent.drain: close(afterError: nil)
-        case ConnectionEvent.invalidated(let key): receive(invalidated: key)
+        case ConnectionEvent.invalidated(let key, let principal):
+            if principal == caller.login.name, caller.login.kind != .nobody { receive(invalidated: key) }
+        case ConnectionEvent.loginEnded: if caller.login.ended.isFired { dismiss(Problem.loginEnded.line) }
         case ChannelEvent.inputClosed: endInput()
         default: context.fireUserInboundEventTriggered(event)
         }
@@ -231,6 +235,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         self.entry = entry
         services.observer.connectionOpened(.resp)
         startTimer(context)
+        caller.clearance = Clearance(services.gatekeeper, from: context.channel.remoteAddress)
+        becomeStranger()
     }
 
     /// Says why there is no place. What the client has sent meanwhile is read and dropped for a moment, as long as not
@@ -258,6 +264,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         ending?.cancel()
         ending = nil
         partialInput = []
+        leaveSeat()
+        charge()
         guard let entry else { return }
         self.entry = nil
         services.registry.remove(entry)
@@ -270,17 +278,14 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         unanswered = 0
         for slot in slots {
             switch slot.state {
-            case .inFlight(.wait(let handle)): port.cancel(handle)
-            case .inFlight(.receive(let call, _)): queues.cancel(call)
+            case .inFlight(.wait(let call)): caller.cancel(call)
+            case .inFlight(.receive(let call, _)): caller.cancel(call)
             // Delivered, and never sent.
             case .answered(.queue(.received(let messages), .receive(_, let queue))):
                 giveBack(messages.map(\.delivery.receipt), of: queue)
             default: break
             }
         }
-        endSubscriptions()
-        endTracking()
-        for watch in watches { port.unwatch(watch.handle) }
-        watches = []
+        endPushes()
     }
 }

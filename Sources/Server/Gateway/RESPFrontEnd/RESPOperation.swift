@@ -14,6 +14,7 @@ final class RESPOperation: Sendable {
         var key: CommandKey?
         var id: Int
         var valueCount: Int
+        var mayRepeat: Bool
     }
 
     let operation: APIOperation
@@ -39,7 +40,13 @@ final class RESPOperation: Sendable {
         optionFields = rest.filter { $0.form != .list }.flatMap { $0.parts ?? [$0] }
         hasAlternatives = optionFields.contains { $0.replaces != nil }
         options = optionFields.map {
-            Option(key: CommandKey($0.word), id: $0.id, valueCount: $0.form == .pairs ? 2 : $0.form == .option ? 1 : 0)
+            let count = $0.form == .pairs ? 2 : $0.form == .option || $0.form == .repeated ? 1 : 0
+            return Option(
+                key: CommandKey($0.word),
+                id: $0.id,
+                valueCount: count,
+                mayRepeat: count == 2 || $0.form == .repeated
+            )
         }
     }
 
@@ -51,7 +58,7 @@ final class RESPOperation: Sendable {
             }
             let text = ([field] + fields.filter { $0.replaces == field.id }).map(\.syntax).joined(separator: "|")
             guard case .array(_, let count) = field.schema else { return [field.isRequired ? text : "[\(text)]"] }
-            return (count.lowerBound > 0 ? [text] : []) + ["[\(text) …]"]
+            return (count.lowerBound > 0 && field.isRequired ? [text] : []) + ["[\(text) …]"]
         }
         return words.joined(separator: " ")
     }
@@ -93,21 +100,21 @@ final class RESPOperation: Sendable {
         from next: inout Int,
         into given: inout Arguments
     ) throws(BadRequest) {
-        var pairs: [Int: [Argument]]?
+        var lists: [Int: [Argument]]?
         while next < words.count, let index = option(words[next]) {
             let option = options[index]
             guard !given.has(option.id) else { throw .repeated(optionFields[index]) }
             guard next + option.valueCount < words.count else { throw .missingValue(optionFields[index]) }
             switch option.valueCount {
             case 0: given.add(.json(.bool(optionFields[index].form == .flag(true))), for: option.id)
-            case 1: given.add(.bytes(command.argument(next + 1)), for: option.id)
+            case 1 where !option.mayRepeat: given.add(.bytes(command.argument(next + 1)), for: option.id)
             default:
-                if pairs == nil { pairs = [:] }
-                pairs?[option.id, default: []] += command[next + 1..<next + 3]
+                if lists == nil { lists = [:] }
+                lists?[option.id, default: []] += command[next + 1..<next + 1 + option.valueCount]
             }
             next += 1 + option.valueCount
         }
-        if let pairs { for (id, words) in pairs { given.add(.list(words), for: id) } }
+        if let lists { for (id, words) in lists { given.add(.list(words), for: id) } }
     }
 
     /// Throws, and writes nothing, when the answer is an error.

@@ -22,6 +22,7 @@ package final class RESPServer: Sendable {
         administration: any NodeAdministration,
         observer: any GatewayObserver,
         logger: Logger,
+        gatekeeper: Gatekeeper = Gatekeeper(),
         cache: @escaping @Sendable (any EventLoop) -> (any CachePort)? = { _ in nil },
         port: @escaping @Sendable (any EventLoop) -> any RequestPort
     ) {
@@ -30,7 +31,8 @@ package final class RESPServer: Sendable {
             identity: identity,
             administration: administration,
             observer: observer,
-            logger: logger
+            logger: logger,
+            gatekeeper: gatekeeper
         )
         self.group = group
         self.port = port

@@ -7,12 +7,15 @@ package import NIOCore
 package struct RESPServices: Sendable {
     let configuration: RESPServerConfiguration
     let identity: ServerIdentity
-    let administration: any NodeAdministration
+    private let administration: any NodeAdministration
+    let gatekeeper: Gatekeeper
+    /// Connections that have not logged in share these.
+    let strangerSeats: Allowance
     let observer: any GatewayObserver
     let registry: ClientRegistry
     /// Places for connections that are being refused.
     let refusals = Allowance(limit: RESPServerConfiguration.surplus / 2)
-    let queues = QueueServices()
+    fileprivate let queues = QueueServices()
     let tracking: TrackingBudget
     /// What connections may have received of unfinished commands, in `partialUnit`s.
     let partialInput: Allowance
@@ -27,12 +30,15 @@ package struct RESPServices: Sendable {
         administration: any NodeAdministration,
         observer: any GatewayObserver,
         logger: Logger,
+        gatekeeper: Gatekeeper = Gatekeeper(),
         wallClock: @escaping @Sendable () -> Int64 = { WallClock.milliseconds },
         startedAt: NIODeadline = .now()
     ) {
         self.configuration = configuration
         self.identity = identity
         self.administration = administration
+        self.gatekeeper = gatekeeper
+        strangerSeats = Allowance(limit: configuration.maximumClients / 2)
         self.observer = observer
         registry = ClientRegistry(maximumClients: configuration.maximumClients)
         partialInput = Allowance(limit: configuration.partialBytes / RESPServerConfiguration.partialUnit)
@@ -40,6 +46,16 @@ package struct RESPServices: Sendable {
         self.wallClock = wallClock
         self.startedAt = startedAt
         self.logger = logger
+    }
+
+    func node(as clearance: Clearance) -> NodeCaller { NodeCaller(clearance, administration) }
+}
+
+extension RESPConnectionHandler {
+    /// Without `cache` every command of the cache is refused: the node does not serve it.
+    package convenience init(services: RESPServices, port: any RequestPort, cache: (any CachePort)? = nil) {
+        let (clearance, timeout) = (Clearance(services.gatekeeper), services.configuration.requestTimeout)
+        self.init(services, Caller(clearance, port: port, cache: cache, queues: services.queues, timeout: timeout))
     }
 }
 
@@ -50,5 +66,7 @@ enum ConnectionEvent: Sendable {
     /// The server is stopping: finish what is in flight, wait for nothing, then close.
     case drain
     /// Keys that another connection tracks and this one is told about (`CLIENT TRACKING … REDIRECT`); nil: all keys.
-    case invalidated(CacheKey?)
+    case invalidated(CacheKey?, principal: String)
+    /// The login that the connection had when this was sent has ended.
+    case loginEnded
 }

@@ -25,6 +25,7 @@ struct Node: Sendable {
     let context: NodeContext
     let store: NodeStore
     let administrator: NodeAdministrator
+    let gatekeeper: Gatekeeper
     let resp: RESPServer
     let http: HTTPGateway
     /// The transport refers to it weakly.
@@ -62,13 +63,15 @@ struct Node: Sendable {
         let addresses = MemberAddresses()
         let relay = try await connect(settings, store.directory, descriptors, context, addresses)
         let administrator = NodeAdministrator(context, store.directory, addresses)
+        let gatekeeper = Gatekeeper(settings, context)
         return Node(
             settings: settings,
             context: context,
             store: store,
             administrator: administrator,
-            resp: makeRESP(settings, descriptors, group, context, administrator),
-            http: makeHTTP(settings, descriptors, context, administrator),
+            gatekeeper: gatekeeper,
+            resp: makeRESP(settings, descriptors, group, context, administrator, gatekeeper),
+            http: makeHTTP(settings, descriptors, context, administrator, gatekeeper),
             relay: relay,
             redis: redis,
             logger: logger
@@ -295,7 +298,8 @@ struct Node: Sendable {
         _ descriptors: DescriptorPlan,
         _ group: any EventLoopGroup,
         _ context: NodeContext,
-        _ administrator: NodeAdministrator
+        _ administrator: NodeAdministrator,
+        _ gatekeeper: Gatekeeper
     ) -> RESPServer {
         var configuration = RESPServerConfiguration(host: settings.host, port: settings.clientPort)
         configuration.pipelineDepth = settings.pipelineDepth
@@ -312,6 +316,7 @@ struct Node: Sendable {
             administration: administrator,
             observer: GatewayMetricsObserver(metrics: context.metrics.gateway),
             logger: context.log,
+            gatekeeper: gatekeeper,
             cache: { context.cachePort(on: $0) }
         ) { context.port(on: $0) }
     }
@@ -320,7 +325,8 @@ struct Node: Sendable {
         _ settings: Settings,
         _ descriptors: DescriptorPlan,
         _ context: NodeContext,
-        _ administrator: NodeAdministrator
+        _ administrator: NodeAdministrator,
+        _ gatekeeper: Gatekeeper
     ) -> HTTPGateway {
         HTTPGateway(
             configuration: HTTPConfiguration(settings, descriptors),
@@ -331,7 +337,8 @@ struct Node: Sendable {
                 cache: { context.cachePort(on: $0) }
             ) { context.port(on: $0) },
             administration: administrator,
-            observer: GatewayMetricsObserver(metrics: context.metrics.gateway)
+            observer: GatewayMetricsObserver(metrics: context.metrics.gateway),
+            gatekeeper: gatekeeper
         ) { [registry = MetricsRegistry(context.metrics)] in registry.prometheusText() }
     }
 
@@ -344,6 +351,7 @@ struct Node: Sendable {
                 context.transport.start(bindHost: settings.host, port: settings.peerPort)
             }.get()
         }
+        try await context.loops[0].loop.submit { gatekeeper.follow(context.loops[0]) }.get()
         try await NodeStartError.naming("client-port", settings.host, settings.clientPort) {
             try await resp.start()
         }

@@ -13,6 +13,7 @@ struct SettingsContradictions {
     init(_ settings: Settings, flags: [String]) {
         self.settings = settings
         checkTiming()
+        checkTokens()
         checkPorts()
         checkPeers()
         checkExposure(flags: flags)
@@ -39,6 +40,15 @@ struct SettingsContradictions {
                 "\(longest) is not above election-min-ms (\(shortest)), so nodes would stand for election together",
                 "use --election-max-ms \(shortest * 2)"
             )
+        }
+    }
+
+    private mutating func checkTokens() {
+        let remedy = "write the output of `openssl rand -hex 32` to a file, and name it in SYNCLINE_ADMIN_TOKEN_FILE"
+        if let tokens = settings.adminToken {
+            if let flaw = Gatekeeper.flaw(ofAdminTokens: tokens.value) { add("admin-token", flaw, remedy) }
+        } else if settings.auth != .off {
+            add("auth", "there is no admin-token, so nobody could make tokens", remedy)
         }
     }
 

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+import Logging
+import NIOCore
+import Synchronization
+
+/// The trail logs administrative acts, failed logins and refusals. Any thread may write to it.
+final class AuditTrail: Sendable {
+    private struct Source: Hashable {
+        /// This is nil for failed logins.
+        var principal: String?
+        /// This is nil for all addresses beyond `maxSources`.
+        var network: UInt64?
+    }
+
+    /// A source gets one line a second, which shows its last refusal and counts all of them.
+    private struct Run {
+        var loggedAt: NIODeadline
+        var count = 0
+        var fields: Logger.Metadata = [:]
+    }
+
+    static let maxSources = 64
+
+    private let logger: Logger?
+    private let runs = Mutex<[Source: Run]>([:])
+
+    init(_ logger: Logger?) { self.logger = logger }
+
+    func acted(_ who: Clearance, _ operation: String, name: String, _ problem: Problem?, _ more: Logger.Metadata = [:])
+    {
+        let fields = Self.fields(who, operation, name, problem?.code ?? "done").merging(more) { own, _ in own }
+        logger?.notice("an administrative operation was answered", metadata: fields)
+    }
+
+    func refused(_ who: Clearance, _ operation: String, name: String, _ problem: Problem, at now: NIODeadline) {
+        let source = Source(principal: who.login.name, network: who.address.network)
+        note(source, Self.fields(who, operation, name, problem.code), now)
+    }
+
+    /// The name that was given is left out, because people mix it up with the token.
+    func failedLogin(from address: ClientAddress, at now: NIODeadline) {
+        note(Source(network: address.network), ["client": "\(address.text)", "outcome": "unauthenticated"], now)
+    }
+
+    private func note(_ source: Source, _ fields: Logger.Metadata, _ now: NIODeadline) {
+        let isFirst = runs.withLock { runs in
+            let source =
+                runs[source] != nil || runs.count < Self.maxSources ? source : Source(principal: source.principal)
+            let known = runs[source]
+            runs[source] =
+                known.map { Run(loggedAt: $0.loggedAt, count: $0.count + 1, fields: fields) } ?? Run(loggedAt: now)
+            return known == nil
+        }
+        if isFirst { log(source, fields, count: 1) }
+    }
+
+    func flush(at now: NIODeadline) {
+        let due = runs.withLock { runs in
+            let due = runs.filter { now - $0.value.loggedAt >= .seconds(1) }
+            for (source, run) in due { runs[source] = run.count > 0 ? Run(loggedAt: now) : nil }
+            return due
+        }
+        for (source, run) in due where run.count > 0 { log(source, run.fields, count: run.count) }
+    }
+
+    private func log(_ source: Source, _ fields: Logger.Metadata, count: Int) {
+        var fields = fields
+        fields["count"] = "\(count)"
+        logger?.warning(source.principal == nil ? "a login failed" : "an operation was refused", metadata: fields)
+    }
+
+    private static func fields(_ who: Clearance, _ operation: String, _ name: String, _ outcome: String)
+        -> Logger.Metadata
+    {
+        [
+            "principal": "\(who.login.name)", "client": "\(who.address.text)", "operation": "\(operation)",
+            "name": "\(name)", "outcome": "\(outcome)",
+        ]
+    }
+}

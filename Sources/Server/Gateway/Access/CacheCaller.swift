@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+import AccessCore
+import CacheCore
+import Primitives
+
+/// This is the part of a `Caller` that leads to the cache.
+final class CacheCaller {
+    private let port: any CachePort
+    private let service: CacheService
+    private let isChecked: Bool
+    var clearance: Clearance
+
+    init(_ clearance: Clearance, port: any CachePort, timeout: Interval) {
+        (self.clearance, self.port) = (clearance, port)
+        service = CacheService(port, timeout: timeout)
+        isChecked = clearance.login.kind != .unchecked
+    }
+
+    func perform(
+        _ request: CacheRequest,
+        as name: @autoclosure () -> String,
+        completion: @escaping (CacheResult) -> Void
+    ) {
+        guard isChecked else { return service.perform(request, completion: completion) }
+        let (clearance, name, demands) = (clearance, name(), request.demands)
+        do { try clearance.require(demands, for: name) } catch { return completion(.failed(error)) }
+        service.perform(request, showing: { clearance.login.may(.cache(.read, $0)) }) { result in
+            clearance.record(name, demands, ServiceResult.cache(result).problem)
+            completion(result)
+        }
+    }
+
+    /// This is nil unless the caller may read the node's figures.
+    var statistics: CacheStatistics? { clearance.login.may(.node(.read)) ? port.statistics : nil }
+
+    // MARK: Hits
+
+    /// These answer from the node's own lines. What the caller may not do is no hit, so it goes on to `perform`, which
+    /// refuses it.
+    struct Hits {
+        fileprivate let port: any CachePort
+        /// This is nil for a caller that may do everything.
+        fileprivate let login: Login?
+        fileprivate let now: Instant
+
+        @inline(__always)
+        func get(_ key: UnsafeRawBufferPointer, _ body: (CacheHit) -> Void) -> Bool {
+            login?.may(.read, key: key) != false && port.withHit(key, at: now, body)
+        }
+
+        @inline(__always)
+        func set(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, _ mode: CacheDurability?) -> Bool {
+            login?.may(.write, key: key) != false && port.setHit(key, value, mode)
+        }
+    }
+
+    /// They serve the commands that have arrived together, and they are nil once the login has ended.
+    var hits: Hits? {
+        if isChecked, clearance.login.ended.isFired { return nil }
+        return Hits(port: port, login: clearance.login.mayDoAll ? nil : clearance.login, now: port.hitTime())
+    }
+
+    func count(hits: Int) { if clearance.login.kind == .anonymous { clearance.gatekeeper.count(.anonymous, hits) } }
+
+    func held(_ key: CacheKey) -> CacheRead? {
+        guard mayRead(key), let read = port.held(key) else { return nil }
+        count(hits: 1)
+        return read
+    }
+
+    func mayRead(_ key: CacheKey) -> Bool {
+        !isChecked || clearance.login.may(.cache(.read, key)) && !clearance.login.ended.isFired
+    }
+
+    // MARK: Tracking
+
+    func track(_ key: CacheKey, _ tracker: any CacheTracker) { if mayRead(key) { port.track(key, tracker) } }
+
+    func track(prefixes: [[UInt8]], _ tracker: any CacheTracker) throws(Problem) {
+        try clearance.require(prefixes.map { Demand(.read, .cache, $0, .every) }, for: "CLIENT TRACKING")
+        for prefix in prefixes { port.trackPrefix(prefix, tracker) }
+    }
+
+    func untrack(_ tracker: any CacheTracker) { port.untrack(tracker) }
+}

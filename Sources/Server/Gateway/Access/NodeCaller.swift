@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+import AccessCore
+import Primitives
+import Secrets
+
+/// A front end asks the node itself through this, from any thread.
+struct NodeCaller: Sendable {
+    private let administration: any NodeAdministration
+    private let clearance: Clearance
+
+    init(_ clearance: Clearance, _ administration: any NodeAdministration) {
+        (self.clearance, self.administration) = (clearance, administration)
+    }
+
+    var mayRead: Bool { clearance.login.may(.node(.read)) }
+
+    /// A caller that may not read the node's figures learns only whether the node is ready.
+    func status() async -> NodeStatus {
+        var status = await administration.status()
+        (status.auth, status.accessVersion) = (clearance.gatekeeper.mode.rawValue, clearance.gatekeeper.version)
+        if mayRead { return status }
+        return NodeStatus(
+            name: "",
+            version: "",
+            clusterID: "",
+            incarnation: 0,
+            uptimeMilliseconds: 0,
+            dataDirectory: "",
+            members: [],
+            shards: [],
+            checks: status.notReady.isEmpty ? [] : [ReadinessCheck(name: "node", failure: "is not ready")]
+        )
+    }
+
+    func transferLeadership(shard: ShardID?, to target: String?) async throws(Problem) -> [ShardID] {
+        let name = "POST /v1/cluster/transfer"
+        try clearance.require([.node(.admin)], for: name)
+        var problem: Problem?
+        defer { clearance.record(name, [.node(.admin)], problem) }
+        do {
+            return try await administration.transferLeadership(shard: shard, to: target)
+        } catch {
+            problem = Problem(error)
+            throw Problem(error)
+        }
+    }
+}
