@@ -132,13 +132,20 @@ struct ScenarioTests {
         #expect(probes[.cacheTogether] > 0 && probes[.cacheWritten] > 0 && probes[.cacheConditionFailed] > 0)
     }
 
+    @Test("a change of the principals takes effect once, and every later read shows it")
+    func tokens() throws {
+        let probes = try run("tokens", seeds: 1..<9)
+        let expected: [Probe] = [.principalChanged, .principalsRead, .duplicateCommandApplied, .snapshotInstalled]
+        for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
+    }
+
     @Test("every scenario has a test")
     func coverage() {
         let tested = [
             "mix", "calm", "partitions", "bridge", "load", "datagrams", "crashes", "power-cut", "pause-leader",
             "slow-disk", "full-disk", "clock-drift", "transfers", "leases", "stale-read", "figure-8", "deposed-expiry",
             "sessions", "old-disk", "damage", "snapshots", "owner-deadlock", "queues", "queue-snapshots",
-            "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together",
+            "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together", "tokens",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

@@ -121,6 +121,7 @@ extension Simulation {
     func complete(_ caller: CallerToken, _ response: Response, _ node: SimNode) {
         guard caller != Self.nobody else { return }
         guard caller != Self.leaseCaller else { return leaseAnswered(response, node) }
+        guard !Self.accessCallers.contains(caller.rawValue) else { return accessAnswered(response, caller) }
         complete(Int(caller.rawValue), response, node)
     }
 

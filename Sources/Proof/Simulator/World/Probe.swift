@@ -23,6 +23,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case bodyReadFromDisk, bodyGoneMeanwhile, messageDrained, publishGathered
     case cacheHit, cacheFilled, cacheWritten, cacheConditionFailed, cacheSilentWrite, cacheExpired
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether
+    case principalChanged, principalsRead
 }
 
 /// How often each probe, or fault, was hit.

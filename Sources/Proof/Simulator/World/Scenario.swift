@@ -175,6 +175,14 @@ package struct Scenario: Sendable {
             swarm.queues.workload.abandon = 3
             swarm.queues.workload.resume = 6
         },
+        Scenario("tokens", "principals come and go under all kinds of fault") { swarm, _ in
+            swarm.nodes = 3
+            swarm.clients = 1
+            swarm.queues.clients = 0
+            swarm.hasTokens = true
+            swarm.snapshotLogBytes = 2048
+            swarm.compactionTailEntries = 0
+        },
         cache("cache", "busy lines under all kinds of fault") { _, _ in },
         cache("cache-homes", "homes move, and nodes lose their leases") { swarm, random in
             swarm.nodes = 3

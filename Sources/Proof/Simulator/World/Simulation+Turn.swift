@@ -39,6 +39,7 @@ extension Simulation {
             }
             node.router?.tick(now: local, into: &node.routerEffects)
             tickCache(node, local)
+            tickAccess(node, local)
         case .frame(let from, let messages):
             for message in messages { receive(message, from: from, node, local) }
         case .peerConnected(let peer):

@@ -13,6 +13,7 @@ package struct Swarm: Sendable {
     package var names = 4
     package var clients = 5
     package var sessionsPerClient = 1
+    package var hasTokens = false
 
     package var heartbeat = Interval.milliseconds(50)
     package var electionMin = Interval.milliseconds(150)
