@@ -132,12 +132,17 @@ let outer: [Target] = [
     module("Sources/Server/Secrets", ["Primitives", "CProcess", nioSSL]),
     module("Sources/Server/Telemetry", ["Primitives", "QueueCore", "CacheCore", "Secrets", logging]),
     module("Sources/Server/TLS", nio + ["Primitives", "Secrets", "Telemetry", nioSSL, logging]),
-    module("Sources/Server/Transport", nio + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", logging]),
+    module(
+        "Sources/Server/Transport",
+        nio + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "TLS", logging]
+    ),
     module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", "Secrets", nioSSL, logging]),
-    module("Sources/Server/Gateway", cores + nio + ["RESP", "Secrets", "Telemetry", nioHTTP, logging]),
+    module("Sources/Server/Gateway", cores + nio + ["RESP", "Secrets", "Telemetry", "TLS", nioHTTP, logging]),
     module(
         "Sources/Server/Node",
-        cores + nio + ["Wire", "Storage", "Transport", "BackingStore", "Secrets", "Telemetry", "Gateway", logging]
+        cores + nio + [
+            "Wire", "Storage", "Transport", "BackingStore", "Secrets", "Telemetry", "TLS", "Gateway", logging,
+        ]
     ),
     module(
         "Sources/CommandLine/SynclineCommands",
@@ -154,7 +159,7 @@ let outer: [Target] = [
     tests("RESPTests", ["RESP", nioCore]),
     tests("SynclineClientTests", nio + ["SynclineClient", "RESP", "ClientTestSupport"]),
     tests("TelemetryTests", ["Telemetry", "Primitives", "CacheCore", logging]),
-    tests("TransportTests", cores + nio + ["Transport", "FaultProxy", "Wire", "Telemetry", logging]),
+    tests("TransportTests", cores + nio + ["Transport", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", logging]),
     tests(
         "BackingStoreTests",
         nio + ["BackingStore", "CacheCore", "Primitives", "RESP", "Secrets", "ClientTestSupport", logging]

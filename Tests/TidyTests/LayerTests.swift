@@ -28,10 +28,10 @@ struct LayerTests {
         "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Secrets", "Logging"],
         "TLS": process + ["Primitives", "Secrets", "Telemetry", "NIOSSL", "NIOTLS", "CNIOBoringSSL"],
         "BackingStore": network + ["Primitives", "CacheCore", "RESP", "Secrets", "NIOSSL", "Logging"],
-        "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "Logging"],
-        "Gateway": network + replicated + ["RESP", "Secrets", "Telemetry", "NIOHTTP1", "Logging"],
+        "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "TLS", "Logging"],
+        "Gateway": network + replicated + ["RESP", "Secrets", "Telemetry", "TLS", "NIOHTTP1", "Logging"],
         "Node": process + cores + [
-            "Wire", "Storage", "Secrets", "Telemetry", "BackingStore", "Transport", "Gateway",
+            "Wire", "Storage", "Secrets", "Telemetry", "TLS", "BackingStore", "Transport", "Gateway",
         ],
 
         "SynclineCommands": process + replicated + commandLine,

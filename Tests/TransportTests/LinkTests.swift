@@ -112,9 +112,13 @@ struct LinkTests {
         try await pair.shutdown()
     }
 
-    @Test("a peer that reads too slowly costs a bounded number of bytes, and heartbeats overtake")
-    func slowReader() async throws {
+    @Test(
+        "a peer that reads too slowly costs a bounded number of bytes, and heartbeats overtake",
+        arguments: [false, true]
+    )
+    func slowReader(usesTLS: Bool) async throws {
         var configuration = testConfiguration()
+        if usesTLS { configuration.tls = try testIdentity() }
         configuration.maxOutboundBytes = 8 << 20
         configuration.urgentReserveBytes = 64 << 10
         let pair = try await Pair(configuration: configuration)
@@ -140,6 +144,33 @@ struct LinkTests {
         #expect(messages.filter(\.isBulk) == (1...accepted).map { append($0, bytes: 256 << 10) })
         try await eventually("nothing is pending") { pair.a.metrics.pendingBytes.value == 0 }
         try await pair.shutdown()
+    }
+
+    @Test("one large batch does not fill the buffer of TLS, where a heartbeat could not overtake it")
+    func batchOverTLS() async throws {
+        var configuration = testConfiguration()
+        configuration.tls = try testIdentity()
+        configuration.maxFrameBytes = 300 << 10
+        let pair = try await Pair(configuration: configuration)
+        try await pair.toB.apply(FaultProxy.Faults(isBlackholed: true), to: .toServer).get()
+        try await pair.a.send((1...64).map { append($0, bytes: 256 << 10) }, to: pair.b.id)
+        try await pair.a.send([heartbeat(1)], to: pair.b.id)
+        try await pair.toB.apply(FaultProxy.Faults(), to: .toServer).get()
+        try await eventually("everything arrives") { pair.b.recorder.messages.count == 65 }
+        #expect(pair.b.recorder.messages.last?.isBulk == true)
+        try await pair.shutdown()
+    }
+
+    @Test("a node that requires TLS never falls back to plain text")
+    func noFallBack() async throws {
+        var configuration = testConfiguration()
+        configuration.tls = try testIdentity()
+        let plain = try await TestNode(hello("b"), peers: [])
+        let secure = try await TestNode(hello("a"), peers: [address("b", plain.port)], configuration: configuration)
+        try await eventually("it has dialled three times") { plain.recorder.rejections.count >= 3 }
+        #expect(plain.recorder.rejections.allSatisfy { $0.description.hasPrefix("the peer began TLS") })
+        try await secure.shutdown()
+        try await plain.shutdown()
     }
 
     @Test("a message above the frame limit is dropped alone")

@@ -36,7 +36,7 @@ import Testing
             HelloReply.accepted(version: HandshakePolicy.maxVersion, Samples.hello),
             .refused(.wrongCluster(own: Array(1...16))),
             .refused(.wrongVersion(min: 2, max: 4)), .refused(.unknownNode(name: "x")), .refused(.sameNode(name: "x")),
-            .refused(.shardCountDiffers(32)),
+            .refused(.shardCountDiffers(32)), .refused(.notCertified(name: "x")), .refused(.tlsRequired(name: "x")),
         ]
     )
     func reply(_ reply: HelloReply) throws {

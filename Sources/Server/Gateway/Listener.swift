@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import NIOPosix
+import TLS
 
 extension ServerBootstrap {
     /// Both front ends listen in this way. Connections beyond `limit` wait in the backlog until others have closed.
@@ -18,6 +19,25 @@ extension ServerBootstrap {
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             // A client that has finished sending may still read.
             .childChannelOption(.allowRemoteHalfClosure, value: true)
+    }
+
+    /// `serve` adds a connection's handlers: at once, or when it has come through the entrance if there is one.
+    func listen(
+        host: String,
+        port: Int,
+        behind entrance: Entrance?,
+        serve: @escaping @Sendable (any Channel) throws -> Void
+    ) -> EventLoopFuture<any Channel> {
+        let bootstrap = childChannelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+                guard let entrance else { return try serve(channel) }
+                try entrance.receive(channel) { channel, _ in try serve(channel) }
+            }
+        }
+        return bootstrap.bind(host: host, port: port).map { listener in
+            entrance?.close(with: listener)
+            return listener
+        }
     }
 }
 

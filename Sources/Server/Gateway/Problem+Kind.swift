@@ -3,7 +3,7 @@
 extension Problem {
     enum Kind: Sendable, CaseIterable {
         case badRequest, invalid, malformedHTTP, notFound, noSession, noQueue, noMessage, noConsumer, noKey
-        case unauthenticated, wrongToken, forbidden, crossSite, rateLimited, loading, conflict
+        case unauthenticated, wrongToken, forbidden, crossSite, rateLimited, loading, conflict, tlsRequired
         case methodNotAllowed, held, sessionExists, notHeld, reentry, deadlock, wrongKind, cancelled, staleSeq
         case exists, full, paused, fenced, consumerExists, inFlight, stale, notLeader, notReplica, leadsAlready
         case sessionEnded, ended, conditionFailed, tooLarge, limit, noCredit, unavailable, busy, backendDown
@@ -22,6 +22,7 @@ extension Problem {
             case .rateLimited: (429, "rate_limited", "Over the rate")
             case .loading: (503, "loading", "Tokens not known yet")
             case .conflict: (409, "conflict", "Principal or token exists")
+            case .tlsRequired: (400, "tls_required", "TLS required")
             case .notFound: (404, "not_found", "Not found")
             case .noSession: (404, "no_session", "No such session")
             case .noQueue: (404, "no_queue", "No such queue")

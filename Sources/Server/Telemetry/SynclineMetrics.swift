@@ -11,12 +11,13 @@ package struct SynclineMetrics: Sendable {
     package let wal = WriteAheadLogMetrics()
     package let transport = TransportMetrics()
     package let gateway = GatewayMetrics()
+    package let tls: TLSMetrics
     package let locks = LockMetrics()
     package let queues = QueueMetrics()
     package let cache = CacheMetrics()
     private let process = ProcessStatistics.metrics
 
-    package init() {}
+    package init() { tls = TLSMetrics(gateway) }
 }
 
 /// Some names were released although nothing updates them. They stay, and say so.

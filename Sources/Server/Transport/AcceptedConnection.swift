@@ -2,6 +2,7 @@
 import NIOCore
 import Primitives
 import Replica
+import TLS
 import Telemetry
 import Wire
 
@@ -19,6 +20,8 @@ final class AcceptedConnection: ChannelInboundHandler {
     }
 
     let channel: any Channel
+    /// This is nil on a plain connection.
+    let certificate: PeerCertificate?
     private let transport: PeerTransport
     private var state = State.handshaking
     private var clock = LinkClock(now: .current)
@@ -28,8 +31,8 @@ final class AcceptedConnection: ChannelInboundHandler {
     /// Of the peer's process.
     private(set) var incarnation: UInt64 = 0
 
-    init(channel: any Channel, transport: PeerTransport) {
-        self.channel = channel
+    init(_ opened: PeerChannel, transport: PeerTransport) {
+        (channel, certificate) = opened
         self.transport = transport
     }
 
@@ -72,7 +75,7 @@ final class AcceptedConnection: ChannelInboundHandler {
 
     func channelInactive(context: ChannelHandlerContext) { close(.closedByPeer) }
 
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { close(.socket("\(error)")) }
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { close(LinkFailure(caught: error)) }
 
     /// The hello was good: answer it and take messages from here on.
     func accept(_ hello: Hello, version: UInt16, own: Hello, maxFrameBytes: Int) {
@@ -86,7 +89,8 @@ final class AcceptedConnection: ChannelInboundHandler {
     /// Tells the peer why before closing. A node that joins learns its cluster's id from such a refusal.
     func refuse(_ hello: Hello, _ refusal: HandshakeRefusal) {
         write(.refused(refusal))
-        close(hello.clusterID == Handshake.noCluster ? .clusterAsked : .refused(refusal))
+        if case .wrongCluster = refusal, hello.clusterID == Handshake.noCluster { return close(.clusterAsked) }
+        close(.refused(refusal))
     }
 
     private func write(_ reply: HelloReply) {

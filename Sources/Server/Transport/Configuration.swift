@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
+package import TLS
 import Wire
 
 /// Where a peer listens for the other nodes.
@@ -38,6 +39,10 @@ package struct TransportConfiguration: Sendable {
     package var maxFrameBytes = PeerFrame.defaultMaxFrameBytes
     /// Inbound connections that have not finished their handshake.
     package var maxPendingHandshakes = 64
+    /// This is nil if the setting `tls` is off.
+    package var tls: TLSIdentity?
+    /// After an authority was removed, links are made anew this far apart, so that the node keeps its majority.
+    package var renewalInterval = Interval.milliseconds(2_000)
     /// Seeds the jitter of reconnection.
     package var seed: UInt64
 

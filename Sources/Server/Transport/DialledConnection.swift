@@ -2,6 +2,7 @@
 import NIOCore
 import Primitives
 import Replica
+import TLS
 import Telemetry
 import Wire
 
@@ -19,6 +20,8 @@ final class DialledConnection: ChannelInboundHandler {
     }
 
     let channel: any Channel
+    /// This is nil on a plain connection.
+    let certificate: PeerCertificate?
     private let link: PeerLink
     private let transport: PeerTransport
     private var state = State.handshaking
@@ -28,8 +31,8 @@ final class DialledConnection: ChannelInboundHandler {
     /// Given to the channel and not yet to the system.
     private var bytesInChannel = 0
 
-    init(channel: any Channel, link: PeerLink, transport: PeerTransport) {
-        self.channel = channel
+    init(_ opened: PeerChannel, link: PeerLink, transport: PeerTransport) {
+        (channel, certificate) = opened
         self.link = link
         self.transport = transport
     }
@@ -85,7 +88,7 @@ final class DialledConnection: ChannelInboundHandler {
 
     func channelInactive(context: ChannelHandlerContext) { close(.closedByPeer) }
 
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { close(.socket("\(error)")) }
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { close(LinkFailure(caught: error)) }
 
     /// False when at least one message was dropped.
     func send(_ messages: [PeerMessage]) -> Bool {
@@ -144,6 +147,8 @@ final class DialledConnection: ChannelInboundHandler {
             transport.metrics.pendingBytes.add(-frame.bytes.count)
             write(frame)
             wrote = true
+            // The channel does not count what NIOSSL holds unflushed, and would take the whole queue.
+            if certificate != nil { channel.flush() }
         }
         if wrote { channel.flush() }
     }

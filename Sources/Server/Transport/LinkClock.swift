@@ -50,20 +50,3 @@ extension Instant {
 extension TimeAmount {
     init(_ interval: Interval) { self = .nanoseconds(Int64(clamping: interval.nanoseconds)) }
 }
-
-/// Lets one message pass each second and counts the rest: strangers must not be able to fill the log.
-struct LogThrottle {
-    private var last: Instant?
-    private var held: UInt64 = 0
-
-    /// How many were held back since the last one that passed; nil when this one is held back too.
-    mutating func pass(_ now: Instant) -> UInt64? {
-        if let last, now.since(last) < .milliseconds(1_000) {
-            held += 1
-            return nil
-        }
-        last = now
-        defer { held = 0 }
-        return held
-    }
-}

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+import NIOPosix
+package import TLS
 package import Wire
 
 /// Why a link between two nodes ended or did not come up.
@@ -23,7 +25,21 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
     /// A newer link from the same peer took its place.
     case replaced
     case tooManyHandshakes(limit: Int)
+    case tls(TLSFailure)
+    case authorityRemoved
     case shutdown
+
+    /// NIO's connection error lists every address tried; one line is enough.
+    package init(dialling error: any Error) {
+        switch error {
+        case let failure as TLSFailure: self = failure == .abandoned ? .handshakeTimeout : .tls(failure)
+        case let all as NIOConnectionError:
+            self = .connectFailed("\(all.connectionErrors.first?.error ?? all.dnsAError ?? all.dnsAAAAError ?? error)")
+        default: self = .connectFailed("\(error)")
+        }
+    }
+
+    package init(caught error: any Error) { self = (error as? TLSFailure).map(Self.tls) ?? .socket("\(error)") }
 
     package var description: String {
         switch self {
@@ -35,10 +51,15 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
         case .refused(let refusal): "this node refused the peer: \(Self.ownSide(refusal))"
         case .refusedByPeer(let refusal): "this node was refused by the peer: \(refusal)"
         case .clusterAsked: "the peer has asked which cluster this is"
+        // The first bytes of a ClientHello read as such a length.
+        case .violation(.frameTooLarge(let length, _)) where length & 0xFC_FFFF == 0x0316:
+            "the peer began TLS, but this node's setting tls is off"
         case .violation(let error): "the peer violated the protocol: \(error)"
         case .unexpectedMessages: "the peer violated the protocol: it sent messages against the link's direction"
         case .replaced: "the link was replaced by a newer link"
         case .tooManyHandshakes(let limit): "this node refused the peer: \(limit) handshakes are still unfinished"
+        case .tls(let failure): failure.description
+        case .authorityRemoved: "an authority was removed from tls-ca, so the link is made anew"
         case .shutdown: "this node is shutting down"
         }
     }
@@ -47,7 +68,8 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
     package var isRejection: Bool {
         switch self {
         case .refused, .refusedByPeer, .violation, .unexpectedMessages, .tooManyHandshakes: true
-        case .connectFailed, .handshakeTimeout, .silent, .closedByPeer, .socket, .clusterAsked, .replaced, .shutdown:
+        case .connectFailed, .handshakeTimeout, .silent, .closedByPeer, .socket, .clusterAsked, .replaced, .tls,
+            .authorityRemoved, .shutdown:
             false
         }
     }
@@ -55,7 +77,7 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
     /// Only a changed configuration or version helps: no use in trying again soon.
     var needsOperator: Bool {
         switch self {
-        case .refused, .refusedByPeer: true
+        case .refused, .refusedByPeer, .tls: true
         default: false
         }
     }
@@ -70,6 +92,8 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
         case .shardCountDiffers(let count): "the peer's number of shards is not \(count)"
         case .configurationDiffers: "the peer has different members, copies or quotas"
         case .staleData(let last): "the peer's data is older than when it was last met, in incarnation \(last)"
+        case .notCertified(let name): "the certificate does not name \(name)"
+        case .tlsRequired(let name): "\(name) came without TLS, but this node's setting tls is required"
         }
     }
 }

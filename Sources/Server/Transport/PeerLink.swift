@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import Primitives
+import TLS
 import Telemetry
 import Wire
 
@@ -44,21 +45,24 @@ final class PeerLink {
         guard dialled == nil else { return }
         dialling = .connecting
         transport.metrics.connectAttempts.increment()
-        transport.makeClientBootstrap()
-            .connect(host: address.host, port: address.port)
-            .assumeIsolated()
-            .whenComplete { result in
-                switch result {
-                case .success(let channel): self.connected(channel)
-                case .failure(let error): self.connectFailed(error)
-                }
+        let bootstrap = NIOLoopBound(transport.makeClientBootstrap(), eventLoop: transport.eventLoop)
+        let (address, configuration) = (address, transport.configuration)
+        let opening = configuration.tls.dial(address.name, within: TimeAmount(configuration.handshakeTimeout)) {
+            bootstrap.value.connect(host: address.host, port: address.port)
+        }
+        opening.assumeIsolated().whenComplete { result in
+            switch result {
+            case .success(let opened): self.connected(opened)
+            case .failure(let error): self.connectFailed(error)
             }
+        }
     }
 
-    private func connected(_ channel: any Channel) {
+    private func connected(_ opened: PeerChannel) {
+        let channel = opened.channel
         guard case .connecting = dialling else { return channel.close(promise: nil) }
         dialling = .idle
-        let connection = DialledConnection(channel: channel, link: self, transport: transport)
+        let connection = DialledConnection(opened, link: self, transport: transport)
         dialled = connection
         do {
             try channel.pipeline.syncOperations.addHandler(connection)
@@ -72,7 +76,7 @@ final class PeerLink {
     private func connectFailed(_ error: any Error) {
         guard case .connecting = dialling else { return }
         dialling = .idle
-        report(.connectFailed(Self.describe(error)))
+        report(LinkFailure(dialling: error))
         wait(backoff.next(&transport.random))
     }
 
@@ -178,10 +182,12 @@ final class PeerLink {
         accepted?.tick(now, isLate: isLate)
     }
 
-    /// NIO's connection error lists every address tried; one line is enough.
-    private static func describe(_ error: any Error) -> String {
-        guard let error = error as? NIOConnectionError else { return "\(error)" }
-        if let single = error.connectionErrors.first { return "\(single.error)" }
-        return "\(error.dnsAError ?? error.dnsAAAAError ?? error)"
+    /// Closes the connections whose certificate may be of an authority that was removed. Returns true if there was one.
+    func renew(_ tls: TLSIdentity) -> Bool {
+        let isDialledStale = dialled?.certificate.map(tls.isStale) == true
+        let isAcceptedStale = accepted?.certificate.map(tls.isStale) == true
+        if isAcceptedStale { accepted?.close(.authorityRemoved) }
+        if isDialledStale { dialled?.close(.authorityRemoved) }
+        return isDialledStale || isAcceptedStale
     }
 }

@@ -5,6 +5,7 @@ package import NIOCore
 import NIOPosix
 package import Primitives
 package import Replica
+import TLS
 package import Telemetry
 package import Wire
 
@@ -36,7 +37,8 @@ package final class PeerTransport {
     private var timer: Scheduled<Void>?
     private var lastTick = Instant.zero
     private var isStopped = false
-    private var rejections = LogThrottle()
+    private let rejections = LogThrottle()
+    private var nextRenewal = Instant.zero
 
     /// - Parameters:
     ///   - own: what this node says about itself.
@@ -75,6 +77,11 @@ package final class PeerTransport {
     package func start(bindHost: String, port: Int) -> EventLoopFuture<Int> {
         eventLoop.preconditionInEventLoop()
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        let entrance = configuration.tls.map { tls in
+            Entrance(tls, forPeers: true, limit: configuration.maxPendingHandshakes + links.count) {
+                bound.value.refuse(plain: $0, $1)
+            }
+        }
         return ServerBootstrap(group: eventLoop)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelOption(.backlog, value: 128)
@@ -87,11 +94,15 @@ package final class PeerTransport {
             }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try bound.value.accept(channel) }
+                channel.eventLoop.makeCompletedFuture {
+                    guard let entrance else { return try bound.value.accept(channel, nil) }
+                    try entrance.receive(channel) { try bound.value.accept($0, $1) }
+                }
             }
             .bind(host: bindHost, port: port)
             .assumeIsolated()
             .flatMapThrowing { listener in
+                entrance?.close(with: listener)
                 guard !self.isStopped else {
                     listener.close(promise: nil)
                     throw LinkFailure.shutdown
@@ -163,6 +174,9 @@ package final class PeerTransport {
         lastTick = now
         for link in links { link.tick(now, isLate: isLate) }
         for connection in Array(handshaking.values) { connection.tick(now, isLate: isLate) }
+        if let tls = configuration.tls, now >= nextRenewal, links.contains(where: { $0.renew(tls) }) {
+            nextRenewal = now + configuration.renewalInterval
+        }
         scheduleTick()
     }
 }
@@ -170,24 +184,45 @@ package final class PeerTransport {
 // MARK: - Called by the connections
 
 extension PeerTransport {
-    private func accept(_ channel: any Channel) throws {
+    private func accept(_ channel: any Channel, _ certificate: PeerCertificate?) throws {
         guard !isStopped, handshaking.count < configuration.maxPendingHandshakes else {
             channel.close(promise: nil)
             let address = channel.remoteAddress?.description ?? "unknown"
             if !isStopped { rejected(nil, address, .tooManyHandshakes(limit: configuration.maxPendingHandshakes)) }
             return
         }
-        let connection = AcceptedConnection(channel: channel, transport: self)
+        let connection = AcceptedConnection((channel, certificate), transport: self)
         try channel.pipeline.syncOperations.addHandler(connection)
         handshaking[ObjectIdentifier(connection)] = connection
+    }
+
+    /// The hello of a plain peer is read only so that both logs can say who lacks TLS. Returns nil until it is whole.
+    private func refuse(plain bytes: ByteBuffer, _ channel: any Channel) -> ByteBuffer? {
+        let address = channel.remoteAddress?.description ?? "unknown"
+        var (splitter, writer) = (FrameSplitter(maxFrameBytes: Handshake.maxFrameBytes), ByteWriter())
+        splitter.append(bytes)
+        do throws(WireError) {
+            guard let (header, body) = try splitter.next() else { return nil }
+            let refusal = HandshakeRefusal.tlsRequired(name: try Handshake.decodeHello(header, body: body).nodeName)
+            try Handshake.encode(.refused(refusal), into: &writer)
+            rejected(nil, address, .refused(refusal))
+        } catch {
+            rejected(nil, address, .violation(error))
+        }
+        return ByteBuffer(bytes: writer.bytes)
     }
 
     /// A connection says who is calling.
     func received(_ hello: Hello, _ connection: AcceptedConnection) {
         do throws(HandshakeRefusal) {
+            // This comes first, because the other refusals tell something about the cluster.
+            if let shown = connection.certificate, configuration.tls?.allows(shown, toBe: hello.nodeName) != true {
+                throw .notCertified(name: hello.nodeName)
+            }
             let version = try policy.check(hello)
             guard let link = linkOf[hello.node] else { throw .unknownNode(name: hello.nodeName) }
             handshaking[ObjectIdentifier(connection)] = nil
+            if let shown = connection.certificate { configuration.tls?.noteTaken(shown, of: hello.nodeName) }
             link.take(connection, hello, version: version)
         } catch {
             connection.refuse(hello, error)
@@ -207,13 +242,13 @@ extension PeerTransport {
 
     func rejected(_ peer: NodeID?, _ address: String, _ reason: LinkFailure) {
         metrics.rejected.increment()
-        if let held = rejections.pass(.current) {
+        if let count = rejections.pass() {
             logger.warning(
                 "a peer connection was rejected",
                 metadata: [
                     LogKeys.address: "\(address)", LogKeys.reason: "\(reason)",
                     LogKeys.peer: "\(peer.flatMap { linkOf[$0]?.address.name } ?? "unknown")",
-                    LogKeys.count: "\(held + 1)",
+                    LogKeys.count: "\(count)",
                 ]
             )
         }
@@ -222,9 +257,13 @@ extension PeerTransport {
 
     func connected(_ link: PeerLink, _ info: PeerInfo) {
         metrics.connectedPeers.add(1)
+        let isPlain = link.dialled?.certificate == nil || link.accepted?.certificate == nil
         logger.info(
             "a peer connected",
-            metadata: [LogKeys.peer: "\(link.address.name)", LogKeys.incarnation: "\(info.incarnation)"]
+            metadata: [
+                LogKeys.peer: "\(link.address.name)", LogKeys.incarnation: "\(info.incarnation)",
+                "transport": isPlain ? "plain" : "tls",
+            ]
         )
         delegate?.peerConnected(link.address.id, info: info)
     }

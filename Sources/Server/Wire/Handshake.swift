@@ -63,6 +63,10 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
     case configurationDiffers
     /// The incarnation in which the refusing side last met the node.
     case staleData(lastMet: UInt64)
+    /// The name in the hello is not among those of the sender's certificate.
+    case notCertified(name: String)
+    /// The node of this name came without TLS.
+    case tlsRequired(name: String)
 
     package var description: String {
         switch self {
@@ -78,6 +82,8 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
             "it has met this node with newer data (incarnation \(last)): put that data directory back. If it is lost "
                 + "for good, start this node once with --accept-data-loss, which loses whatever was confirmed only by "
                 + "this node and by one that is down now"
+        case .notCertified(let name): "this node's certificate does not name \(name)"
+        case .tlsRequired: "its setting tls is required: give this node tls-cert, tls-key and tls-ca"
         }
     }
 }
@@ -206,6 +212,12 @@ extension HandshakeRefusal {
         case .staleData(let last):
             writer.u8(7)
             writer.u64(last)
+        case .notCertified(let name):
+            writer.u8(8)
+            writer.text(name)
+        case .tlsRequired(let name):
+            writer.u8(9)
+            writer.text(name)
         }
     }
 
@@ -218,6 +230,8 @@ extension HandshakeRefusal {
         case 5: self = .shardCountDiffers(try reader.u32())
         case 6: self = .configurationDiffers
         case 7: self = .staleData(lastMet: try reader.u64())
+        case 8: self = .notCertified(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
+        case 9: self = .tlsRequired(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
         default: throw .unknownTag(what: "refusal", value: UInt64(tag))
         }
     }

@@ -32,6 +32,11 @@ struct ConfigCommand: ParsableCommand {
 
         func run() throws {
             let settings = try SettingsLoading.resolve(flags)
+            do {
+                try settings.checkTLSFiles()
+            } catch {
+                throw ExitStatus.failure.reporting("\(error)")
+            }
             let nodes = settings.peers.isEmpty ? "a cluster of one" : "one of \(settings.peers.count) nodes"
             Console.out("the settings of \(settings.nodeID), \(nodes), are valid")
         }

@@ -4,6 +4,7 @@ package import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Synchronization
+package import TLS
 
 /// The door is a node's HTTP port, which listens from the node's first moment. Until there is a gateway behind it, it
 /// answers that the node is alive and what it is waiting for, so a supervisor does not mistake a long start for a hang.
@@ -43,13 +44,17 @@ package final class HTTPDoor: Sendable {
 
     /// Binds and returns the port. Only the test that compares both ways of answering turns `answersDirectly` off.
     @discardableResult
-    package func start(group: any EventLoopGroup, answersDirectly: Bool = true) async throws -> Int {
+    package func start(
+        group: any EventLoopGroup,
+        tls: TLSIdentity? = nil,
+        answersDirectly: Bool = true
+    ) async throws -> Int {
         let limit = configuration.maximumConnections + HTTPConfiguration.surplus
+        let entrance = tls.map { Entrance($0, limit: limit, refuse: PlainRefusal.http) }
         let listener = try await ServerBootstrap.listener(group: group, backlog: 512, limit: limit)
-            .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try self.accept(channel, answersDirectly: answersDirectly) }
-            }
-            .bind(host: configuration.host, port: configuration.port).get()
+            .listen(host: configuration.host, port: configuration.port, behind: entrance) {
+                try self.accept($0, answersDirectly: answersDirectly)
+            }.get()
         sockets.withLock { $0.listener = listener }
         let port = listener.localAddress?.port ?? configuration.port
         logger.info("the HTTP server is listening on \(configuration.host):\(port)")

@@ -205,7 +205,8 @@ final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelHandler {
     private func refuse(_ error: HTTPParserError, _ context: ChannelHandlerContext) {
         let hint =
             switch error {
-            case .invalidMethod where !hasAnswered: "; Redis clients belong on the RESP port, 7700 by default"
+            case .invalidMethod where !hasAnswered:
+                "; Redis clients belong on the RESP port, 7700 by default, and TLS needs a node with tls-cert"
             case .invalidMethod: "; they follow a request that was answered, whose Content-Length may be too small"
             default: ""
             }

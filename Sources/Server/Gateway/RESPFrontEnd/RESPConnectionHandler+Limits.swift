@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import RESP
 import Synchronization
+import Telemetry
 
 extension RESPConnectionHandler {
     /// True while the client must be made to wait: too much is unanswered or unread.
@@ -109,10 +110,12 @@ extension RESPConnectionHandler {
 
     /// Closes without another word.
     func cutOff(_ reason: String) {
-        services.logger.info(
-            "closing a client connection",
-            metadata: ["client": "\(entry?.address ?? "?")", "reason": "\(reason)"]
-        )
+        if let count = services.cutOffs.pass() {
+            services.logger.info(
+                "closing a client connection",
+                metadata: ["client": "\(entry?.address ?? "?")", "reason": "\(reason)", "count": "\(count)"]
+            )
+        }
         context?.close(promise: nil)
     }
 }

@@ -4,6 +4,7 @@ package import NIOCore
 import NIOPosix
 import RESP
 import Synchronization
+package import TLS
 
 /// Listens for RESP clients.
 package final class RESPServer: Sendable {
@@ -47,7 +48,7 @@ package final class RESPServer: Sendable {
 
     /// Binds and begins to accept. Throws when the address cannot be bound.
     @discardableResult
-    package func start() async throws -> SocketAddress? {
+    package func start(tls: TLSIdentity? = nil) async throws -> SocketAddress? {
         let services = services
         let port = port
         let cache = cache
@@ -55,22 +56,20 @@ package final class RESPServer: Sendable {
         let bootstrap = ServerBootstrap.listener(group: group, backlog: services.configuration.backlog, limit: most)
             .childChannelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 16 << 10))
             .childChannelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
-            .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    KeepAlive.enable(on: channel)
-                    try channel.pipeline.syncOperations.addHandler(
-                        RESPConnectionHandler(
-                            services: services,
-                            port: port(channel.eventLoop),
-                            cache: cache(channel.eventLoop)
-                        )
-                    )
-                }
-            }
-        let channel = try await bootstrap.bind(
+        let channel = try await bootstrap.listen(
             host: services.configuration.host,
-            port: services.configuration.port
-        ).get()
+            port: services.configuration.port,
+            behind: tls.map { Entrance($0, limit: most, refuse: PlainRefusal.resp) }
+        ) { channel in
+            KeepAlive.enable(on: channel)
+            try channel.pipeline.syncOperations.addHandler(
+                RESPConnectionHandler(
+                    services: services,
+                    port: port(channel.eventLoop),
+                    cache: cache(channel.eventLoop)
+                )
+            )
+        }.get()
         listener.withLock { $0 = channel }
         return channel.localAddress
     }

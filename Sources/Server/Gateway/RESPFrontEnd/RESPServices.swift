@@ -2,6 +2,7 @@
 import CacheCore
 package import Logging
 package import NIOCore
+import Telemetry
 
 /// What all connections of the RESP front end share.
 package struct RESPServices: Sendable {
@@ -23,6 +24,7 @@ package struct RESPServices: Sendable {
     let wallClock: @Sendable () -> Int64
     let startedAt: NIODeadline
     let logger: Logger
+    let cutOffs = LogThrottle()
 
     package init(
         configuration: RESPServerConfiguration,

@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import Primitives
+import TLS
 import Transport
 import Wire
 
@@ -17,6 +18,7 @@ struct ClusterDiscovery {
     let map: ClusterMap
     let group: any EventLoopGroup
     let door: HTTPDoor
+    let tls: TLSIdentity?
     let log: Logger
 
     /// True for the node that makes the id up.
@@ -28,13 +30,20 @@ struct ClusterDiscovery {
         let (first, address) = (map.members[0].name, HostPort.text(map.members[0].host, map.members[0].port))
         door.tells("waits for the cluster's first node, \(first) at \(address), to start")
         while true {
+            var reasons: [String] = []
             for member in map.members where member.id != hello.node {
-                if let id = try? await ask(member) { return id }
+                do {
+                    if let id = try await ask(member) { return id }
+                } catch {
+                    reasons.append("\(member.name): \(error as? LinkFailure ?? LinkFailure(dialling: error))")
+                }
             }
             if rounds % 20 == 0 {
                 log.notice(
                     "this node is waiting for the cluster's first node to start",
-                    metadata: ["node": "\(first)", "address": "\(address)"]
+                    metadata: [
+                        "node": "\(first)", "address": "\(address)", "reason": "\(reasons.joined(separator: "; "))",
+                    ]
                 )
             }
             rounds += 1
@@ -45,27 +54,21 @@ struct ClusterDiscovery {
     private func ask(_ member: PeerAddress) async throws -> [UInt8]? {
         var writer = ByteWriter()
         try Handshake.encode(hello, into: &writer)
-        let bytes = writer.bytes
-        let answer = group.next().makePromise(of: [UInt8]?.self)
-        let channel: any Channel
-        do {
-            channel = try await ClientBootstrap(group: group)
-                .connectTimeout(.milliseconds(500))
-                .channelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        try channel.pipeline.syncOperations.addHandler(HelloAsker(answer))
-                    }
-                }
-                .connect(host: member.host, port: member.port).get()
-        } catch {
-            answer.succeed(nil)
-            throw error
+        let (bytes, loop) = (writer.bytes, group.next())
+        let opening = tls.dial(member.name, within: .seconds(2)) {
+            ClientBootstrap(group: loop).connectTimeout(.milliseconds(500)).connect(
+                host: member.host,
+                port: member.port
+            )
         }
-        channel.eventLoop.scheduleTask(in: .seconds(1)) { channel.close(promise: nil) }
-        try await channel.writeAndFlush(ByteBuffer(bytes: bytes))
-        let id = try await answer.futureResult.get()
-        channel.close(promise: nil)
-        return id
+        return try await opening.flatMap { channel, _ in
+            let answer = loop.makePromise(of: [UInt8]?.self)
+            try? channel.pipeline.syncOperations.addHandler(HelloAsker(answer))
+            channel.closeFuture.whenComplete { _ in answer.fail(LinkFailure.closedByPeer) }
+            loop.scheduleTask(in: .seconds(1)) { channel.close(promise: nil) }
+            channel.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil)
+            return answer.futureResult
+        }.get()
     }
 }
 
@@ -83,19 +86,18 @@ private final class HelloAsker: ChannelInboundHandler {
         do {
             guard let (header, body) = try splitter.next() else { return }
             switch try Handshake.decodeReply(header, body: body) {
-            case .accepted(_, let hello): finish(hello.clusterID)
-            case .refused(.wrongCluster(let id)): finish(id == Handshake.noCluster ? nil : id)
-            case .refused: finish(nil)
+            case .accepted(_, let hello): answer.succeed(hello.clusterID)
+            case .refused(.wrongCluster(let id)): answer.succeed(id == Handshake.noCluster ? nil : id)
+            case .refused(let refusal): answer.fail(LinkFailure.refusedByPeer(refusal))
             }
         } catch {
-            finish(nil)
+            answer.fail(LinkFailure.violation(error))
         }
         context.close(promise: nil)
     }
 
-    func channelInactive(context: ChannelHandlerContext) { finish(nil) }
-
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
-
-    private func finish(_ id: [UInt8]?) { answer.succeed(id) }
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        answer.fail(LinkFailure(caught: error))
+        context.close(promise: nil)
+    }
 }

@@ -15,6 +15,7 @@ import RaftCore
 import Replica
 import Storage
 import Synchronization
+import TLS
 import Telemetry
 import Transport
 import Wire
@@ -39,6 +40,7 @@ struct Node: Sendable {
         group: MultiThreadedEventLoopGroup,
         pools: (helper: NIOThreadPool, readers: NIOThreadPool),
         door: HTTPDoor,
+        tls: TLSIdentity?,
         metrics: SynclineMetrics,
         logger: Logger
     ) async throws -> Node {
@@ -49,6 +51,7 @@ struct Node: Sendable {
             bodyFiles: descriptors.bodyFiles,
             group: group,
             door: door,
+            tls: tls,
             metrics: metrics,
             logger: logger
         )
@@ -61,7 +64,7 @@ struct Node: Sendable {
         try await hostShards(settings, &store, context)
         let redis = try await attachBackingStore(settings, identity, context)
         let addresses = MemberAddresses()
-        let relay = try await connect(settings, store.directory, descriptors, context, addresses)
+        let relay = try await connect(settings, store.directory, descriptors, context, addresses, tls)
         let administrator = NodeAdministrator(context, store.directory, addresses)
         let gatekeeper = Gatekeeper(settings, context)
         return Node(
@@ -249,10 +252,12 @@ struct Node: Sendable {
         _ directory: DataDirectory,
         _ descriptors: DescriptorPlan,
         _ context: NodeContext,
-        _ addresses: MemberAddresses
+        _ addresses: MemberAddresses,
+        _ tls: TLSIdentity?
     ) async throws -> PeerRelay {
         var configuration = TransportConfiguration(seed: .random(in: .min ... .max))
         configuration.maxPendingHandshakes = descriptors.handshakes
+        configuration.tls = tls
         let transportConfiguration = configuration
         let (identity, peers, log) = (directory.identity, directory.peers, context.log)
         let host = context.map.member(named: settings.nodeID)?.host ?? settings.host
@@ -268,7 +273,7 @@ struct Node: Sendable {
         )
         let first = context.loops[0]
         addresses.note(context.node, client: hello.clientAddress, http: hello.httpAddress)
-        let relay = PeerRelay(loops: context.loops, addresses: addresses, log: context.log)
+        let relay = PeerRelay(loops: context.loops, addresses: addresses)
         try await first.loop.submit {
             let transport = try PeerTransport(
                 eventLoop: first.loop,
@@ -343,7 +348,7 @@ struct Node: Sendable {
     }
 
     /// Opens the ports for peers and clients.
-    func start() async throws {
+    func start(tls: TLSIdentity?) async throws {
         for loop in context.loops { try await loop.loop.submit { loop.start() }.get() }
         let (context, settings) = (context, settings)
         try await NodeStartError.naming("peer-port", settings.host, settings.peerPort) {
@@ -353,7 +358,7 @@ struct Node: Sendable {
         }
         try await context.loops[0].loop.submit { gatekeeper.follow(context.loops[0]) }.get()
         try await NodeStartError.naming("client-port", settings.host, settings.clientPort) {
-            try await resp.start()
+            try await resp.start(tls: tls)
         }
         announce()
     }

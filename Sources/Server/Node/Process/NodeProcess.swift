@@ -11,6 +11,7 @@ import RaftCore
 import Replica
 import Secrets
 import Storage
+import TLS
 import Telemetry
 import Transport
 import Wire
@@ -35,6 +36,7 @@ package struct NodeProcess: Sendable {
         }
         defer { Logger.audit.notice("\(AuditChain.closing)") }
         let metrics = SynclineMetrics()
+        let tls = try settings.makeTLSIdentity(metrics: metrics.tls, logger: logger)
         let descriptors = DescriptorPlan(settings: settings, logger: logger)
         let door = HTTPDoor(
             configuration: HTTPConfiguration(settings, descriptors),
@@ -43,8 +45,9 @@ package struct NodeProcess: Sendable {
         )
         let httpGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         try await NodeStartError.naming("http-port", settings.host, settings.httpPort) {
-            try await door.start(group: httpGroup)
+            try await door.start(group: httpGroup, tls: tls)
         }
+        tls?.follow(every: settings.reload, on: httpGroup.next())
 
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.loops)
         // One thread: snapshots are written, installed and removed one after the other (`SnapshotDirectory.write`).
@@ -61,12 +64,13 @@ package struct NodeProcess: Sendable {
                     group: group,
                     pools: (helper: pool, readers: readers),
                     door: door,
+                    tls: tls,
                     metrics: metrics,
                     logger: logger
                 )
             }
             node = built
-            try await built.start()
+            try await built.start(tls: tls)
             door.open(built.http)
             await built.handOver.run()
         } catch {

@@ -7,6 +7,7 @@ import NIOCore
 import Primitives
 import RaftCore
 import Storage
+import TLS
 import Telemetry
 import Wire
 
@@ -32,10 +33,11 @@ struct NodeStore {
         bodyFiles: Int,
         group: any EventLoopGroup,
         door: HTTPDoor,
+        tls: TLSIdentity?,
         metrics: SynclineMetrics,
         logger: Logger
     ) async throws -> NodeStore {
-        let clusterID = try await clusterID(settings, map, group, door, logger)
+        let clusterID = try await clusterID(settings, map, group, door, tls, logger)
         door.tells("reads its data")
         let directory = try DataDirectory.open(
             path: settings.dataDirectory,
@@ -119,6 +121,7 @@ struct NodeStore {
         _ map: ClusterMap,
         _ group: any EventLoopGroup,
         _ door: HTTPDoor,
+        _ tls: TLSIdentity?,
         _ logger: Logger
     ) async throws -> [UInt8]? {
         if let configured = settings.clusterID { return configured }
@@ -135,7 +138,7 @@ struct NodeStore {
             httpAddress: "",
             shardCount: UInt32(settings.shards)
         )
-        return try await ClusterDiscovery(hello: hello, map: map, group: group, door: door, log: logger).ask()
+        return try await ClusterDiscovery(hello: hello, map: map, group: group, door: door, tls: tls, log: logger).ask()
     }
 }
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import Logging
 import Primitives
 import Replica
 import Transport
@@ -8,12 +7,10 @@ import Transport
 final class PeerRelay: PeerTransportDelegate, Sendable {
     private let loops: [ShardLoop]
     private let addresses: MemberAddresses
-    private let log: Logger
 
-    init(loops: [ShardLoop], addresses: MemberAddresses, log: Logger) {
+    init(loops: [ShardLoop], addresses: MemberAddresses) {
         self.loops = loops
         self.addresses = addresses
-        self.log = log
     }
 
     func peerMessages(_ messages: [PeerMessage], from peer: NodeID) { loops[0].peerMessages(messages, from: peer) }
@@ -30,7 +27,6 @@ final class PeerRelay: PeerTransportDelegate, Sendable {
         for loop in loops.dropFirst() { loop.post(.peerDisconnected(peer)) }
     }
 
-    func peerRejected(_ peer: NodeID?, address: String, reason: LinkFailure) {
-        log.warning("a peer was refused", metadata: ["address": "\(address)", "reason": "\(reason)"])
-    }
+    /// The transport has logged it, at a rate that strangers cannot raise.
+    func peerRejected(_ peer: NodeID?, address: String, reason: LinkFailure) {}
 }

@@ -15,6 +15,7 @@ struct SettingsContradictions {
         checkTiming()
         checkTokens()
         checkPorts()
+        checkTLS()
         checkPeers()
         checkExposure(flags: flags)
         checkCache()
@@ -22,6 +23,18 @@ struct SettingsContradictions {
 
     private mutating func add(_ subject: String, _ cause: String, _ remedy: String) {
         problems.append(SettingProblem(subject, cause, remedy))
+    }
+
+    /// `tls-ca` alone is no mistake, because the command line reads the same variable.
+    private mutating func checkTLS() {
+        guard settings.tls != .off || (settings.tlsKey != nil && settings.tlsCertificate == nil) else { return }
+        let files = [
+            ("tls-cert", settings.tlsCertificate), ("tls-key", settings.tlsKey), ("tls-ca", settings.tlsAuthorities),
+        ]
+        for (key, path) in files where path == nil {
+            let remedy = "make the files with: syncline certs ca && syncline certs node \(settings.nodeID)"
+            add(key, "TLS needs tls-cert, tls-key and tls-ca, but this one is not set", remedy)
+        }
     }
 
     private mutating func checkTiming() {

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+import FoundationEssentials
+import NIOCore
+import NIOSSL
+import Secrets
+
+/// These are the paths in `tls-cert`, `tls-key` and `tls-ca`, and the node that they are for.
+package struct TLSFiles: Sendable {
+    let node: String
+    let certificate: String
+    let key: String
+    let authorities: String
+
+    package init(node: String, certificate: String, key: String, authorities: String) {
+        (self.node, self.certificate, self.key, self.authorities) = (node, certificate, key, authorities)
+    }
+
+    /// Throws what would keep a node from starting with these files.
+    package func check() throws(CertificateError) { _ = try TLSMaterial(self, read()) }
+
+    func read() throws(CertificateError) -> TLSMaterial.Texts {
+        try (Secret(pemFile: certificate), Secret(pemFile: key), Secret(pemFile: authorities))
+    }
+}
+
+/// This is one version of the files, which has passed the checks that the node's peers will make.
+struct TLSMaterial: Sendable {
+    typealias Texts = (certificate: Secret, key: Secret, authorities: Secret)
+
+    let texts: Texts
+    let chain: [Certificate]
+    let authorities: [Certificate]
+    let forClients: NIOSSLContext
+    let forPeers: NIOSSLContext
+
+    init(_ files: TLSFiles, _ texts: Texts) throws(CertificateError) {
+        self.texts = texts
+        chain = try Certificate.all(inPEM: texts.certificate.revealed, from: files.certificate)
+        authorities = try Certificate.all(inPEM: texts.authorities.revealed, from: files.authorities)
+        _ = try PrivateKey(pem: texts.key, from: files.key, of: chain[0])
+        do {
+            var configuration = TLSConfiguration.makeServerConfiguration(
+                certificateChain: chain.map { .certificate($0.source) },
+                privateKey: .privateKey(try NIOSSLPrivateKey(bytes: Array(texts.key.revealed.utf8), format: .pem))
+            )
+            // NIOSSL's defaults begin at TLS 1.0 and include CBC.
+            configuration.minimumTLSVersion = .tlsv12
+            configuration.cipherSuites = "ECDHE+AESGCM:ECDHE+CHACHA20:!PSK"
+            // A client that is cut off must lose its waits at once, so the node does not wait for its close_notify.
+            configuration.shutdownTimeout = .zero
+            forClients = try NIOSSLContext(configuration: configuration)
+            configuration.minimumTLSVersion = .tlsv13
+            // This demands a certificate, which `TLSSession` judges.
+            configuration.certificateVerification = .noHostnameVerification
+            configuration.trustRoots = .certificates([])
+            // By default BoringSSL signs with Ed25519 and P-521, but does not accept them from others.
+            configuration.verifySignatureAlgorithms = [
+                .ecdsaSecp256R1Sha256, .ecdsaSecp384R1Sha384, .ecdsaSecp521R1Sha512, .ed25519, .rsaPssRsaeSha256,
+            ]
+            forPeers = try NIOSSLContext(configuration: configuration)
+        } catch {
+            throw CertificateError("\(files.certificate) cannot be used for TLS: \(error)")
+        }
+        try check(files)
+    }
+
+    func check(_ files: TLSFiles) throws(CertificateError) {
+        let own = chain[0]
+        for side in [Certificate.Side.accepting, .dialling] {
+            guard let reason = Certificate.objection(to: chain, on: side, authorities: authorities) else { continue }
+            throw CertificateError("\(files.certificate) (\(own.validFrom) to \(own.validUntil)): \(reason)")
+        }
+        guard own.names(node: files.node) else {
+            throw CertificateError("\(files.certificate) lacks \(files.node) among its DNS names \(own.dnsNames)")
+        }
+    }
+
+    /// A chain lasts only as long as its authority.
+    var secondsLeft: Int {
+        let authority = authorities.filter { $0.subject == chain.last?.issuer }.map(\.expiry).max() ?? .distantFuture
+        return Int(chain.map(\.expiry).reduce(authority, min).timeIntervalSinceNow)
+    }
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import NIOSSL
+import NIOTLS
+import Synchronization
+
+/// This handler stands behind NIOSSL's. It reports how the handshake ended, and from then on makes the connection end
+/// as a plain one does, so that the handlers behind it need not know about TLS.
+final class TLSSession: ChannelDuplexHandler {
+    typealias InboundIn = ByteBuffer
+    typealias OutboundIn = ByteBuffer
+    typealias Outcome = Result<PeerCertificate?, TLSFailure>
+
+    enum Role: Equatable {
+        case acceptingClient
+        case acceptingPeer
+        case dialling(peer: String)
+    }
+
+    private let role: Role
+    /// This is nil once the handshake has ended.
+    private var report: ((Outcome) -> Void)?
+    /// This is nil until a peer has shown its certificate.
+    private var verdict: Outcome?
+    private var isClosed = false
+
+    private init(_ role: Role, report: @escaping (Outcome) -> Void) { (self.role, self.report) = (role, report) }
+
+    /// `report` is called once, before any data passes. After a failure the channel is closed.
+    static func begin(
+        on channel: any Channel,
+        _ identity: TLSIdentity,
+        _ role: Role,
+        report: @escaping (Outcome) -> Void
+    ) {
+        let (session, material) = (TLSSession(role, report: report), identity.material)
+        // NIOSSL's own check would not tell which certificate it refused, and takes no address as a node's name.
+        let judge: NIOSSLCustomVerificationCallback = { chain, promise in
+            let verdict = session.judge(chain.compactMap(Certificate.init), from: channel, identity)
+            session.verdict = verdict
+            promise.completeWith(verdict.map { _ in .certificateVerified }.mapError { $0 })
+        }
+        do {
+            let peers = material.forPeers
+            let handler: NIOSSLHandler =
+                switch role {
+                case .acceptingClient: NIOSSLServerHandler(context: material.forClients)
+                case .acceptingPeer: NIOSSLServerHandler(context: peers, customVerificationCallback: judge)
+                case .dialling:
+                    try NIOSSLClientHandler(context: peers, serverHostname: nil, customVerificationCallback: judge)
+                }
+            try channel.pipeline.syncOperations.addHandlers([handler, session])
+        } catch {
+            session.end(.failure(.broken("\(error)")), channel)
+        }
+    }
+
+    private func judge(_ chain: [Certificate], from channel: any Channel, _ identity: TLSIdentity) -> Outcome {
+        guard let leaf = chain.first else { return .failure(.broken("the peer's certificate cannot be read")) }
+        let (authorities, era) = identity.state.withLock { ($0.material.authorities, $0.era) }
+        let peer = PeerCertificate(leaf: leaf, address: channel.remoteAddress?.description ?? "unknown", era: era)
+        let side: Certificate.Side = role == .acceptingPeer ? .dialling : .accepting
+        if let reason = Certificate.objection(to: chain, on: side, authorities: authorities) {
+            identity.noteRefused(peer, because: reason)
+            return .failure(.certificateRefused(reason))
+        }
+        if case .dialling(let name) = role, !identity.allows(peer, toBe: name) {
+            return .failure(.certificateRefused("the certificate does not name \(name)"))
+        }
+        return .success(peer)
+    }
+
+    private func end(_ outcome: Outcome, _ channel: any Channel) {
+        guard let report = report.take() else { return }
+        report(outcome)
+        guard case .failure = outcome, !isClosed else { return }
+        // NIOSSL is in the middle of a step, and must finish it before the channel closes.
+        isClosed = true
+        channel.eventLoop.execute { channel.close(promise: nil) }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        guard case TLSUserEvent.handshakeCompleted = event else { return context.fireUserInboundEventTriggered(event) }
+        guard role != .acceptingClient else { return end(.success(nil), context.channel) }
+        // A resumed session shows no certificate, so it would pass unchecked.
+        end(verdict ?? .failure(.broken("a peer may not resume a session")), context.channel)
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        guard report != nil else {
+            // Most clients close without close_notify. Our protocols mark the end of each request, so a cut is noticed.
+            if case NIOSSLError.uncleanShutdown = error { return }
+            return context.fireErrorCaught(TLSFailure(error) ?? error)
+        }
+        if case .failure(let refusal) = verdict { return end(.failure(refusal), context.channel) }
+        let cut: TLSFailure = verdict == nil ? .unanswered : .broken("the peer closed the connection")
+        end(.failure(TLSFailure(error) ?? cut), context.channel)
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        // NIOSSL goes on delivering while it closes, and commands must not be carried out then.
+        if !isClosed { context.fireChannelRead(data) }
+    }
+
+    func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+        if mode == .all { isClosed = true }
+        end(.failure(.abandoned), context.channel)
+        context.close(mode: mode, promise: promise)
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) { report.take()?(.failure(.abandoned)) }
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+import Foundation
+import Logging
+import Secrets
+import TLS
+import Telemetry
+import TestSupport
+
+/// One certificate names both `a` and `b`, and TLS is required.
+func testIdentity() throws -> TLSIdentity {
+    let folder = try TemporaryDirectory()
+    defer { withExtendedLifetime(folder) {} }
+    func file(_ name: String, _ text: String) throws -> String {
+        try Data(text.utf8).write(to: URL(filePath: "\(folder.path)/\(name)"))
+        return "\(folder.path)/\(name)"
+    }
+    let authority = try Credentials.authority(name: "test", days: 1)
+    let own = try authority.issue(node: "a", hosts: ["b"], days: 1)
+    let files = try TLSFiles(
+        node: "a",
+        certificate: file("certificate", own.certificate),
+        key: file("key", own.key.revealed),
+        authorities: file("authorities", authority.certificate)
+    )
+    let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+    return try TLSIdentity(files, isRequired: true, metrics: SynclineMetrics().tls, logger: logger, audit: logger)
+}
