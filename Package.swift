@@ -127,7 +127,7 @@ let simulator = program("Sources/Proof/syncline-sim", ["Simulator", "Primitives"
 
 let outer: [Target] = [
     module("Sources/Client/RESP", [nioCore], common),
-    module("Sources/Client/SynclineClient", nio + ["RESP"], common),
+    module("Sources/Client/SynclineClient", nio + ["RESP", nioSSL], common),
     .target(name: "CProcess", path: "Sources/Server/CProcess"),
     module("Sources/Server/Secrets", ["Primitives", "CProcess", nioSSL]),
     module("Sources/Server/Telemetry", ["Primitives", "QueueCore", "CacheCore", "Secrets", logging]),
@@ -157,7 +157,7 @@ let outer: [Target] = [
     module("Tests/Support/FaultProxy", nio + ["Primitives"], common),
     module("Tests/Support/ClientTestSupport", nio + ["RESP"], common),
     tests("RESPTests", ["RESP", nioCore]),
-    tests("SynclineClientTests", nio + ["SynclineClient", "RESP", "ClientTestSupport"]),
+    tests("SynclineClientTests", nio + ["SynclineClient", "RESP", "ClientTestSupport", "Secrets", "TLS", nioSSL]),
     tests("TelemetryTests", ["Telemetry", "Primitives", "CacheCore", logging]),
     tests("TransportTests", cores + nio + ["Transport", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", logging]),
     tests(

@@ -20,7 +20,7 @@ struct LayerTests {
         "Replica": cores.filter { $0 != "Replica" },
 
         "RESP": system + ["NIOCore"],
-        "SynclineClient": network + ["RESP"],
+        "SynclineClient": network + ["RESP", "NIOSSL"],
 
         "Wire": replicated + ["CChecksum"],
         "Storage": system + ["Primitives", "RaftCore", "Wire", "CChecksum"],

@@ -97,7 +97,10 @@ actor CommandChannel {
                     if failure.outcome == .unknown { firstSent[index] = first }
                 } catch {
                     let broken = ConnectionFailure.from(error)
-                    failure = SynclineError(code: .timeout, message: "\(connection.endpoint): \(broken.message)")
+                    failure = SynclineError(
+                        code: broken.code ?? .timeout,
+                        message: "\(connection.endpoint): \(broken.message)"
+                    )
                     if broken.wasSent { firstSent[index] = first }
                     drop(connection)
                 }
@@ -164,7 +167,7 @@ actor CommandChannel {
 
 extension SynclineError {
     /// Parses a node's error line, whose first word is the code.
-    init(serverText: String) {
+    package init(serverText: String) {
         let parts = serverText.split(separator: " ", maxSplits: 1)
         let code = Code(rawValue: parts.first.map(String.init) ?? "ERR")
         let message = parts.count > 1 ? String(parts[1]) : serverText
@@ -177,7 +180,10 @@ extension SynclineError {
     }
 
     /// Whether the request is worth another try, perhaps at another node.
-    var isTransient: Bool { [.unavailable, .unknownOutcome, .busy].contains(code) }
+    var isTransient: Bool { [.unavailable, .unknownOutcome, .busy, .loading].contains(code) }
+
+    /// Whether the token is missing, is wrong or does not allow the request.
+    package var isDenial: Bool { [.unauthenticated, .wrongToken, .forbidden].contains(code) }
 
     /// Makes the outcome unknown if an earlier attempt may have been carried out, unless this error is a verdict on
     /// the request. A forgotten sequence number is no verdict, nor is a refusal that the earlier attempt may have
@@ -189,7 +195,8 @@ extension SynclineError {
 
     /// Whether a node has decided on the request.
     private var isVerdict: Bool {
-        !isTransient && ![.timeout, .unreachable, .cancelled, .closed, .staleSequence].contains(code)
+        !isTransient && !isDenial
+            && ![.timeout, .unreachable, .tlsFailed, .keyMissing, .cancelled, .closed, .staleSequence].contains(code)
     }
 }
 

@@ -18,6 +18,8 @@ struct ConnectionFailure: Error {
     var wasSent = false
     /// Whether the machine said at once that nobody listens at the address.
     var isRefusal = false
+    /// This is set if the cause is TLS or the login.
+    var code: SynclineError.Code?
 
     static func from(_ error: any Error) -> Self { error as? Self ?? Self(message: "\(error)", wasSent: true) }
 }
@@ -43,9 +45,10 @@ final class Connection: Sendable {
     /// Unanswered commands of one connection; more are refused here.
     static let pipelineLimit = 4096
 
-    /// Connects and agrees on RESP3. `onPush` is called on the event loop with what the node tells unasked.
+    /// Connects, logs in and agrees on RESP3. `onPush` is called on the event loop with what the node tells unasked.
     static func open(
         to endpoint: Endpoint,
+        token: String?,
         timeout: Duration,
         onPush: @escaping @Sendable ([RESPValue]) -> Void = { _ in }
     ) async throws(ConnectionFailure) -> Connection {
@@ -54,21 +57,40 @@ final class Connection: Sendable {
             let loop = MultiThreadedEventLoopGroup.singleton.next()
             let channel = try await endpoint.connect(on: loop, timeout: timeout) { channel in
                 KeepAlive.enable(on: channel)
-                return ReplyHandler(onPush: onPush)
+                return ReplyHandler(hasToken: token != nil, onPush: onPush)
             }
             connection = Connection(endpoint: endpoint, channel: channel)
         } catch {
             let message = "cannot connect to \(endpoint): \(ConnectionCause.text(error))"
-            throw ConnectionFailure(message: message, isRefusal: ConnectionCause.isRefusal(error))
+            let code = (error as? SynclineError)?.code
+            throw ConnectionFailure(message: message, isRefusal: ConnectionCause.isRefusal(error), code: code)
         }
         do {
-            let reply = try await connection.send(Command("HELLO", "3").encoded(), timeout: timeout)
-            if case .error(let text) = reply { throw ConnectionFailure(message: "\(endpoint) refused RESP3: \(text)") }
+            try await connection.greet(token: token, timeout: timeout)
             return connection
         } catch {
             connection.close()
-            throw ConnectionFailure(message: ConnectionFailure.from(error).message)
+            guard let refusal = error as? SynclineError else {
+                throw ConnectionFailure(message: ConnectionFailure.from(error).message)
+            }
+            var failure = ConnectionFailure(message: "\(endpoint) refused the connection: \(refusal.message)")
+            if refusal.isDenial || refusal.code == .loading { failure.code = refusal.code }
+            if refusal.message.hasPrefix("this port takes TLS only") {
+                failure = ConnectionFailure(message: "\(endpoint) takes only connections with TLS", code: .tlsFailed)
+            }
+            throw failure
         }
+    }
+
+    /// The login is a command of its own, so that HELLO also succeeds at a node that has no tokens.
+    private func greet(token: String?, timeout: Duration) async throws {
+        if let token, case .error(let text) = try await send(Command("AUTH", token).encoded(), timeout: timeout),
+            let refusal = Access.refusal(text, of: token)
+        {
+            throw refusal
+        }
+        let reply = try await send(Command("HELLO", "3").encoded(), timeout: timeout)
+        if case .error(let text) = reply { throw SynclineError(serverText: text) }
     }
 
     /// Sends one command (already encoded) and waits for its answer, which may be an error value.
@@ -101,13 +123,20 @@ final class ReplyHandler: ChannelDuplexHandler {
     private var parser = RESPValueParser()
     private var pending = CircularBuffer<(promise: EventLoopPromise<RESPValue>, timer: Scheduled<Void>?)>()
     private let onPush: @Sendable ([RESPValue]) -> Void
+    private let hasToken: Bool
+    /// With TLS, a channel still takes writes for a moment after it was told to close.
+    private var hasFailed = false
 
-    init(onPush: @escaping @Sendable ([RESPValue]) -> Void) { self.onPush = onPush }
+    init(hasToken: Bool, onPush: @escaping @Sendable ([RESPValue]) -> Void) {
+        self.hasToken = hasToken
+        self.onPush = onPush
+    }
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         let exchange = unwrapOutboundIn(data)
-        guard pending.count < Connection.pipelineLimit else {
-            let failure = ConnectionFailure(message: "\(pending.count) commands are already waiting on the connection")
+        guard !hasFailed, pending.count < Connection.pipelineLimit else {
+            let full = "\(pending.count) commands are already waiting on the connection"
+            let failure = ConnectionFailure(message: hasFailed ? "the connection was closed" : full)
             exchange.promise.fail(failure)
             promise?.fail(failure)
             return
@@ -131,6 +160,11 @@ final class ReplyHandler: ChannelDuplexHandler {
                     onPush(parts)
                     continue
                 }
+                // The login has ended, and the node carries out nothing that it has not answered by now.
+                if hasToken, case .error(let text) = value, text.hasPrefix("NOAUTH") {
+                    let message = SynclineError(serverText: text).message
+                    return fail(ConnectionFailure(message: message, code: .unauthenticated), context: context)
+                }
                 guard let (promise, timer) = pending.popFirst() else {
                     return fail("the node sent an answer without a request", context: context)
                 }
@@ -153,11 +187,16 @@ final class ReplyHandler: ChannelDuplexHandler {
     }
 
     private func fail(_ message: String, context: ChannelHandlerContext) {
+        fail(ConnectionFailure(message: message, wasSent: true), context: context)
+    }
+
+    private func fail(_ failure: ConnectionFailure, context: ChannelHandlerContext) {
+        hasFailed = true
         let failed = pending
         pending.removeAll()
         for (promise, timer) in failed {
             timer?.cancel()
-            promise.fail(ConnectionFailure(message: message, wasSent: true))
+            promise.fail(failure)
         }
         context.close(promise: nil)
     }
@@ -184,6 +223,7 @@ package enum ConnectionCause {
         case ChannelError.connectTimeout: return "the node did not answer in time"
         case ChannelError.ioOnClosedChannel, ChannelError.alreadyClosed: return "it was closed"
         case let error as ConnectionFailure: return error.message
+        case let error as SynclineError: return error.message
         default: return "\(error)"
         }
     }

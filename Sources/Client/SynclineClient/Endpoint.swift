@@ -6,6 +6,8 @@ public struct Endpoint: Sendable, Hashable, CustomStringConvertible {
     public let host: String
     /// The port, from 1 to 65535.
     public let port: Int
+    /// TLS and the token travel with an address, so that no other address is ever sent the token.
+    package private(set) var access: Access?
 
     public init(host: String, port: Int) {
         self.host = host
@@ -31,6 +33,21 @@ public struct Endpoint: Sendable, Hashable, CustomStringConvertible {
         }
         self.host = String(host)
         self.port = port
+    }
+
+    package func with(_ access: Access?) -> Endpoint {
+        var endpoint = self
+        endpoint.access = access
+        return endpoint
+    }
+
+    public static func == (left: Endpoint, right: Endpoint) -> Bool {
+        (left.host, left.port) == (right.host, right.port)
+    }
+
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(host)
+        hasher.combine(port)
     }
 
     public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }

@@ -11,7 +11,8 @@ final class EndpointSelector: Sendable {
     private let hasConnected = Atomic(false)
 
     init(_ endpoints: [Endpoint], _ configuration: SynclineClient.Configuration) {
-        self.endpoints = endpoints
+        let access = Access(tls: configuration.tls, token: configuration.token)
+        self.endpoints = endpoints.map { $0.with($0.access ?? access) }
         self.configuration = configuration
         // Clients that start together should not all sit on the first node.
         current = Mutex(endpoints.isEmpty || configuration.beginsWithFirst ? 0 : Int.random(in: 0..<endpoints.count))
@@ -34,6 +35,8 @@ final class EndpointSelector: Sendable {
         // Endpoints in a row that refused the connection.
         var refusals = 0
         var lastMessage = "no endpoint was tried"
+        // A failure of TLS or of the login says more than that of a node that is down.
+        var rejection: (error: SynclineError, since: ContinuousClock.Instant)?
         guard !endpoints.isEmpty else {
             throw SynclineError(code: .unreachable, message: "the client was given no endpoint")
         }
@@ -42,25 +45,52 @@ final class EndpointSelector: Sendable {
             let isRefused = refusals >= endpoints.count && !hasConnected.load(ordering: .relaxed)
             let isHopeless = isRefused && configuration.refusalTimeout.map { began.duration(to: .now) >= $0 } ?? false
             guard remaining > .zero, !isHopeless else {
+                if let rejection { throw rejection.error }
                 let names = endpoints.map(\.description).joined(separator: ", ")
                 throw SynclineError(code: .unreachable, message: "no node answers at \(names) (\(lastMessage))")
             }
             let endpoint = current.withLock { endpoints[$0] }
             do throws(ConnectionFailure) {
-                let timeout = min(remaining, configuration.connectTimeout)
-                let connection = try await Connection.open(to: endpoint, timeout: timeout, onPush: onPush)
+                let connection = try await open(endpoint, deadline: deadline, onPush: onPush)
                 hasConnected.store(true, ordering: .relaxed)
                 return connection
             } catch {
                 lastMessage = error.message
+                if let code = error.code {
+                    let since = rejection?.error.code == code ? rejection?.since : nil
+                    rejection = (SynclineError(code: code, message: error.message), since ?? .now)
+                }
                 refusals = error.isRefusal ? refusals + 1 : 0
                 avoid(endpoint)
                 failures += 1
             }
             if failures % endpoints.count == 0 {
+                if let (error, since) = rejection, isFinal(error, since: since) { throw error }
                 try await Backoff.pause(round: failures / endpoints.count, deadline: deadline)
             }
         }
+    }
+
+    private func open(
+        _ endpoint: Endpoint,
+        deadline: ContinuousClock.Instant,
+        onPush: @escaping @Sendable ([RESPValue]) -> Void
+    ) async throws(ConnectionFailure) -> Connection {
+        let token: String?
+        do throws(SynclineError) {
+            token = try await endpoint.access?.token(within: min(deadline - .now, configuration.requestTimeout))
+        } catch {
+            throw ConnectionFailure(message: error.message, code: error.isDenial ? error.code : nil)
+        }
+        let timeout = min(max(deadline - .now, .milliseconds(1)), configuration.connectTimeout)
+        return try await Connection.open(to: endpoint, token: token, timeout: timeout, onPush: onPush)
+    }
+
+    /// A client that was never let in is set up wrongly. Any other may be in the middle of a rotation, but it does not
+    /// offer a revoked token for the whole length of a wait.
+    private func isFinal(_ rejection: SynclineError, since: ContinuousClock.Instant) -> Bool {
+        guard hasConnected.load(ordering: .relaxed) else { return !rejection.isTransient }
+        return rejection.isDenial && since.duration(to: .now) >= configuration.attemptTimeout
     }
 }
 

@@ -7,16 +7,22 @@ enum LivenessProbe {
     /// Connects and says PING. True as soon as a byte comes back, whatever it says: a node that refuses clients because
     /// it has too many is as alive as one that serves them.
     static func answers(_ endpoint: Endpoint, within limit: Duration) async -> Bool {
+        // Without the login, the node would count every probe as a refused stranger.
+        let token = try? await endpoint.access?.token(within: limit)
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let answered = loop.makePromise(of: Bool.self)
         let timer = loop.scheduleTask(in: TimeAmount(limit)) { answered.succeed(false) }
         defer { timer.cancel() }
-        let channel = try? await endpoint.connect(on: loop, timeout: limit) { _ in FirstByteHandler(answered) }
-        guard let channel else {
+        let channel: any Channel
+        do {
+            channel = try await endpoint.connect(on: loop, timeout: limit) { _ in FirstByteHandler(answered) }
+        } catch {
             answered.succeed(false)
-            return false
+            // A certificate that the client does not accept is a sign of life too.
+            return (error as? SynclineError)?.code == .tlsFailed
         }
         defer { channel.close(promise: nil) }
+        if let token { channel.write(Command("AUTH", token).encoded(), promise: nil) }
         channel.writeAndFlush(Command("PING").encoded(), promise: nil)
         return (try? await answered.futureResult.get()) ?? false
     }

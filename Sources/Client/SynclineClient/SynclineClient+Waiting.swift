@@ -35,7 +35,9 @@ extension SynclineClient {
             guard case .error(let text) = value else { return value }
             let error = SynclineError(serverText: text)
             // The server may mistake a broken connection for a client that has gone.
-            guard error.isTransient || error.code == .cancelled else { throw error }
+            guard error.isTransient || error.code == .cancelled else {
+                throw error.after(unknownSending: state.isUnknown)
+            }
             if ContinuousClock.now >= limit { throw error.after(unknownSending: state.isUnknown) }
             if error.outcome == .unknown { state.isUnknown = true }
         }
@@ -62,7 +64,9 @@ extension SynclineClient {
         do {
             return try await send(make(left.map(LockWait.upTo) ?? .forever), on: connection, wait: left, handle)
         } catch {
-            if ConnectionFailure.from(error).wasSent { state.isUnknown = true }
+            // A wait that ends with its login had begun, and its grant may have been on the way.
+            let failure = ConnectionFailure.from(error)
+            if failure.wasSent || failure.code == .unauthenticated { state.isUnknown = true }
             return nil
         }
     }

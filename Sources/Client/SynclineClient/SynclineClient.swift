@@ -16,8 +16,20 @@ import RESP
 /// await client.close()
 /// ```
 public final class SynclineClient: Sendable {
-    /// The client's deadlines and limits, all of which are finite.
+    /// Returns the token to log in with. Several tasks may call it at once.
+    public typealias TokenSource = @Sendable () async throws -> String
+
+    /// The client's credentials, and its deadlines and limits, all of which are finite.
     public struct Configuration: Sendable, Hashable {
+        /// The client connects with TLS and trusts these authorities. With nil, it connects without TLS.
+        public var tls: ClientTLS?
+        /// The client asks for its token before each new connection. When a token ends, the client asks again and
+        /// resends what was not carried out. Nodes that need no token ignore it.
+        public var token: TokenSource? {
+            get { tokenBox?.source }
+            set { tokenBox = newValue.map { TokenBox($0) } }
+        }
+        private var tokenBox: TokenBox?
         /// How long one attempt to connect to a node may take.
         public var connectTimeout: Duration = .seconds(2)
         /// How long the client waits for a node's answer before it tries another node.

@@ -63,6 +63,18 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let busy = Code(rawValue: "BUSY")
         /// A node answered, but the cluster had no leader with a quorum in time.
         public static let unavailable = Code(rawValue: "UNAVAILABLE")
+        /// The node needs a token, and the client has none or could not get one.
+        public static let unauthenticated = Code(rawValue: "NOAUTH")
+        /// The token is unknown, has expired or was revoked.
+        public static let wrongToken = Code(rawValue: "WRONGPASS")
+        /// No grant of the token allows the request.
+        public static let forbidden = Code(rawValue: "NOPERM")
+        /// The node has not yet learnt the cluster's tokens; the client has already waited and tried again.
+        public static let loading = Code(rawValue: "LOADING")
+        /// The value is sealed with a key that the node does not have.
+        public static let keyMissing = Code(rawValue: "KEYMISSING")
+        /// The node's certificate was not accepted, or only one of the two sides uses TLS.
+        public static let tlsFailed = Code(rawValue: "TLS")
         /// No endpoint could be reached.
         public static let unreachable = Code(rawValue: "UNREACHABLE")
         /// No node answered within the deadline.

@@ -39,6 +39,7 @@ package final class LoopbackServer: Sendable {
 
     /// `HELLO` is answered here, all else by `answer`, which gets the words of the command.
     package static func start(
+        behind front: @escaping @Sendable () -> [any ChannelHandler] = { [] },
         _ answer: @escaping @Sendable ([String], any EventLoop) -> Answer
     ) async throws -> LoopbackServer {
         let box = Holder()
@@ -46,7 +47,7 @@ package final class LoopbackServer: Sendable {
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(AnswerHandler(box, answer))
+                    try channel.pipeline.syncOperations.addHandlers(front() + [AnswerHandler(box, answer)])
                 }
             }
             .bind(host: "127.0.0.1", port: 0).get()

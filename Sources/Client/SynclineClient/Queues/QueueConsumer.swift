@@ -190,8 +190,8 @@ final class QueueConsumer: Sendable {
             state.withLock { $0.isOpen = false }
             return true
         case .ended, .noCredit, .limit, .paused, .cancelled: return true
-        case .unreachable, .timeout: return state.withLock { $0.isOpen }
-        case .busy, .unavailable, .unknownOutcome: return true
+        case .unreachable, .timeout, .tlsFailed: return state.withLock { $0.isOpen }
+        case .busy, .unavailable, .unknownOutcome, .loading: return true
         default: return false
         }
     }

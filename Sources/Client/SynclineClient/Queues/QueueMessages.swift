@@ -68,6 +68,7 @@ public struct QueueMessages: AsyncSequence, Sendable {
     init(_ consumer: QueueConsumer) { lifetime = Lifetime(consumer) }
 
     /// The id that the cluster knows this consumer by.
+    /// The cluster shows it with `~` and the name of the token's principal at the end, and accepts both spellings.
     public var consumer: String { lifetime.consumer.id }
 
     public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(lifetime: lifetime) }

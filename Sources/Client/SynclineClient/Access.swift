@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import NIOPosix
+import NIOSSL
+import Synchronization
+
+/// This is what it takes to be let in at the nodes of one cluster.
+package final class Access: Sendable {
+    package let tls: ClientTLS?
+    private let source: SynclineClient.TokenSource?
+    /// The context is kept, because loading the system's authorities takes many milliseconds.
+    private let context = Mutex<NIOSSLContext?>(nil)
+
+    package init(tls: ClientTLS?, token: SynclineClient.TokenSource? = nil) {
+        self.tls = tls
+        source = token
+    }
+
+    package var hasToken: Bool { source != nil }
+
+    /// Asks for the current token, and does not wait longer for a source that ignores cancellation.
+    package func token(within limit: Duration) async throws(SynclineError) -> String? {
+        guard let source else { return nil }
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let answer = loop.makePromise(of: String.self)
+        let task = answer.completeWithTask(source)
+        let timer = loop.scheduleTask(in: TimeAmount(limit)) {
+            answer.fail(SynclineError(code: .timeout, message: "the source of the token did not answer in time"))
+            task.cancel()
+        }
+        defer { timer.cancel() }
+        do {
+            return try await answer.futureResult.get()
+        } catch let error as SynclineError where [.timeout, .unauthenticated].contains(error.code) {
+            throw SynclineError(code: error.code, message: error.message)
+        } catch {
+            throw SynclineError(code: .unauthenticated, message: "the source of the token failed: \(error)")
+        }
+    }
+
+    /// Interprets an error in answer to `AUTH token`. Returns nil if the node merely has no use for tokens.
+    package static func refusal(_ text: String, of token: String) -> SynclineError? {
+        guard !text.hasPrefix("ERR AUTH <password> called without") else { return nil }
+        // A server that does not know the command may quote its arguments.
+        return SynclineError(serverText: text.hasPrefix("ERR") ? text.replacing(token, with: "(hidden)") : text)
+    }
+
+    /// Connects, and finishes the TLS handshake if there is to be one.
+    func open(_ bootstrap: ClientBootstrap, to endpoint: Endpoint, timeout: Duration) async throws -> any Channel {
+        guard let tls else { return try await bootstrap.connect(host: endpoint.host, port: endpoint.port).get() }
+        let current = try context.withLock { context in
+            let current = try context ?? tls.makeContext()
+            context = current
+            return current
+        }
+        let deadline = NIODeadline.now() + TimeAmount(timeout)
+        do {
+            return try await bootstrap.connect(host: endpoint.host, port: endpoint.port).flatMap { channel in
+                tls.handshake(on: channel, host: endpoint.host, context: current, deadline: deadline).map { channel }
+            }.get()
+        } catch let error as SynclineError {
+            context.withLock { $0 = nil }
+            throw error
+        }
+    }
+}
+
+/// Gives a closure an identity, so that a configuration can be compared and hashed.
+final class TokenBox: Sendable, Hashable {
+    let source: SynclineClient.TokenSource
+
+    init(_ source: @escaping SynclineClient.TokenSource) { self.source = source }
+
+    static func == (left: TokenBox, right: TokenBox) -> Bool { left === right }
+
+    func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+}

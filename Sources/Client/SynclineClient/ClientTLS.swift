@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import NIOSSL
+
+#if canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#elseif canImport(Darwin)
+    import Darwin
+#endif
+
+/// Says whom a client trusts when it connects with TLS 1.2 or later.
+///
+/// A node's certificate must come from one of these authorities and list the name or IP address of its ``Endpoint``.
+public struct ClientTLS: Sendable, Hashable {
+    private var file: String?
+    private var pem: String?
+    package var checksHost: Bool = true
+
+    /// A mistaken path to a log or a device is read no further than this.
+    private static let maximumFileBytes = 1 << 20
+
+    /// Trusts the authorities of the operating system.
+    public static let systemRoots: ClientTLS = ClientTLS()
+
+    /// Trusts only the authorities in a PEM file. The client reads the file again after a failed handshake, so it
+    /// follows a change of authority.
+    public static func authorities(file: String) -> ClientTLS { ClientTLS(file: file) }
+
+    /// Trusts only the authorities in this PEM text.
+    public static func authorities(pem: String) -> ClientTLS { ClientTLS(pem: pem) }
+
+    /// Messages call the authorities this.
+    var source: String { file ?? (pem == nil ? "the system's trust store" : "the given PEM text") }
+
+    func makeContext() throws -> NIOSSLContext {
+        var configuration = TLSConfiguration.makeClientConfiguration()
+        configuration.minimumTLSVersion = .tlsv12
+        configuration.cipherSuites = "ECDHE+AESGCM:ECDHE+CHACHA20"
+        configuration.certificateVerification = checksHost ? .fullVerification : .noHostnameVerification
+        // A node that hangs must not delay the move to the next one.
+        configuration.shutdownTimeout = .zero
+        if let bytes = try file.map(Self.read) ?? pem.map({ Array($0.utf8) }) {
+            // PEM is ASCII, so this undoes a byte-order mark and UTF-16.
+            let text = bytes.filter { (1...127).contains($0) }
+            guard !text.isEmpty, let roots = try? NIOSSLCertificate.fromPEMBytes(text) else {
+                throw SynclineError(code: .tlsFailed, message: "\(source) holds no certificate in PEM form")
+            }
+            configuration.trustRoots = .certificates(roots)
+        }
+        return try NIOSSLContext(configuration: configuration)
+    }
+
+    private static func read(_ path: String) throws -> [UInt8] {
+        guard let stream = fopen(path, "re") else {
+            let cause = String(cString: strerror(errno))
+            throw SynclineError(code: .tlsFailed, message: "the authorities in \(path) cannot be read: \(cause)")
+        }
+        defer { fclose(stream) }
+        var bytes = [UInt8](repeating: 0, count: maximumFileBytes)
+        let count = fread(&bytes, 1, maximumFileBytes, stream)
+        return Array(bytes.prefix(Int(count)))
+    }
+}
