@@ -73,6 +73,9 @@ package struct SettingDefinition: Sendable, Equatable {
 
     package var fileKey: String { key.replacing("-", with: ".") }
 
+    /// Under this key a settings file names the file that holds a secret.
+    var pathKey: String? { isSecret ? key + "-file" : nil }
+
     /// Describes a setting that most operators should know.
     func common(_ summary: String) -> Self {
         var row = self

@@ -71,7 +71,18 @@ package struct SettingsFile: Sendable, Equatable {
                 throw problem(entry.line, "it has a character that is not UTF-8", "save the file again as UTF-8")
             }
         }
-        return found
+        return found.map { anchored($0, table) }
+    }
+
+    /// The paths of certificates and secrets are relative to this file, so that their folder can be moved as a whole.
+    private func anchored(_ entry: SettingsEntry, _ table: [SettingDefinition]) -> SettingsEntry {
+        let keys = ["tls-cert", "tls-key", "tls-ca"] + table.compactMap(\.pathKey)
+        guard keys.contains(entry.key), entry.value.first ?? "/" != "/", let slash = path.lastIndex(of: "/") else {
+            return entry
+        }
+        var entry = entry
+        entry.value = path[...slash] + entry.value
+        return entry
     }
 
     private func problem(_ line: Int, _ cause: String, _ remedy: String) -> SettingsError {

@@ -18,6 +18,10 @@ package enum SettingsReport {
         the same. A text value, such as a directory, is everything after `=` on its line, including any `#`, so put
         its comment on the line above.
 
+        In the settings file, a secret's key followed by `.file`, such as `admin.token.file`, names the file that holds
+        the secret. These paths, and those of `tls.cert`, `tls.key` and `tls.ca`, are relative to the settings file.
+        All other paths are relative to the working directory.
+
         If the container or machine has less than 3 GiB of memory, or less than 128 MiB for each shard, the node lowers
         the defaults of `cache-bytes`, `cache-dirty-bytes`, `cache-store-bytes`, `snapshot-log-bytes` and
         `wal-segment-bytes`. A node that has used 85 % of its memory (less, if it has little) refuses new work as busy.

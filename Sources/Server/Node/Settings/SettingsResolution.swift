@@ -16,7 +16,7 @@ struct SettingsResolution {
             do throws(SettingValueError) {
                 (text, origin) = try Self.text(of: definition, in: sources)
             } catch {
-                let subject = definition.environmentName + "_FILE"
+                let subject = sources.secretPath(definition)?.subject ?? definition.key
                 problems.append(SettingProblem(subject, error.cause, error.remedy))
                 continue
             }
@@ -25,9 +25,7 @@ struct SettingsResolution {
                     try SettingValue(text, as: definition.kind)
                 }
                 values[definition.key] = value
-                if let (path, variable) = sources.secretPath(definition), origin == .environment(variable) {
-                    files[definition.key] = SecretFile(path: path)
-                }
+                files[definition.key] = sources.secretPath(definition).map { SecretFile(path: $0.path) }
                 // A word is shown as it was understood.
                 let shown = if case .text(let word) = value { word } else { text }
                 resolved.append(ResolvedSetting(definition: definition, text: shown, origin: origin))
@@ -47,22 +45,18 @@ struct SettingsResolution {
         of definition: SettingDefinition,
         in sources: SettingsSources
     ) throws(SettingValueError) -> (String?, SettingOrigin) {
-        let found = sources.lookup(definition)
-        if definition.isSecret, let (path, variable) = sources.secretPath(definition) {
-            switch found?.origin {
-            case .flag, .environment: break
-            default: return (try secret(at: path, variable), .environment(variable))
-            }
+        if let (path, subject, origin) = sources.secretPath(definition) {
+            return (try secret(at: path, subject), origin)
         }
-        if let found { return (found.text, found.origin) }
+        if let found = sources.lookup(definition) { return (found.text, found.origin) }
         return (definition.defaultText, .default)
     }
 
-    private static func secret(at path: String, _ variable: String) throws(SettingValueError) -> String {
+    private static func secret(at path: String, _ subject: String) throws(SettingValueError) -> String {
         do {
             return try SecretFile(path: path).read().revealed
         } catch .unreadable {
-            throw SettingValueError("the file \(path) cannot be read", "make \(variable) name a readable file")
+            throw SettingValueError("the file \(path) cannot be read", "make \(subject) name a readable file")
         } catch {
             throw SettingValueError("the file \(path) is not UTF-8", "save the file \(path) again as UTF-8")
         }

@@ -67,16 +67,21 @@ struct SettingsSources {
         }
     }
 
-    /// The path in `SYNCLINE_X_Y_FILE`, for secrets that neither a flag nor the plain variable gives.
-    func secretPath(_ definition: SettingDefinition) -> (path: String, variable: String)? {
+    /// Returns the file that `SYNCLINE_X_Y_FILE` or `x.y.file` names for a secret, unless a value takes precedence.
+    func secretPath(_ definition: SettingDefinition) -> (path: String, subject: String, origin: SettingOrigin)? {
+        guard definition.isSecret, flags[definition.key] == nil, variables[definition.environmentName] == nil else {
+            return nil
+        }
         let variable = definition.environmentName + "_FILE"
-        return variables[variable].map { ($0, variable) }
+        if let path = variables[variable] { return (path, variable, .environment(variable)) }
+        return entries.first { $0.key == definition.pathKey }.map { ($0.value, subject($0), .file(path: filePath)) }
     }
 
     /// These variables belong to the command line, the children of `syncline lock`, the build and the tests.
     private static let foreign = [
         "SYNCLINE_CONFIG", "SYNCLINE_ENDPOINTS", "SYNCLINE_HTTP", "SYNCLINE_TOKEN", "SYNCLINE_SESSION", "SYNCLINE_LOCK",
         "SYNCLINE_STRICT", "SYNCLINE_TESTING", "SYNCLINE_BINARY", "SYNCLINE_REWRITE", "SYNCLINE_EXHAUSTIVE",
+        "SYNCLINE_AUTH_TOKEN", "SYNCLINE_AUTH_TOKEN_FILE",
     ]
 
     private func unknownVariables(_ table: [SettingDefinition]) -> [SettingProblem] {
@@ -108,8 +113,12 @@ struct SettingsSources {
 
     private func unknownKeys(_ table: [SettingDefinition]) -> [SettingProblem] {
         entries.compactMap { entry in
+            if let secret = table.first(where: { $0.pathKey == entry.key }) {
+                guard self.entry(secret) != nil else { return nil }
+                return SettingProblem(subject(entry), "\(secret.fileKey) is set as well", "keep one of the two")
+            }
             guard !table.contains(where: { $0.key == entry.key }) else { return nil }
-            let nearest = Suggestion.nearest(to: entry.key, in: table.map(\.key))
+            let nearest = Suggestion.nearest(to: entry.key, in: table.map(\.key) + table.compactMap(\.pathKey))
             let suggestion = nearest.map { "did you mean \($0.replacing("-", with: "."))? " } ?? ""
             return SettingProblem(
                 subject(entry),
