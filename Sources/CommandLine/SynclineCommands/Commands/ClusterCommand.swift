@@ -108,7 +108,7 @@ enum ClusterRequests {
         // Only the leader can hand over; the node that was asked says who that is.
         if answer.status == 409, let leader = try? answer.decoded(ProblemView.self).leader {
             let member = try await cluster(addresses).nodes.first { $0.name == leader }
-            if let address = member?.httpAddress.flatMap({ Endpoint($0) }) {
+            if let address = addresses.member(at: member?.httpAddress) {
                 answer = try await HTTPRequest.send("/v1/cluster/transfer", body: body, to: [address])
             }
         }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
+import FoundationEssentials
+import Node
 import SynclineClient
 
 struct HealthCommand: AsyncParsableCommand {
@@ -8,7 +10,8 @@ struct HealthCommand: AsyncParsableCommand {
         abstract: "Ask a node whether it is alive, or ready to serve.",
         discussion: """
             The exit status is 0 if it is, 1 if it answers that it is not, and 123 if it does not answer. Use this for \
-            the health checks of containers. Readiness needs a quorum, and liveness does not.
+            the health checks of containers. Readiness needs a quorum, and liveness does not. The check needs no \
+            token, and it takes TLS from the node's own variables and settings file.
             """
     )
 
@@ -24,7 +27,12 @@ struct HealthCommand: AsyncParsableCommand {
     func run() async throws {
         try await Failure.reporting {
             let path = ready ? "/readyz" : "/livez"
-            let answer = try await HTTPRequest.send(path, to: try http.addresses(connection), timeout: .seconds(3))
+            let addresses = try http.addresses(connection)
+            var answer = try await HTTPRequest.send(path, to: addresses.map(Self.anonymous), timeout: .seconds(3))
+            // A node tells its reasons only to those who log in.
+            if answer.status != 200, !quiet, addresses.first?.access?.hasToken == true {
+                answer = (try? await HTTPRequest.send(path, to: addresses, timeout: .seconds(3))) ?? answer
+            }
             let report = HealthReport(isReady: ready, answer)
             var text = ready ? "ready" : "alive"
             if !report.ok { text = "not \(text) (HTTP \(answer.status))" }
@@ -32,6 +40,14 @@ struct HealthCommand: AsyncParsableCommand {
             if !quiet { connection.report(text, report) }
             if !report.ok { throw ExitStatus.failure }
         }
+    }
+
+    /// A token that has ended must not make a node look dead. Nor must a certificate that lists only the names under
+    /// which other machines know this one.
+    private static func anonymous(_ address: Endpoint) -> Endpoint {
+        var tls = address.access?.tls
+        tls?.checksHost = !LocalNode(environment: ProcessInfo.processInfo.environment).isHere(address.host)
+        return address.with(Access(tls: tls))
     }
 }
 

@@ -61,7 +61,30 @@ extension ParsableArguments {
 extension LockMode: ExpressibleByArgument {}
 
 extension Endpoint: ExpressibleByArgument {
-    public init?(argument: String) { self.init(argument) }
+    /// An address may also be a URL, but one without a password, because `ps` shows arguments.
+    public init?(argument: String) {
+        guard !argument.contains("@") else { return nil }
+        guard let mark = argument.firstRange(of: "://") else {
+            self.init(argument)
+            return
+        }
+        let scheme = argument[..<mark.lowerBound].lowercased()
+        let ports = ["redis": Self.defaultPort, "rediss": Self.defaultPort, "http": 80, "https": 443]
+        let address = argument[mark.upperBound...].dropLast(argument.hasSuffix("/") ? 1 : 0)
+        let hasPort = address.contains(":") && !address.hasSuffix("]")
+        guard let port = ports[scheme], let plain = Endpoint(hasPort ? "\(address)" : "\(address):\(port)") else {
+            return nil
+        }
+        self = plain.with(["rediss", "https"].contains(scheme) ? Access(tls: .systemRoots) : nil)
+    }
+
+    fileprivate static func parse(_ text: String, variable: String, form: String) throws -> Endpoint {
+        if let endpoint = Endpoint(argument: text) { return endpoint }
+        guard !text.contains("@") else {
+            throw ValidationError("\(variable): an address takes no password; set SYNCLINE_AUTH_TOKEN instead")
+        }
+        throw ValidationError("\(variable): '\(text)' is not an address; write \(form)")
+    }
 }
 
 enum OutputFormat: String, ExpressibleByArgument, CaseIterable {
@@ -84,11 +107,14 @@ struct ConnectionOptions: ParsableArguments {
     @Option(help: "Print results in this format.")
     var output: OutputFormat = .table
 
+    @OptionGroup var security: AccessOptions
+
     /// Flags, else the environment, else this machine's node.
     func endpoints(environment: [String: String] = ProcessInfo.processInfo.environment) throws -> [Endpoint] {
-        if let named = try named(environment) { return named }
         let node = LocalNode(environment: environment)
-        return [Endpoint(host: node.host, port: node.clientPort)]
+        let endpoints = try named(environment) ?? [Endpoint(host: node.host, port: node.clientPort)]
+        let access = try security.access(to: endpoints, environment: environment)
+        return endpoints.map { $0.with(access) }
     }
 
     /// Nil when nothing says which nodes are meant.
@@ -96,11 +122,11 @@ struct ConnectionOptions: ParsableArguments {
         if !given.isEmpty { return given }
         guard let text = environment["SYNCLINE_ENDPOINTS"], !text.isEmpty else { return nil }
         return try text.split(separator: ",").map { part in
-            let part = part.filter { !$0.isWhitespace }
-            guard let endpoint = Endpoint(part) else {
-                throw ValidationError("SYNCLINE_ENDPOINTS: '\(part)' is not an address; write host:port,host:port")
-            }
-            return endpoint
+            try Endpoint.parse(
+                part.filter { !$0.isWhitespace },
+                variable: "SYNCLINE_ENDPOINTS",
+                form: "host:port,host:port"
+            )
         }
     }
 
@@ -128,12 +154,17 @@ struct HTTPOptions: ParsableArguments {
         _ connection: ConnectionOptions,
         environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> [Endpoint] {
+        let addresses = try named(connection, environment)
+        // A rediss:// endpoint speaks for the HTTP port too, or the token would travel in the clear there.
+        let all = addresses + ((try? connection.named(environment)) ?? [])
+        let access = try connection.security.access(to: all, environment: environment)
+        return addresses.map { $0.with(access) }
+    }
+
+    private func named(_ connection: ConnectionOptions, _ environment: [String: String]) throws -> [Endpoint] {
         if !http.isEmpty { return http }
         if let text = environment["SYNCLINE_HTTP"], !text.isEmpty {
-            guard let endpoint = Endpoint(text) else {
-                throw ValidationError("SYNCLINE_HTTP: '\(text)' is not an address; write host:port")
-            }
-            return [endpoint]
+            return [try Endpoint.parse(text, variable: "SYNCLINE_HTTP", form: "host:port")]
         }
         guard let named = try connection.named(environment) else {
             let node = LocalNode(environment: environment)

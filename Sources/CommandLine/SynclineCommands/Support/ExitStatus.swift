@@ -9,6 +9,8 @@ enum ExitStatus: Int32, Error, CaseIterable {
     case failure = 1
     /// This is EX_USAGE of sysexits.h.
     case usage = 64
+    /// This is EX_NOPERM of sysexits.h.
+    case notAllowed = 77
     case notAcquired = 121
     case lost = 122
     case unreachable = 123
@@ -23,11 +25,12 @@ enum ExitStatus: Int32, Error, CaseIterable {
         case .success: "The command succeeded."
         case .failure: "The command failed, and the message says why."
         case .usage: "The command line is invalid."
+        case .notAllowed: "The token is missing or wrong, or it does not allow the request."
         case .notAcquired: "lock: The lock was not acquired in time, or the request was a deadlock's victim."
         case .lost: "lock: The session was lost while the command ran, so the command was stopped."
         case .noMessage: "queue receive: No message arrived in time."
         case .noKey: "cache: The key does not exist, or the condition did not hold."
-        case .unreachable: "No node answers, or the cluster has no leader."
+        case .unreachable: "No node answers, TLS fails, or the cluster has no leader."
         case .cannotExecute: "lock, queue consume: The command cannot be executed."
         case .commandNotFound: "lock, queue consume: The command was not found."
         }
@@ -58,7 +61,7 @@ enum Failure {
             throw status(error).reporting(text(error))
         } catch let error as HTTPError {
             Console.error("\(error.message)\n  → \(error.remedy)")
-            throw error.isUnreachable ? ExitStatus.unreachable : .failure
+            throw error.isUnreachable ? ExitStatus.unreachable : error.isDenial ? .notAllowed : .failure
         } catch let error as InputError {
             throw ExitStatus.failure.reporting("\(error)")
         }
@@ -68,7 +71,8 @@ enum Failure {
         switch error.code {
         case .notAcquired, .deadlock: .notAcquired
         case .sessionLost, .noSession, .sessionEnded: .lost
-        case .unreachable, .unavailable, .timeout: .unreachable
+        case .unreachable, .unavailable, .timeout, .loading, .tlsFailed: .unreachable
+        case _ where error.isDenial: .notAllowed
         case .invalid: .usage
         default: .failure
         }
@@ -87,11 +91,16 @@ enum Failure {
         return text
     }
 
-    private static func remedy(_ error: SynclineError) -> String? {
+    static func remedy(_ error: SynclineError) -> String? {
         switch error.code {
         case .unreachable:
             "name nodes with --endpoint HOST:PORT or SYNCLINE_ENDPOINTS, or start a cluster with: syncline demo"
-        case .unavailable, .timeout: "a majority of the nodes must be up; check with: syncline cluster status"
+        case .tlsFailed:
+            "use --tls-ca FILE and a host that the certificate lists, or SYNCLINE_TLS=off for nodes without TLS"
+        case .unauthenticated, .wrongToken: "give a valid token with --auth-token-file FILE or SYNCLINE_AUTH_TOKEN"
+        case .forbidden: "use another token, or have the grant added with: syncline token update"
+        case .keyMissing: "add the key to the cache-keys of every node"
+        case .unavailable, .timeout, .loading: "a majority of the nodes must be up; check with: syncline cluster status"
         case .notAcquired: "wait longer with --wait 5m, or see who has it with: syncline locks show NAME"
         case .deadlock: "release the session's locks and start again; take locks in a fixed order, or all at once"
         case .busy, .limit: "try again later, or raise the limit the message names (syncline config docs)"

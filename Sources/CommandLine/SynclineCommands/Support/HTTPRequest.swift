@@ -8,6 +8,7 @@ struct HTTPError: Error, Equatable {
     var message: String
     var remedy = ""
     var isUnreachable = false
+    var isDenial = false
 }
 
 struct HTTPResponse: Sendable {
@@ -31,7 +32,7 @@ struct HTTPResponse: Sendable {
 enum HTTPRequest {
     static let maximumBytes = 16 << 20
 
-    /// Asks each address in turn until one answers.
+    /// Asks each address in turn until one answers. A refusal for want of TLS, a token or a grant is thrown.
     static func send(
         _ path: String,
         body: String? = nil,
@@ -39,22 +40,41 @@ enum HTTPRequest {
         timeout: Duration = .seconds(5)
     ) async throws(HTTPError) -> HTTPResponse {
         var failures: [String] = []
+        var remedy = "name a node's HTTP address with --http HOST:PORT, or start a cluster with: syncline demo"
         for address in addresses {
             var head = ["\(body == nil ? "GET" : "POST") \(path) HTTP/1.1", "Host: \(address)"]
             head += ["Connection: close", "Accept: application/json"]
             if let body { head += ["Content-Type: application/json", "Content-Length: \(body.utf8.count)"] }
-            let request = (head + ["", body ?? ""]).joined(separator: "\r\n")
             do {
-                return try await exchange(request, with: address, timeout: timeout)
+                if let token = try await address.access?.token(within: timeout) {
+                    head.append("Authorization: Bearer \(token)")
+                }
+                let request = (head + ["", body ?? ""]).joined(separator: "\r\n")
+                return try admitted(await exchange(request, with: address, timeout: timeout))
+            } catch let error as SynclineError where error.isDenial {
+                throw HTTPError(message: error.message, remedy: Failure.remedy(error) ?? "", isDenial: true)
             } catch {
+                remedy = (error as? SynclineError).flatMap(Failure.remedy) ?? remedy
                 failures.append("\(address): \((error as? HTTPError)?.message ?? ConnectionCause.text(error))")
             }
         }
         throw HTTPError(
             message: "no node answers over HTTP (\(failures.joined(separator: "; ")))",
-            remedy: "name a node's HTTP address with --http HOST:PORT, or start a cluster with: syncline demo",
+            remedy: remedy,
             isUnreachable: true
         )
+    }
+
+    private static func admitted(_ response: HTTPResponse) throws(SynclineError) -> HTTPResponse {
+        guard response.status >= 400 else { return response }
+        let problem = try? response.decoded(ProblemView.self)
+        let detail = problem?.detail ?? "the node answered with HTTP status \(response.status)"
+        switch (response.status, problem?.code) {
+        case (401, _): throw SynclineError(code: .unauthenticated, message: detail)
+        case (403, _): throw SynclineError(code: .forbidden, message: detail)
+        case (_, "tls_required"): throw SynclineError(code: .tlsFailed, message: "it takes only connections with TLS")
+        default: return response
+        }
     }
 
     private static func exchange(_ request: String, with address: Endpoint, timeout: Duration) async throws

@@ -7,6 +7,9 @@ package struct LocalNode: Sendable, Equatable {
     package let host: String
     package let clientPort: Int
     package let httpPort: Int
+    /// This is the text of the setting `tls`, or what a certificate or an authority implies for it.
+    package let tls: String
+    package let tlsAuthorities: String?
 
     /// What cannot be used counts as not there: it is the node's to complain about. Kubernetes also sets some of these
     /// variables, to the addresses of services and in the containers of clients too.
@@ -17,11 +20,16 @@ package struct LocalNode: Sendable, Equatable {
             return environment[definition.environmentName].flatMap(read)
                 ?? entries.first { $0.key == key }.flatMap { read($0.value) }
         }
+        func text(_ key: String) -> String? { value(key) { $0.isEmpty ? nil : $0 } }
         func port(_ text: String) -> Int? { Int(text).flatMap { (1...65_535).contains($0) ? $0 : nil } }
         let defaults = Settings()
-        let listening = value("host") { $0.isEmpty ? nil : $0 } ?? defaults.host
+        let listening = text("host") ?? defaults.host
         host = ["0.0.0.0": "127.0.0.1", "::": "::1"][listening] ?? listening
         clientPort = value("client-port", port) ?? defaults.clientPort
         httpPort = value("http-port", port) ?? defaults.httpPort
+        tlsAuthorities = text("tls-ca")
+        tls = text("tls") ?? (text("tls-ca") == nil && text("tls-cert") == nil ? "off" : "required")
     }
+
+    package func isHere(_ other: String) -> Bool { other == host || Loopback.contains(other) }
 }

@@ -15,6 +15,7 @@ class BenchConnection: ChannelInboundHandler {
     final var unanswered = 0
     private(set) final var timers = 0
     private var context: ChannelHandlerContext?
+    private var login: EventLoopPromise<String?>?
 
     init(_ tally: BenchTally) { self.tally = tally }
 
@@ -41,6 +42,17 @@ class BenchConnection: ChannelInboundHandler {
         out.clear()
     }
 
+    /// Logs in before the workload begins, and yields the node's error if there is one.
+    final func logIn(_ token: String, on loop: any EventLoop) -> EventLoopFuture<String?> {
+        let promise = loop.makePromise(of: String?.self)
+        // A node delays its answer by up to five seconds after many wrong tokens.
+        let timer = loop.scheduleTask(in: .seconds(10)) { promise.fail(ChannelError.connectTimeout(.seconds(10))) }
+        login = promise
+        send(ByteBuffer(command: "AUTH", token), commands: 0)
+        flush()
+        return promise.futureResult.always { _ in timer.cancel() }
+    }
+
     /// Runs `body` later if the connection is still open. The default delay keeps retries from becoming a storm.
     final func later(at deadline: NIODeadline = .now() + .milliseconds(50), _ body: @escaping () -> Void) {
         timers += 1
@@ -54,6 +66,7 @@ class BenchConnection: ChannelInboundHandler {
     final func close(error: String? = nil) {
         guard let context = context.take() else { return }
         if let error { tally.note(error: error) }
+        login?.fail(ChannelError.alreadyClosed)
         context.close(promise: nil)
         closed()
     }
@@ -72,7 +85,10 @@ class BenchConnection: ChannelInboundHandler {
         do {
             try unwrapInboundIn(data).withUnsafeReadableBytes { bytes in
                 try scanner.scan(bytes) { reply in
-                    guard unanswered > 0 else { return }
+                    guard unanswered > 0 else {
+                        login?.succeed(reply.error)
+                        return
+                    }
                     unanswered -= 1
                     received(reply)
                 }

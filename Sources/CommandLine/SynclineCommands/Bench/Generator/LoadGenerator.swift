@@ -35,12 +35,23 @@ struct LoadGenerator<Tally: BenchTally> {
         for number in 0..<count {
             let (endpoint, tally) = (endpoints[number % endpoints.count], tallies[number % tallies.count])
             do {
-                _ = try await endpoint.connect(on: tally.eventLoop, timeout: .seconds(5)) { _ in
+                let channel = try await endpoint.connect(on: tally.eventLoop, timeout: .seconds(5)) { _ in
                     make(tally.value, number)
                 }
+                guard let token = try await endpoint.access?.token(within: .seconds(5)) else { continue }
+                let answer = try await channel.eventLoop.submit {
+                    try channel.pipeline.syncOperations.handler(type: BenchConnection.self).logIn(
+                        token,
+                        on: channel.eventLoop
+                    )
+                }.get().get()
+                if let answer, let refusal = Access.refusal(answer, of: token) { throw refusal }
             } catch {
-                let cause = ConnectionCause.text(error)
-                throw SynclineError(code: .unreachable, message: "cannot connect to \(endpoint): \(cause)")
+                let code = (error as? SynclineError).flatMap { $0.code == .invalid ? nil : $0.code } ?? .unreachable
+                throw SynclineError(
+                    code: code,
+                    message: "cannot connect to \(endpoint): \(ConnectionCause.text(error))"
+                )
             }
         }
     }
@@ -68,10 +79,11 @@ struct LoadGenerator<Tally: BenchTally> {
         }
     }
 
-    /// Throws if all connections are gone or, with `isStrict`, if there has been any error.
+    /// Throws if the workload is not allowed, if all connections are gone or, with `isStrict`, after any error.
     func check(isStrict: Bool) async throws {
         let isConnected = try await sum { $0.connections.count { $0.isOpen } } > 0
         let error = try await each { $0.counts.firstError }.compactMap { $0 }.first
+        if let refusal = error.map(SynclineError.init(serverText:)), refusal.isDenial { throw refusal }
         guard isConnected else {
             let cause = error ?? "a node closed them"
             throw SynclineError(code: .unreachable, message: "the connections were lost: \(cause)")
