@@ -10,6 +10,8 @@ SHELL := bash
 ARGS ?=
 # BENCH is what `make bench` measures.
 BENCH ?= locks
+# PROTECTED is a folder that `syncline init` wrote. `make cluster` and `make bench` then run its nodes.
+export PROTECTED ?=
 # SPAN is how many seconds `make kill-run` and `make cache-run` last.
 SPAN ?= 600
 # The simulator replays SEED if it is given, and otherwise runs SEEDS seeds.
@@ -32,7 +34,7 @@ build: tools ## Build the program, .build/release/syncline.
 run: build ## Take a guided tour on three real nodes, which then stay up until Ctrl-C (unless ARGS=--no-stay).
 	@.build/release/syncline demo $(ARGS)
 
-cluster: build ## Run three nodes on this machine until Ctrl-C, with their data under data/.
+cluster: build ## Run three nodes on this machine until Ctrl-C, with their data under data/ (TLS and tokens: PROTECTED=DIR).
 	@scripts/cluster.sh
 
 core: tools ## Build and test the cores, storage and the simulator alone, in debug (ARGS="--filter LockScript").
@@ -65,8 +67,7 @@ sim: tools ## Simulate clusters under faults. SEEDS=50 sets how many, and SEED=7
 	@.build/release/syncline-sim $(if $(SEED),--seed $(SEED) --trace,--seeds $(SEEDS)) $(ARGS)
 
 bench: build ## Measure latency and throughput on three fresh nodes (BENCH=locks, queues or cache; ARGS="--seconds 3").
-	@scripts/cluster.sh .build/release/syncline bench $(BENCH) \
-		$(foreach port,7700 7710 7720,--endpoint 127.0.0.1:$(port)) $(ARGS)
+	@scripts/cluster.sh .build/release/syncline bench $(BENCH) $(ARGS)
 
 bench-stages: ## Count the instructions, retains and mallocs of an operation (ARGS=--write updates docs/PERFORMANCE.md).
 	@scripts/setup.sh test

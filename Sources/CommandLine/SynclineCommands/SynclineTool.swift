@@ -11,7 +11,8 @@ package struct SynclineTool: AsyncParsableCommand {
         discussion: ExitStatus.discussion,
         version: SynclineVersion.text,
         subcommands: [
-            NodeCommand.self, DemoCommand.self, LockCommand.self, LocksCommand.self, SessionsCommand.self,
+            InitCommand.self, NodeCommand.self, DemoCommand.self, LockCommand.self, LocksCommand.self,
+            SessionsCommand.self,
             QueueTool.self, CacheTool.self, ClusterCommand.self, BenchCommand.self, HealthCommand.self,
             ConfigCommand.self, CertsCommand.self, AuditCommand.self, VersionCommand.self,
         ]

@@ -24,7 +24,7 @@ struct CertsCommand: ParsableCommand {
         var name = "Syncline authority"
 
         @Option(help: "The authority is valid for this many days.")
-        var days = 3_650
+        var days = Credentials.authorityDays
 
         func run() throws {
             try reporting { try Credentials.authority(name: name, days: days) }.write(to: "\(dir)/ca")
@@ -51,7 +51,7 @@ struct CertsCommand: ParsableCommand {
         var out: String?
 
         @Option(help: "The certificate is valid for this many days.")
-        var days = 825
+        var days = Credentials.nodeDays
 
         func run() throws {
             let authority = try reporting(remedy: "make an authority with: syncline certs ca --dir \(dir)") {
@@ -101,6 +101,9 @@ struct CertsCommand: ParsableCommand {
 }
 
 extension Credentials {
+    static let authorityDays = 3_650
+    static let nodeDays = 825
+
     /// Creates both `stem.key` and `stem.pem`, or neither.
     func write(to stem: String) throws(ExitStatus) {
         try NewFile.create("\(stem).key", key.revealed)
