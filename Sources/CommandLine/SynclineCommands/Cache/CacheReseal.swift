@@ -53,7 +53,7 @@ struct CacheReseal: AsyncParsableCommand {
         let first = found[0].status
         for member in first.nodes {
             var known = found.first { $0.status.node == member.name }?.status
-            if known == nil, let address = member.httpAddress.flatMap({ Endpoint($0) }) {
+            if known == nil, let address = found.map(\.address).member(at: member.httpAddress) {
                 known = try? await status(address)
             }
             guard let known, known.node == member.name, known.cluster == first.cluster else {
