@@ -196,7 +196,8 @@ extension SynclineError {
     /// Whether a node has decided on the request.
     private var isVerdict: Bool {
         !isTransient && !isDenial
-            && ![.timeout, .unreachable, .tlsFailed, .keyMissing, .cancelled, .closed, .staleSequence].contains(code)
+            && ![.timeout, .unreachable, .tlsFailed, .keyMissing, .badSeal, .cancelled, .closed, .staleSequence]
+                .contains(code)
     }
 }
 

@@ -73,6 +73,8 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let loading = Code(rawValue: "LOADING")
         /// The value is sealed with a key that the node does not have.
         public static let keyMissing = Code(rawValue: "KEYMISSING")
+        /// The value has a sealed prefix, but it is damaged, was copied from elsewhere or is not sealed.
+        public static let badSeal = Code(rawValue: "BADSEAL")
         /// The node's certificate was not accepted, or only one of the two sides uses TLS.
         public static let tlsFailed = Code(rawValue: "TLS")
         /// No endpoint could be reached.
