@@ -14,6 +14,7 @@ from harness import HOST, Cluster, Load, connect, eventually, free_port, run, sa
 from nodes import Client
 
 OLD, NEW = secrets.token_hex(32), secrets.token_hex(32)
+ADMIN, OPERATOR = secrets.token_hex(32), secrets.token_hex(32)
 HIDDEN, SHOWN, MAGIC = "hidden-marker", "shown-marker", "\xf5SL\x01"
 MODES = ["replicated", "through", "local", "volatile"]
 
@@ -65,7 +66,8 @@ def give_keys(nodes, *lines):
 
 def reseal(cluster, status=0):
     address = f"{HOST}:{cluster[0].http_port}"
-    return run(cluster.binary, "cache", "reseal", "--http", address, "--output", "json", status=status)
+    return run(cluster.binary, "cache", "reseal", "--http", address, "--output", "json", status=status,
+               env={"SYNCLINE_AUTH_TOKEN": OPERATOR})
 
 
 def refused(node, key, word, status, code):
@@ -230,7 +232,8 @@ def main():
     flags = ["--shards", 2, "--loops", 2, "--reload-ms", 50, "--memory", "redis", "--redis-url",
              f"redis://{HOST}:{port}", "--cache-namespaces", modes, "--cache-flush-ms", 600_000,
              "--snapshot-log-bytes", "64KiB", "--wal-segment-bytes", "1MiB", "--request-timeout-ms", 20_000]
-    with Cluster(flags=flags, env={"SYNCLINE_CACHE_SEALED": "s:"}) as cluster:
+    with Cluster(flags=flags, env={"SYNCLINE_CACHE_SEALED": "s:"}, token=ADMIN) as cluster:
+        cluster.env["SYNCLINE_ADMIN_TOKEN_FILE"] = cluster.write("admin", ADMIN)
         spawn("redis-server", "--bind", HOST, "--port", port, "--save", "", cwd=cluster.folder,
               stdout=subprocess.DEVNULL)
         store, streams = eventually("Redis listens", lambda: Client(port)), tap_peers(cluster)
@@ -238,6 +241,8 @@ def main():
         for node in cluster:
             node.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write(f"{node.name}.keys", OLD + "\n")
         cluster.start()
+        operator = {"name": "operator", "grants": ["admin cache:*", "read node:*"], "secret": OPERATOR}
+        eventually("the operator exists", lambda: cluster[0].http("POST", "/v1/tokens", operator).status == 201)
         check_commands(cluster)
         check_tracking(cluster)
         check_nothing_shows(cluster, store, streams)
