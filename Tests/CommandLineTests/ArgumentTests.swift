@@ -23,7 +23,7 @@ struct ArgumentTests {
     @Test(
         "what is no time",
         arguments: [
-            "", "s", "-1s", "1.5s", "5 s", "10d", "99999999999999999999s", "9223372036854775807h", "ever", "٣s",
+            "", "s", "-1s", "1.5s", "5 s", "10w", "99999999999999999999s", "9223372036854775807h", "ever", "٣s",
         ]
     )
     func noTimes(text: String) { #expect(TimeSpan(argument: text) == nil) }

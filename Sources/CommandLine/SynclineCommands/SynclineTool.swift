@@ -13,7 +13,7 @@ package struct SynclineTool: AsyncParsableCommand {
         subcommands: [
             InitCommand.self, NodeCommand.self, DemoCommand.self, LockCommand.self, LocksCommand.self,
             SessionsCommand.self,
-            QueueTool.self, CacheTool.self, ClusterCommand.self, BenchCommand.self, HealthCommand.self,
+            QueueTool.self, CacheTool.self, ClusterCommand.self, TokenTool.self, BenchCommand.self, HealthCommand.self,
             ConfigCommand.self, CertsCommand.self, AuditCommand.self, VersionCommand.self,
         ]
     )

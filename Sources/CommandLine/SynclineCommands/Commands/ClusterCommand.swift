@@ -116,14 +116,14 @@ enum ClusterRequests {
     }
 
     /// Throws a problem document's words.
-    static func checked(_ response: HTTPResponse) throws(HTTPError) -> HTTPResponse {
+    static func checked(_ response: HTTPResponse, remedy: String? = nil) throws(HTTPError) -> HTTPResponse {
         guard response.status >= 400 else { return response }
         let problem = try? response.decoded(ProblemView.self)
         throw HTTPError(
             message: problem?.detail ?? problem?.title ?? "the node answered with HTTP status \(response.status)",
             remedy: response.status == 503
                 ? "start the nodes that are missing, and try again"
-                : "check the cluster with: syncline cluster status"
+                : remedy ?? "check the cluster with: syncline cluster status"
         )
     }
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
-import FoundationEssentials
 import SynclineClient
 
 struct QueuePeek: QueueSubcommand {
@@ -152,21 +151,17 @@ enum QueueTable {
             ["priority", "\(message.priority)"], ["bytes", "\(message.bytes)"],
             ["failed attempts", "\(message.failures)"], ["returns", "\(message.returns)"],
             ["deliveries", "\(message.deliveries)"], ["consumer", message.consumer ?? "-"],
-            ["published", date(message.publishedAt)],
+            ["published", dateText(message.publishedAt)],
         ]
-        if message.dueAt != nil { rows.append(["due", date(message.dueAt)]) }
-        if message.expiresAt != nil { rows.append(["expires", date(message.expiresAt)]) }
+        if message.dueAt != nil { rows.append(["due", dateText(message.dueAt)]) }
+        if message.expiresAt != nil { rows.append(["expires", dateText(message.expiresAt)]) }
         if let letter = message.deadLetter {
             rows.append(["died", "\(why(letter)) (in \(letter.origin), after \(letter.attempts) attempts)"])
-            rows.append(["died at", date(letter.diedAt)])
+            rows.append(["died at", dateText(letter.diedAt)])
         }
         for header in message.headers { rows.append(["header \(header.name)", LockTable.text(header.value)]) }
         rows.append(["body", message.body.map { body($0) } ?? "(gone)"])
         return TextTable.render(["MESSAGE", message.id], rows)
-    }
-
-    private static func date(_ milliseconds: Int64?) -> String {
-        milliseconds.map { Date(timeIntervalSince1970: Double($0) / 1_000).formatted(.iso8601) } ?? "-"
     }
 
     static func age(_ milliseconds: Int?) -> String {

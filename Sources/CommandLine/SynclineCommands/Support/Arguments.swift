@@ -4,7 +4,7 @@ import FoundationEssentials
 import Node
 public import SynclineClient
 
-/// A length of time on the command line: `500ms`, `30s`, `5m`, `2h`, a bare number of seconds, or `forever`.
+/// A length of time on the command line: `500ms`, `30s`, `5m`, `2h`, `7d`, a bare number of seconds, or `forever`.
 struct TimeSpan: ExpressibleByArgument, Equatable, Sendable {
     /// nil: forever.
     let duration: Duration?
@@ -17,7 +17,7 @@ struct TimeSpan: ExpressibleByArgument, Equatable, Sendable {
             return
         }
         let digits = argument.prefix { $0.isASCII && $0.isNumber }
-        let units: [Substring: Int64] = ["ms": 1, "": 1_000, "s": 1_000, "m": 60_000, "h": 3_600_000]
+        let units: [Substring: Int64] = ["ms": 1, "": 1_000, "s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000]
         guard let number = Int64(digits), let unit = units[argument.dropFirst(digits.count)] else { return nil }
         let (milliseconds, overflow) = number.multipliedReportingOverflow(by: unit)
         // Far beyond any sensible wait, and safe to add to any clock.

@@ -92,6 +92,11 @@ struct Style {
     }
 }
 
+/// Shows a Unix time in milliseconds as a date, and none as a dash.
+func dateText(_ milliseconds: Int64?) -> String {
+    milliseconds.map { Date(timeIntervalSince1970: Double($0) / 1_000).formatted(.iso8601) } ?? "-"
+}
+
 /// Returns "1 message" or "2 messages".
 func counted(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
 

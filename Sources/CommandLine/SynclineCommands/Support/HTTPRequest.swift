@@ -14,10 +14,14 @@ struct HTTPError: Error, Equatable {
 struct HTTPResponse: Sendable {
     var status: Int
     var body: String
+    /// This is the address that answered.
+    var sender: Endpoint?
 
     func decoded<Value: Decodable>(_ type: Value.Type) throws(HTTPError) -> Value {
         do {
-            return try JSONDecoder().decode(type, from: Data(body.utf8))
+            let decoder = JSONDecoder()
+            if type is any SnakeCaseReport.Type { decoder.keyDecodingStrategy = .convertFromSnakeCase }
+            return try decoder.decode(type, from: Data(body.utf8))
         } catch {
             throw HTTPError(
                 message: "the node's answer is not what this version expects: \(error)",
@@ -35,6 +39,7 @@ enum HTTPRequest {
     /// Asks each address in turn until one answers. A refusal for want of TLS, a token or a grant is thrown.
     static func send(
         _ path: String,
+        method: String? = nil,
         body: String? = nil,
         to addresses: [Endpoint],
         timeout: Duration = .seconds(5)
@@ -42,7 +47,7 @@ enum HTTPRequest {
         var failures: [String] = []
         var remedy = "name a node's HTTP address with --http HOST:PORT, or start a cluster with: syncline demo"
         for address in addresses {
-            var head = ["\(body == nil ? "GET" : "POST") \(path) HTTP/1.1", "Host: \(address)"]
+            var head = ["\(method ?? (body == nil ? "GET" : "POST")) \(path) HTTP/1.1", "Host: \(address)"]
             head += ["Connection: close", "Accept: application/json"]
             if let body { head += ["Content-Type: application/json", "Content-Length: \(body.utf8.count)"] }
             do {
@@ -50,7 +55,9 @@ enum HTTPRequest {
                     head.append("Authorization: Bearer \(token)")
                 }
                 let request = (head + ["", body ?? ""]).joined(separator: "\r\n")
-                return try admitted(await exchange(request, with: address, timeout: timeout))
+                var response = try admitted(await exchange(request, with: address, timeout: timeout))
+                response.sender = address
+                return response
             } catch let error as SynclineError where error.isDenial {
                 throw HTTPError(message: error.message, remedy: Failure.remedy(error) ?? "", isDenial: true)
             } catch {
