@@ -4,8 +4,7 @@
 A script is run as `python -B SCRIPT PROGRAM`, or from a Swift test with `try runScript("SCRIPT")`:
 
     with Cluster(3, flags=["--reload-ms", 50]) as cluster:
-        cluster.token = "x" * 32
-        cluster.env["SYNCLINE_ADMIN_TOKEN_FILE"] = cluster.write("admin", cluster.token)
+        cluster.use_admin_token()
         cluster.start()
         with Load(cluster):
             cluster[0].restart()
@@ -173,6 +172,11 @@ class Node:
             response = connection.getresponse()
             return Answer(response.status, response.headers, response.read().decode(errors="replace"))
 
+    def create_token(self, name, *grants, **fields):
+        answer = self.http("POST", "/v1/tokens", {"name": name, "grants": grants, **fields})
+        assert answer.status == 201, answer.text
+        return answer.json["token"]
+
     def redis(self, ca=..., token=..., **options):
         """Returns a client of redis-py that never tries again, so that it hides no failure."""
         ca, token = self._access(ca, token)
@@ -208,6 +212,10 @@ class Cluster(list):
 
     def write(self, name, content):
         return replace(self.path(name), content)
+
+    def use_admin_token(self):
+        self.token = os.urandom(32).hex()
+        self.env["SYNCLINE_ADMIN_TOKEN_FILE"] = self.write("admin-token", self.token)
 
     def start(self):
         for node in self:

@@ -14,7 +14,7 @@ class Refusal(str):
 
 
 class Client:
-    """Speaks RESP2. Text comes back as Latin-1, so that any bytes do."""
+    """Speaks RESP2, and reads the maps of RESP3 as flat lists. Text comes back as Latin-1, so that any bytes do."""
 
     def __init__(self, port=None, timeout=10, connection=None):
         self.socket = connection or socket.create_connection(("127.0.0.1", port), timeout)
@@ -51,7 +51,7 @@ class Client:
             return None
         if kind == b"$":
             return self.input.read(count + 2)[:-2].decode("latin-1")
-        return [self.reply() for _ in range(count)]
+        return [self.reply() for _ in range(2 * count if kind == b"%" else count)]
 
 
 def fields(flat):
