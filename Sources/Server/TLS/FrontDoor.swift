@@ -32,6 +32,8 @@ final class FrontDoor: ChannelDuplexHandler, RemovableChannelHandler {
     private var state = State.undecided
     private var context: ChannelHandlerContext?
     private var timer: Scheduled<Void>?
+    private var due = NIODeadline.distantFuture
+    private var timeLeft = FrontDoor.deadline
     private var held: ByteBuffer?
     private var isReadHeld = false
     private var isEndHeld = false
@@ -44,7 +46,13 @@ final class FrontDoor: ChannelDuplexHandler, RemovableChannelHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
-        timer = context.eventLoop.assumeIsolated().scheduleTask(in: Self.deadline) { [self] in
+        setTimer(on: context.eventLoop)
+    }
+
+    private func setTimer(on loop: any EventLoop) {
+        timer?.cancel()
+        due = loop.now + timeLeft
+        timer = loop.assumeIsolated().scheduleTask(deadline: due) { [self] in
             // Pools open plain connections long before they use them, whereas TLS speaks at once.
             let isIdle = state == .undecided && held == nil && !entrance.identity.isRequired && !entrance.isForPeers
             if isIdle { admit(nil) } else { giveUp("\(TLSFailure.abandoned)") }
@@ -86,6 +94,7 @@ final class FrontDoor: ChannelDuplexHandler, RemovableChannelHandler {
         if zip(opening, bytes.readableBytesView).allSatisfy({ $0.contains($1) }) {
             guard bytes.readableBytes >= opening.count else { return }
             state = .needsPlace
+            timeLeft = due - context.eventLoop.now
             return pacer.enqueue(self)
         }
         guard entrance.identity.isRequired else { return admit(nil) }
@@ -105,6 +114,8 @@ final class FrontDoor: ChannelDuplexHandler, RemovableChannelHandler {
         guard let context, context.channel.isActive else { return }
         if needsPlace {
             state = .handshaking
+            // The wait for a place is given back, or a long queue would bring only handshakes that are about to expire.
+            setTimer(on: context.eventLoop)
             let role: TLSSession.Role = entrance.isForPeers ? .acceptingPeer : .acceptingClient
             TLSSession.begin(on: context.channel, entrance.identity, role, report: handshakeEnded)
         }
