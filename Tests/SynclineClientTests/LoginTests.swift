@@ -125,7 +125,8 @@ struct LoginTests {
             #expect(error == SynclineError(code: .unauthenticated, message: "the source of the token failed: sealed"))
         }
         let slow = Access(tls: nil) {
-            for await _ in AsyncStream<Void>({ _ in }) {}
+            let never = AsyncStream.makeStream(of: Void.self)
+            for await _ in never.stream {}
             return "late"
         }
         let error = await #expect(throws: SynclineError.self) { try await slow.token(within: .milliseconds(1)) }
