@@ -120,7 +120,7 @@ enum CacheTable {
                 node.leaseMilliseconds.map { "\($0) ms" } ?? "-", node.node == line.home ? "home" : "",
             ]
         }
-        let title = "\(key): shard \(line.shard), home \(line.home ?? "unknown"), term \(line.epoch)\n"
+        let title = "\(key.visible): shard \(line.shard), home \(line.home ?? "unknown"), term \(line.epoch)\n"
         return title + TextTable.render(["NODE", "STATE", "VERSION", "LEASE", ""], rows, style: style)
     }
 

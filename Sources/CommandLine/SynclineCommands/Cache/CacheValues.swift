@@ -16,7 +16,7 @@ struct CacheGet: ClientSubcommand {
 
     func run(client: SynclineClient) async throws {
         guard let value = try await client.cache.get(key) else {
-            throw ExitStatus.noKey.reporting("there is no key '\(key)'")
+            throw ExitStatus.noKey.reporting("there is no key '\(key.visible)'")
         }
         guard connection.output == .table else {
             return Console.out(JSONText.encode(CacheEntryReport(key: Array(key.utf8), value: value)))
@@ -91,7 +91,7 @@ struct CacheSet: ClientSubcommand {
         let bytes = value == "-" ? try StandardInput().all() : Array(value.utf8)
         let isSet = try await client.cache.set(key, bytes, options)
         if !isSet, connection.output == .table {
-            throw ExitStatus.noKey.reporting("'\(key)' does not meet the condition, so nothing was set")
+            throw ExitStatus.noKey.reporting("'\(key.visible)' does not meet the condition, so nothing was set")
         }
         connection.report("set", ["set": isSet])
         if !isSet { throw ExitStatus.noKey }

@@ -54,7 +54,10 @@ struct LocksCommand: AsyncParsableCommand {
 
         func run(client: SynclineClient) async throws {
             let lock = try await client.lockInfo(name, namespace: namespace)
-            connection.report(lock.map(LockTable.show) ?? "\(name) is free: nobody holds it or waits for it", lock)
+            connection.report(
+                lock.map(LockTable.show) ?? "\(name.visible) is free: nobody holds it or waits for it",
+                lock
+            )
         }
     }
 
@@ -76,7 +79,9 @@ struct LocksCommand: AsyncParsableCommand {
 
         func run(client: SynclineClient) async throws {
             let count = try await client.breakLock(name, reason: reason, namespace: namespace)
-            let text = count == 0 ? "\(name) had no holder" : "\(name) was taken from \(counted(count, "holder"))"
+            let text =
+                count == 0
+                ? "\(name.visible) had no holder" : "\(name.visible) was taken from \(counted(count, "holder"))"
             connection.report(text, ["holders": count])
         }
     }
@@ -104,7 +109,7 @@ enum LockTable {
                 age(waiter.ageMilliseconds), who(waiter.session, waiter.label),
             ])
         }
-        var head = "\(lock.kind.rawValue) \(lock.name) in namespace \(lock.namespace)"
+        var head = "\(lock.kind.rawValue) \(lock.name.visible) in namespace \(lock.namespace.visible)"
         head += ", \(lock.holderCount) holding, \(lock.waiterCount) waiting"
         if lock.isDelayed { head += "\nit is held back by the lock-delay of an expired session" }
         if let value = lock.value, !lock.holders.isEmpty { head += "\nvalue: \(text(value))" }

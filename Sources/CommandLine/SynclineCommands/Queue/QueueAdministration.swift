@@ -48,7 +48,7 @@ struct QueueDeclare: QueueSubcommand {
     func run(queue: Queue) async throws {
         let options = try settings.options()
         try await queue.declare(options)
-        connection.report("queue \(name) is declared", ["queue": name])
+        connection.report("queue \(name.visible) is declared", ["queue": name])
     }
 }
 
@@ -65,7 +65,7 @@ struct QueueUpdate: QueueSubcommand {
         let options = try settings.options()
         guard options != QueueOptions() else { throw ValidationError("name at least one setting to change") }
         try await queue.update(options)
-        connection.report("updated queue \(name)", ["queue": name])
+        connection.report("updated queue \(name.visible)", ["queue": name])
     }
 }
 
@@ -93,7 +93,7 @@ struct QueueDelete: QueueSubcommand {
 
     func run(queue: Queue) async throws {
         let count = try await queue.delete()
-        connection.report("deleted queue \(name) and \(counted(count, "message"))", ["messages": count])
+        connection.report("deleted queue \(name.visible) and \(counted(count, "message"))", ["messages": count])
     }
 }
 
@@ -148,7 +148,7 @@ struct QueuePause: QueueSubcommand {
 
     func run(queue: Queue) async throws {
         try await queue.pause(side)
-        connection.report("paused the \(side.rawValue) side of \(name)", ["paused": side])
+        connection.report("paused the \(side.rawValue) side of \(name.visible)", ["paused": side])
     }
 }
 
@@ -166,6 +166,6 @@ struct QueueResume: QueueSubcommand {
 
     func run(queue: Queue) async throws {
         try await queue.resume(side)
-        connection.report("resumed the \(side.rawValue) side of \(name)", ["resumed": side])
+        connection.report("resumed the \(side.rawValue) side of \(name.visible)", ["resumed": side])
     }
 }

@@ -56,7 +56,7 @@ struct QueueGet: QueueSubcommand {
     func run(queue: Queue) async throws {
         guard let message = try await queue.message(id) else {
             throw ExitStatus.failure.reporting(
-                "queue '\(name)' has no message \(id); it was settled or removed, or it expired"
+                "queue '\(name.visible)' has no message \(id); it was settled or removed, or it expired"
             )
         }
         if body {
@@ -85,7 +85,7 @@ struct QueueCancel: QueueSubcommand {
         switch outcome {
         case .cancelled:
             if connection.output == .table { Console.out("cancelled") }
-        case .notFound: throw ExitStatus.failure.reporting("queue '\(name)' has no message \(id)")
+        case .notFound: throw ExitStatus.failure.reporting("queue '\(name.visible)' has no message \(id)")
         case .inFlight: throw ExitStatus.failure.reporting("message \(id) is in flight, so it was not cancelled")
         }
     }

@@ -24,7 +24,7 @@ enum Console {
 
     /// Replaces the last line of standard error, if that is a terminal.
     static func status(_ text: String) {
-        if errorIsTerminal { writeAll("\r\u{1b}[K\(VisibleText.escaped(text))".utf8, to: STDERR_FILENO) }
+        if errorIsTerminal { writeAll("\r\u{1b}[K\(text.visible)".utf8, to: STDERR_FILENO) }
     }
 
     static var outIsTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
@@ -61,6 +61,11 @@ enum Console {
         }
         return true
     }
+}
+
+extension String {
+    /// A name within a sentence or a table is written like this, so that it cannot begin a line of its own.
+    var visible: String { VisibleText.escaped(self) }
 }
 
 /// Colours, or nothing at all.
@@ -108,8 +113,8 @@ func counted(_ count: Int, _ noun: String, were done: String) -> String {
 /// Lays out rows in aligned columns.
 enum TextTable {
     static func render(_ headers: [String], _ rows: [[String]], style: Style = Style()) -> String {
-        let headers = headers.map { VisibleText.escaped($0) }
-        let rows = rows.map { $0.map { VisibleText.escaped($0) } }
+        let headers = headers.map(\.visible)
+        let rows = rows.map { $0.map(\.visible) }
         let widths = headers.indices.map { column in
             ([headers] + rows).map { $0.indices.contains(column) ? $0[column].count : 0 }.max() ?? 0
         }

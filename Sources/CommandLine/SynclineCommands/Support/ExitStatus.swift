@@ -79,7 +79,7 @@ enum Failure {
     }
 
     static func text(_ error: SynclineError) -> String {
-        var text = error.message
+        var text = error.message.visible
         switch error.outcome {
         // The message itself tells the parts apart.
         case .unknown where error.code == .partlyDone: break
