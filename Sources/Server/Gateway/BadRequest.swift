@@ -24,7 +24,8 @@ indirect enum BadRequest: Error, Sendable {
         func name(_ field: FieldInfo) -> String { field.name(in: frontEnd) }
         func hint(_ suggestion: String?) -> String { suggestion.map { "; did you mean '\($0)'?" } ?? "" }
         switch self {
-        case .unknownOption(let option, let near): return "syntax error: unknown option '\(option)'" + hint(near)
+        case .unknownOption(let option, let near):
+            return "syntax error: unknown option '\(option.unlessToken)'" + hint(near)
         case .missingValue(let field): return "syntax error: \(name(field)) needs a value"
         case .repeated(let field): return "syntax error: \(name(field)) is given twice"
         case .missing(let field): return "\(name(field)) is required"
@@ -41,11 +42,16 @@ indirect enum BadRequest: Error, Sendable {
             return "'\(got)' is not a valid \(name(field)); "
                 + "it must be \(words.dropLast().joined(separator: ", ")) or \(words.last ?? "")"
         case .notAllowed(let field, let reason): return "\(name(field)) is not acceptable: \(reason)"
-        case .unknownField(let name, let near): return "unknown field '\(name)'" + hint(near)
+        case .unknownField(let name, let near): return "unknown field '\(name.unlessToken)'" + hint(near)
         case .wrongType(let name, let expected): return "field '\(name)' must be \(expected)"
         case .malformedJSON(let reason): return "the body is not valid JSON: \(reason)"
         }
     }
+}
+
+extension String {
+    /// An error repeats a word that was not understood only if it is too short for a token, since clients log errors.
+    var unlessToken: String { utf8.count < Gatekeeper.shortestSecret ? self : "(hidden)" }
 }
 
 // The closures of the catalogue throw a `BadRequest` or a `Problem`, and each front end shows both in its own way.

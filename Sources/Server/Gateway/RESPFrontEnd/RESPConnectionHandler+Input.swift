@@ -134,8 +134,8 @@ extension RESPConnectionHandler {
     }
 
     private func unknownCommand(_ command: RESPCommand) -> String {
-        let name = String(command.text(0).prefix(128))
-        let arguments = (1..<min(command.count, 5)).map { "'\(command.text($0).prefix(64))' " }.joined()
+        let name = command.text(0).unlessToken
+        let arguments = (1..<min(command.count, 5)).map { "'\(command.text($0).unlessToken)' " }.joined()
         var text = "ERR unknown command '\(name)', with args beginning with: \(arguments)"
         if let near = Suggestion.nearest(to: name, among: table.commands.lazy.map(\.name)) {
             text += "; did you mean '\(near)'?"

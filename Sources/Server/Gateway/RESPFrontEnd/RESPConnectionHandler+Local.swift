@@ -111,7 +111,7 @@ extension RESPConnectionHandler {
                 continue
             }
             guard option == "SETNAME", index + 1 < command.count else {
-                return writeError("ERR Syntax error in HELLO option '\(command.text(index).prefix(64))'")
+                return writeError("ERR Syntax error in HELLO option '\(command.text(index).unlessToken)'")
             }
             let text = command.text(index + 1)
             guard Self.isPlainName(text) else { return writeError(Self.badName) }

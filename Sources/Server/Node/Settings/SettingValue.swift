@@ -33,6 +33,10 @@ enum SettingValue: Sendable, Equatable {
             guard text.utf8.count <= maximum, !text.utf8.contains(0) else {
                 throw SettingValueError("it is longer than \(maximum) bytes or holds a NUL", "shorten it")
             }
+            // Paths are shown in listings and errors, so a private key must not be taken for one.
+            guard !text.contains("-----BEGIN ") else {
+                throw SettingValueError("it holds the content of a PEM file", "give the path of the file instead")
+            }
             self = .text(text)
         case .nodeName:
             guard NodeName.isValid(text) else {

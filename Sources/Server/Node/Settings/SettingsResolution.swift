@@ -56,7 +56,11 @@ struct SettingsResolution {
         do {
             return try SecretFile(path: path).read().revealed
         } catch .unreadable {
-            throw SettingValueError("the file \(path) cannot be read", "make \(subject) name a readable file")
+            // The path is not repeated, because the secret itself may stand in its place.
+            throw SettingValueError(
+                "the file that it names is missing or cannot be read",
+                "make \(subject) name a readable file"
+            )
         } catch {
             throw SettingValueError("the file \(path) is not UTF-8", "save the file \(path) again as UTF-8")
         }
