@@ -184,6 +184,8 @@ def command_line(cluster):
         done = tool(node, *words, status=status)
         assert reason in done.stderr and not done.stdout, done
 
+    done = tool(node, "revoke", "cli", token=node.create_token("weak", *GRANTS), status=77)
+    assert "needs the grant 'all'" in done.stderr, done
     done = tool(node, "revoke", "cli", "--id", old["id"], token=first)
     same((done.stdout, done.stderr), (f"token {old['id']} of cli was revoked on every node\n", ""))
     same({(whoami(each, first), whoami(each, second)) for each in cluster}, {(401, "cli")})

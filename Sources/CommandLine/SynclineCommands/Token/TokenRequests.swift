@@ -54,8 +54,9 @@ struct TokenRequests {
     func change(_ method: String, _ name: String, query: String = "", body: TokenBody? = nil) async throws
         -> TokenChange
     {
-        // The members are asked for first, because the change may take the caller's own right to ask.
-        let members = try await ClusterRequests.cluster(node).nodes
+        // The members are asked for first, because the change may take the caller's own right to ask. A caller
+        // without `all` goes straight to the refusal that names that grant.
+        let members = caller.grants.contains("all") ? try await ClusterRequests.cluster(node).nodes : []
         let changed: Changed = try await ask(method, "/v1/tokens/\(name)\(query)", body)
         return try await withThrowingTaskGroup(of: TokenChange.Laggard?.self) { group in
             for member in members {
