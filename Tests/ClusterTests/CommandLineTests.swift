@@ -15,6 +15,8 @@ extension RealProcesses {
             let folder = try TemporaryDirectory()
             let (ending, output) = try run(
                 [Installation.binary, "demo", "--no-stay", "--data-dir", folder.path + "/demo"],
+                // The variables for another cluster must not reach the demo's nodes or clients.
+                environment: ["SYNCLINE_TLS": "required", "SYNCLINE_AUTH_TOKEN_FILE": folder.path + "/missing"],
                 within: .seconds(90)
             )
             #expect(ending == .exited(0), "\(output)")
