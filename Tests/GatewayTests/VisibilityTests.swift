@@ -124,4 +124,12 @@ struct VisibilityTests {
         #expect(login.shown(held, to: [.lock(.write, "default", "a1")]) == held)
         #expect(login.shown(held, to: [.lock(.write, "default", "w")]) == .notAcquired(holders: []))
     }
+
+    @Test("a publisher cannot raise a queue's lanes by making it a dead-letter queue")
+    func deadLetters() throws {
+        let talk = try CacheWorld(principals: Principal("ada", ["admin queue:m*", "write queue:o"])).talk(as: "ada")
+        for verb in ["DECLARE", "UPDATE"] {
+            #expect(try talk.say("QUEUE.\(verb) m{o} LANES 8 DEADLETTER o").contains("'admin queue:o'"))
+        }
+    }
 }

@@ -63,8 +63,8 @@ extension QueueOperation {
         func use(_ queue: Name, _ consumer: Name) -> Demand {
             .queue(login.isAnothers(consumer) ? .admin : .read, queue)
         }
-        func direct(_ queue: Name, to target: Name) -> [Demand] {
-            [.queue(.admin, queue)] + (target.byteCount == 0 ? [] : [.queue(.write, target)])
+        func direct(_ queue: Name, to target: Name, _ verbs: Verb...) -> [Demand] {
+            [.queue(.admin, queue)] + (target.byteCount == 0 ? [] : verbs.map { .queue($0, target) })
         }
         switch self {
         case .publish(let publish):
@@ -80,12 +80,13 @@ extension QueueOperation {
         case .renewConsumer(let name, let id), .closeConsumer(let name, let id), .resumeConsumer(let name, let id, _):
             return [use(name, id)]
         case .list: return [Demand(.read, .queue, [], .some)]
-        case .declare(let name, let settings): return direct(name, to: settings.deadLetter)
+        // A dead-letter queue gets as many lanes as its source, which cannot be undone.
+        case .declare(let name, let settings): return direct(name, to: settings.deadLetter, .write, .admin)
         case .update(let name, let change):
             var settings = QueueSettings()
             change(&settings)
-            return direct(name, to: settings.deadLetter)
-        case .redrive(let redrive): return direct(redrive.queue, to: redrive.target)
+            return direct(name, to: settings.deadLetter, .write, .admin)
+        case .redrive(let redrive): return direct(redrive.queue, to: redrive.target, .write)
         case .delete(let name), .cancel(let name, _), .purge(let name), .pause(let name, _), .resume(let name, _),
             .cancelRedrive(let name):
             return [.queue(.admin, name)]
