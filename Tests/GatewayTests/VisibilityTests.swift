@@ -21,14 +21,24 @@ struct VisibilityTests {
         )
     }
 
-    @Test("a session and its owner get the principal's name, whatever they claim to be")
+    @Test("a session and its owner get the principal's name, unless the session is from before tokens")
     func opening() throws {
         let talk = try world().talk(as: "ada")
-        try talk.say("SESSION.OPEN ID s OWNER o|SESSION.OPEN ID s~ada|SESSION.OPEN ID s~bob OWNER o~bob")
-        let opened = talk.world.port.requests.map {
+        let old = SessionView(id: SessionID("old"), label: "", owner: "", ttlMilliseconds: 1, lockDelayMilliseconds: 0)
+        talk.world.port.answer = {
+            if case .query(.session(let id), _) = $0 {
+                .lock(.session(id == old.id ? old : nil))
+            } else {
+                .lock(.noted)
+            }
+        }
+        try talk.say(
+            "SESSION.OPEN ID s OWNER o|SESSION.OPEN ID s~ada|SESSION.OPEN ID s~bob OWNER o~bob|SESSION.OPEN ID old"
+        )
+        let opened = talk.world.port.requests.filter(\.isMutation).map {
             if case .command(.openSession(let open)) = $0 { "\(open.id) \(open.owner)" } else { "" }
         }
-        #expect(opened == ["s~ada o~ada", "s~ada ", "s~bob~ada o~bob~ada"])
+        #expect(opened == ["s~ada o~ada", "s~ada ", "s~bob~ada o~bob~ada", "old "])
     }
 
     @Test("a session from before tokens lives on, and its wait is the one that is cancelled")
@@ -131,5 +141,13 @@ struct VisibilityTests {
         for verb in ["DECLARE", "UPDATE"] {
             #expect(try talk.say("QUEUE.\(verb) m{o} LANES 8 DEADLETTER o").contains("'admin queue:o'"))
         }
+    }
+
+    @Test("no change of a pipeline overtakes a second attempt")
+    func order() throws {
+        let talk = try world().talk(as: "ada")
+        try talk.say("SESSION.CLOSE old|LOCK.ACQUIRE a SESSION new~ada")
+        talk.world.port.complete(0, .lock(.refused(.noSession(SessionID("old~ada")))))
+        #expect(talk.world.port.requests == ["old~ada", "old"].map { .command(.closeSession(SessionID($0))) })
     }
 }

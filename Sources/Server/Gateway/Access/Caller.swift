@@ -5,6 +5,7 @@ import LockCore
 import NIOCore
 import Primitives
 import QueueCore
+import RaftCore
 import Replica
 
 /// A caller is a front end's only way into the cluster. Each of its calls passes `Clearance.require` when it starts.
@@ -44,6 +45,13 @@ final class Caller {
             return LockCall(handle: port.submit(request, timeout: timeout) { completion(.lock($0)) })
         }
         let name = name()
+        if case .command(.openSession(let open)) = request, login.mayAdopt(open.id.name, request.demands(of: login)) {
+            port.submit(.query(.session(open.id), .readIndex), timeout: timeout) { [self] response in
+                guard case .lock(.session(let found)) = response else { return completion(.lock(response)) }
+                _ = attempt(found == nil ? login.opening(request) : request, name, completion)
+            }
+            return LockCall(second: SecondAttempt())
+        }
         guard let own = login.claiming(request), own.demands(of: login).allSatisfy(login.may) else {
             return attempt(login.opening(request), name, completion)
         }
@@ -112,6 +120,12 @@ final class Caller {
     ) -> QueueCall {
         if login.kind == .unchecked { return queues.perform(operation, timeout: timeout, completion: completion) }
         let name = name()
+        if case .openConsumer(let queue, let open) = operation, login.mayAdopt(open.id, operation.demands(of: login)) {
+            return queues.perform(.consumer(queue, open.id), timeout: timeout) { [self] result in
+                guard case .consumer(let found) = result else { return completion(result) }
+                _ = attempt(found == nil ? login.opening(operation) : operation, name, completion)
+            }
+        }
         guard let own = login.claiming(operation), own.demands(of: login).allSatisfy(login.may) else {
             return attempt(login.opening(operation), name, completion)
         }
@@ -174,6 +188,9 @@ final class Caller {
 struct LockCall {
     fileprivate var handle: RequestHandle?
     fileprivate var second: SecondAttempt?
+
+    /// Later changes must wait for the answer, or they could overtake a second attempt.
+    var isTentative: Bool { second != nil }
 }
 
 /// An id without the principal's name first means the principal's own session or consumer. If there is none, a second

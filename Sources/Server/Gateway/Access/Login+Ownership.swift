@@ -19,6 +19,12 @@ extension Login {
 
     func isAnothers(_ id: Name) -> Bool { kind == .principal && owner(of: id) != nil && !owns(id) }
 
+    /// Such an id may be open from before there were tokens. Opening it again must find that one, because a twin would
+    /// take its renewals while its locks expire.
+    func mayAdopt(_ id: Name, _ demands: [Demand]) -> Bool {
+        kind == .principal && owner(of: id) == nil && demands.allSatisfy(may)
+    }
+
     private func claim(_ id: Name) -> Name {
         kind != .principal || id.byteCount == 0 || owns(id) ? id : Name("\(id.text)~\(name)")
     }

@@ -173,6 +173,7 @@ extension RESPConnectionHandler {
         // It may have been answered before `submit` returned.
         guard number >= headNumber, number - headNumber < UInt64(queue.count) else { return }
         let position = queue.index(queue.startIndex, offsetBy: Int(number - headNumber))
+        if call.isTentative, order.kind == .change { self.order?.isExclusive = true }
         if order.mayWait, case .inFlight = queue[position].state {
             queue[position].state = .inFlight(.wait(call))
             entry?.description.withLock { $0.isBlocked = true }
