@@ -162,4 +162,18 @@ struct LoginTests {
             #expect(try talk.say("TOKEN.CREATE \(bad)").hasPrefix("-ERR"))
         }
     }
+
+    @Test("what a half-closed connection has queued is refused after a revocation, and its place is free")
+    func halfClosed() throws {
+        var one = try Principal("one", ["all"], limits: .init(connections: 1))
+        let talk = try CacheWorld(principals: one).talk(as: "one")
+        talk.cache.holds = true
+        try talk.say("DEL a|CLIENT LIST")
+        talk.channel.pipeline.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
+        one.tokens.removeFirst()
+        talk.world.services.gatekeeper.knowing([one])
+        #expect(try talk.heard() == "" && CacheTalk(talk.world).say("AUTH one-2") == "+OK/")
+        talk.cache.held.removeFirst().finish()
+        #expect(try talk.heard() == ":0/" + ended)
+    }
 }

@@ -90,11 +90,13 @@ extension RESPConnectionHandler {
         let request = call.request
         let shape = call.shape
         flights.begin(request)
+        // Tracking may cut the connection off, which empties the queue.
+        let id = queue[offset: started - 1].id
         if tracking != nil {
             trackReads(request.readKeys, slot: number)
             beginOwnWrites(request, slot: number)
         }
-        cache.perform(request, as: startedName) { result in
+        cache.perform(request, as: table[id].name) { result in
             self.flights.end(request)
             if self.tracking != nil { self.endOwnWrites(request, result) }
             self.answer(number, .cache(result, shape))

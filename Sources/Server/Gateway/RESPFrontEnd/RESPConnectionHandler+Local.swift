@@ -8,7 +8,8 @@ import Synchronization
 extension RESPConnectionHandler {
     /// Answers a command that needs no other node. A future when the answer comes later.
     func runLocal(_ id: CommandID, _ command: RESPCommand) -> EventLoopFuture<String>? {
-        guard caller.login.kind != .nobody || Self.allowedBeforeLogin.contains(id) || isAllowed(table[id].name) else {
+        let isLoggedOut = isScreened && (caller.login.kind == .nobody || caller.login.ended.isFired)
+        guard !isLoggedOut || Self.allowedBeforeLogin.contains(id) || isAllowed(table[id].name) else {
             return nil
         }
         switch id {

@@ -100,6 +100,8 @@ extension RESPConnectionHandler {
     /// Answers what is in flight, gives the reason and closes.
     func dismiss(_ line: String) {
         endPushes()
+        // An idle client may keep its side open, while the principal's other token needs the place.
+        seat.places = []
         isSilent = false
         close(afterError: line)
     }

@@ -147,7 +147,7 @@ extension RESPConnectionHandler {
     }
 
     /// This is the name of the command that has just been started.
-    var startedName: String { table[queue[offset: started - 1].id].name }
+    private var startedName: String { table[queue[offset: started - 1].id].name }
 
     func mayStart(_ next: Ordering) -> Bool {
         // Answers that the client does not read must not bring more.
