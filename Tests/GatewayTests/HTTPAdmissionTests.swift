@@ -47,7 +47,7 @@ struct HTTPAdmissionTests {
                 #expect(reply.status == 401 && reply.head.contains("WWW-Authenticate: Bearer"))
             }
             for path in ["/readyz", "/readyz?verbose"] {
-                let reply = try await http.exchange(port, "GET", path)
+                let reply = try await http.exchange(port, "GET", path, header: "Authorization: Bearer old")
                 #expect(reply.status == 503 && !reply.body.contains("shard"))
                 #expect(
                     try await http.exchange(port, "GET", path, header: "authorization: bearer ada-1").body.contains(

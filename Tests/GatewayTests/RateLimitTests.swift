@@ -68,4 +68,16 @@ struct RateLimitTests {
         try first.close()
         #expect(try second.say("AUTH ada-1") == "+OK/")
     }
+
+    @Test("a busy connection does not starve a subscription of its principal")
+    func subscription() throws {
+        let world = try world(.init(operations: 100))
+        let port = QueuePort(eventLoop: world.loop)
+        let talk = try world.talk(as: "ada", port: port)
+        try world.talk(as: "bob", port: port).say("QUEUE.PUBLISH q payload")
+        try world.talk(as: "ada").say(gets(1_000))
+        #expect(try !talk.say("QUEUE.SUBSCRIBE q").contains("payload"))
+        world.loop.advanceTime(by: .seconds(1))
+        #expect(try talk.heard().contains("payload"))
+    }
 }

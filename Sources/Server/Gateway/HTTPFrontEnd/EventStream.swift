@@ -45,7 +45,10 @@ struct EventStream: Sendable {
             group.addTask {
                 try await watchCluster(source)
             }
-            for await chunk in chunks { try await write(ByteBuffer(string: chunk)) }
+            for await chunk in chunks {
+                call.clearance.account?.charge(bytes: chunk.utf8.count, at: .now())
+                try await write(ByteBuffer(string: chunk))
+            }
             group.cancelAll()
         }
     }

@@ -36,6 +36,8 @@ final class HTTPAdmission: Sendable {
             throw Problem(.crossSite, "a web page of another site may not change anything here; nothing was done")
         }
         if let token = head.bearerToken, (try? identify(head, gatekeeper)) == nil {
+            // A health check with an outdated token must not get a healthy node restarted.
+            if route.operation.isOpen, route.operation.isFree { return Clearance(gatekeeper, from: address) }
             try? await gatekeeper.reconsider(token, as: nil, from: ClientAddress(address), on: loop).get()
         }
         let clearance: Clearance
@@ -70,8 +72,12 @@ final class HTTPAdmission: Sendable {
 }
 
 extension Clearance {
+    /// Held RESP commands keep a busy account slightly in debt at all times, which must not shut HTTP out.
+    private static let toleratedDebt = TimeAmount.milliseconds(250)
+
     fileprivate func debt(at route: HTTPRoute) -> TimeAmount {
-        route.operation.isFree ? .zero : account?.charge(at: .now()) ?? .zero
+        guard !route.operation.isFree, let account else { return .zero }
+        return max(.zero, account.charge(at: .now()) - Self.toleratedDebt)
     }
 
     func charge(_ route: HTTPRoute, operations: Int = 0, bytes: Int = 0) {

@@ -17,6 +17,8 @@ final class Subscription {
     var isReceiving = false
     /// This timer resumes the subscription after a failure, or when a lease runs out.
     var retry: Scheduled<Void>?
+    /// The next receive has been charged, and a rate limit holds it until this time.
+    var heldUntil: NIODeadline?
     var hasEnded = false
 
     init(_ terms: Receive) { self.terms = terms }
@@ -122,9 +124,7 @@ extension RESPConnectionHandler {
         }
         let free = Int(subscription.terms.count) - subscription.unsettled
         guard free > 0 else { return awaitLease(subscription) }
-        let debt = charge()
-        guard debt == .zero else { return pumpLater(subscription, after: min(debt, Self.longestHold)) }
-        meter?.spend(operations: 1, bytes: 0)
+        guard isPaid(subscription) else { return }
         var receive = subscription.terms
         receive.count = UInt64(min(free, Self.batchCount))
         receive.maxBytes = Self.batchBytes
@@ -136,6 +136,17 @@ extension RESPConnectionHandler {
             self.received(result, subscription)
         }
         if subscription.isReceiving { subscription.call = call }
+    }
+
+    /// A receive waits its turn as a command does. If it waited until there is no debt, a busy connection of the same
+    /// principal would starve it.
+    private func isPaid(_ subscription: Subscription) -> Bool {
+        guard let account = meter?.account else { return true }
+        let now = loopTime
+        let due = subscription.heldUntil ?? now + min(account.charge(operations: 1, at: now), Self.longestHold)
+        subscription.heldUntil = due > now ? due : nil
+        if due > now { pumpLater(subscription, after: due - now) }
+        return due <= now
     }
 
     func pumpAll() { for subscription in subscriptions { pump(subscription) } }
