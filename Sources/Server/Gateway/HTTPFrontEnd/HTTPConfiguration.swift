@@ -33,6 +33,8 @@ package struct HTTPConfiguration: Sendable {
     package var heartbeat: TimeAmount
     /// The time to live of sessions that do not name one, in milliseconds.
     package var sessionTTL: UInt64
+    /// A node that starts cannot check tokens yet, so it keeps its reasons to itself if tokens are required.
+    package var explainsStart: Bool = true
 
     package init(
         host: String = "127.0.0.1",

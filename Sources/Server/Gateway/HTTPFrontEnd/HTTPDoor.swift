@@ -36,6 +36,7 @@ package final class HTTPDoor: Sendable {
 
     /// Readiness checks get `reason` as what the node is doing, such as `reads its data`.
     package func tells(_ reason: String) {
+        guard configuration.explainsStart else { return }
         stage.withLock { $0 = .starting(ReadinessCheck(name: "node", failure: reason)) }
     }
 

@@ -103,6 +103,7 @@ extension HTTPConfiguration {
         self.init(host: settings.host, port: settings.httpPort)
         maximumConnections = descriptors.httpConnections
         if let limit = settings.memoryLimit { largeBodyBytes = min(largeBodyBytes, limit / 8) }
+        explainsStart = settings.auth != .required
         sessionTTL = settings.sessionTTL.milliseconds
     }
 }
