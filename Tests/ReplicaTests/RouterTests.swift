@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import AccessCore
 import LockCore
 import Primitives
 import RaftCore
@@ -26,6 +27,18 @@ struct RouterTests {
         .command(
             .acquire(Acquire(session: SessionID("s"), items: [AcquireItem(name: "a", mode: .exclusive)], wait: wait))
         )
+    }
+
+    @Test("a full shard still takes revocations and reads of the principals")
+    func accessWhenFull() {
+        var (router, effects) = (makeRouter(limit: 1), RouterEffects())
+        let requests = [
+            acquire(.forever), release("a"), .accessTable(known: nil), .access(.revoke(name: "p", id: nil)),
+        ]
+        let taken = requests.map {
+            router.submit($0, to: .system, caller: CallerToken(1), timeout: nil, now: start, into: &effects) != nil
+        }
+        #expect(taken == [true, false, true, true])
     }
 
     @Test("a request goes to the known leader and its answer to its caller, once")

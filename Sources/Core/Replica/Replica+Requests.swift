@@ -28,7 +28,7 @@ extension Replica {
         }
         if let command = routed.request.command {
             propose(command, routed, from: from, now, &effects)
-        } else if callers.count < configuration.maxCallers {
+        } else if callers.count < configuration.maxCallers || routed.request.isAboutAccess {
             read(routed, from: from, now, &effects)
         } else {
             refuse(routed, to: from, Self.full, &effects)
@@ -58,7 +58,9 @@ extension Replica {
         case .forgotten:
             return
         }
-        guard callers.count < configuration.maxCallers else { return refuse(routed, to: from, Self.full, &effects) }
+        guard callers.count < configuration.maxCallers || routed.request.isAboutAccess else {
+            return refuse(routed, to: from, Self.full, &effects)
+        }
         if let refusal = state.validate(command, by: nextRules) {
             reply(refusal, routed.id, to: from, &effects)
             return

@@ -76,6 +76,15 @@ package enum Request: Sendable, Equatable {
         }
     }
 
+    /// A full shard still takes it, or a principal could put off its own revocation by filling the shard with waits.
+    /// Only administrators send these, one at a time for a connection, and each node has one read under way.
+    var isAboutAccess: Bool {
+        switch self {
+        case .access, .accessTable: true
+        case .command, .query, .renew, .queue, .queueQuery, .renewConsumer, .cache: false
+        }
+    }
+
     /// Whether an unanswered request may have changed something.
     package var isMutation: Bool {
         switch self {

@@ -158,7 +158,10 @@ package struct Router: Sendable {
             invariantFailure("a request without a shard was submitted")
         }
         let index = Int(shardID.rawValue)
-        guard shards[index].pending.count + shards[index].publishers < configuration.maxPendingPerShard else {
+        guard
+            shards[index].pending.count + shards[index].publishers < configuration.maxPendingPerShard
+                || request.isAboutAccess
+        else {
             effects.completed.append(
                 (caller, .busy(reason: "too many requests are waiting for shard \(shardID.rawValue)"))
             )

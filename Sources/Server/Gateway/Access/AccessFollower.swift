@@ -10,10 +10,13 @@ final class AccessFollower {
     private static let period = TimeAmount.milliseconds(500)
     /// Wrong tokens cause reads too, and this pause bounds how many.
     private static let pause = TimeAmount.milliseconds(20)
+    /// An election or a start fails a few reads, which is not worth a warning.
+    private static let quietFailures = 10
 
     private weak var gatekeeper: Gatekeeper?
     private let port: any RequestPort
     private var isReading = false
+    private var failures = 0
     private var next: EventLoopPromise<Void>?
 
     init(_ gatekeeper: Gatekeeper, _ port: any RequestPort) { (self.gatekeeper, self.port) = (gatekeeper, port) }
@@ -39,6 +42,8 @@ final class AccessFollower {
         let promise = next.take()
         port.submit(.accessTable(known: gatekeeper?.version), to: .system, timeout: .milliseconds(1_000)) { response in
             if case .access(.table(let table?)) = response { self.gatekeeper?.adopt(table) }
+            if case .access = response { self.failures = 0 } else { self.failures += 1 }
+            if self.failures == Self.quietFailures { self.gatekeeper?.trail.tableIsStale() }
             promise?.succeed()
             self.port.eventLoop.assumeIsolated().scheduleTask(in: Self.pause) {
                 self.isReading = false

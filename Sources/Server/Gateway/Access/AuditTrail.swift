@@ -42,6 +42,8 @@ final class AuditTrail: Sendable {
         note(Source(network: address.network), ["client": "\(address.text)", "outcome": "unauthenticated"], now)
     }
 
+    func tableIsStale() { logger?.warning("shard 0 does not answer, so this node does not learn of changed tokens") }
+
     private func note(_ source: Source, _ fields: Logger.Metadata, _ now: NIODeadline) {
         let isFirst = runs.withLock { runs in
             let source =
