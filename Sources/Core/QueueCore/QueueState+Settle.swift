@@ -10,7 +10,7 @@ extension QueueState {
         outcomes.reserveCapacity(settle.receipts.count)
         for receipt in settle.receipts {
             let outcome =
-                receipt.tag == queues[queue].tag ? judge(receipt, context) : SettleOutcome.foreign
+                receipt.tag == queues[queue].tag ? judge(receipt, context, in: queue) : SettleOutcome.foreign
             if outcome == .done { carryOut(settle.settlement, receipt.message.rawValue, context, into: &effects) }
             outcomes.append(outcome)
         }
@@ -26,7 +26,7 @@ extension QueueState {
     }
 
     /// Whether the delivery that this receipt was given for is under way.
-    func judge(_ receipt: Receipt, _ context: ApplyContext) -> SettleOutcome {
+    func judge(_ receipt: Receipt, _ context: ApplyContext, in named: Slot? = nil) -> SettleOutcome {
         guard receipt.shard == shard else { return .foreign }
         guard receipt.message.entry < context.index, receipt.delivery > 0 else { return .forged }
         guard let position = store.table.find(receipt.message.rawValue) else { return .gone }
@@ -45,7 +45,8 @@ extension QueueState {
         guard receipt.tag == queues[queue].tag, record.state == .inFlight, receipt.delivery == delivered else {
             return .stale
         }
-        return .done
+        // A tag has only 32 bits, so a client can find a name of its own that has the tag of another queue.
+        return named ?? queue == queue ? .done : .foreign
     }
 
     private mutating func carryOut(
