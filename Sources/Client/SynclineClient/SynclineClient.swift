@@ -58,6 +58,8 @@ public final class SynclineClient: Sendable {
     let renewals: CommandChannel
     /// Queues are separate from locks, since a node keeps the order of a connection's requests of one kind only.
     let queues: CommandChannel
+    /// Settlements are separate, so that no lease runs out behind publishes that a rate limit holds.
+    let settlements: CommandChannel
     /// The cache is separate, since its values may be large.
     let values: CommandChannel
     /// These connections carry the commands that wait at the server.
@@ -74,6 +76,7 @@ public final class SynclineClient: Sendable {
         self.commands = CommandChannel(selector, configuration)
         self.renewals = CommandChannel(selector, configuration)
         self.queues = CommandChannel(selector, configuration)
+        self.settlements = CommandChannel(selector, configuration)
         self.values = CommandChannel(selector, configuration)
         self.waiting = ConnectionPool(selector: selector, limit: configuration.waitingLimit)
     }
@@ -85,6 +88,7 @@ public final class SynclineClient: Sendable {
         await commands.close()
         await renewals.close()
         await queues.close()
+        await settlements.close()
         await values.close()
         waiting.close()
     }

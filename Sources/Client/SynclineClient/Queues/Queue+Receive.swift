@@ -104,7 +104,7 @@ extension Queue {
         guard !receipts.isEmpty else { return 0 }
         var command = Command(verb, name)
         for word in receipts + options { command.append(word) }
-        let reply = try await client.queues.call([command], doubtful: doubtful)[0].get()
+        let reply = try await client.settlements.call([command], doubtful: doubtful)[0].get()
         return try Reply.count(reply.value, verb)
     }
 }
