@@ -9,7 +9,7 @@ package final class Access: Sendable {
     package let tls: ClientTLS?
     private let source: SynclineClient.TokenSource?
     /// The context is kept, because loading the system's authorities takes many milliseconds.
-    private let context = Mutex<NIOSSLContext?>(nil)
+    private let context = Mutex<(roots: [UInt8]?, made: NIOSSLContext)?>(nil)
 
     package init(tls: ClientTLS?, token: SynclineClient.TokenSource? = nil) {
         self.tls = tls
@@ -48,10 +48,12 @@ package final class Access: Sendable {
     /// Connects, and finishes the TLS handshake if there is to be one.
     func open(_ bootstrap: ClientBootstrap, to endpoint: Endpoint, timeout: Duration) async throws -> any Channel {
         guard let tls else { return try await bootstrap.connect(host: endpoint.host, port: endpoint.port).get() }
+        let roots = try tls.roots()
         let current = try context.withLock { context in
-            let current = try context ?? tls.makeContext()
-            context = current
-            return current
+            if let context, context.roots == roots { return context.made }
+            let made = try tls.makeContext(roots: roots)
+            context = (roots, made)
+            return made
         }
         let deadline = NIODeadline.now() + TimeAmount(timeout)
         do {

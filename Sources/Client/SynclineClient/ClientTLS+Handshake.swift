@@ -49,6 +49,12 @@ extension ClientTLS {
         if error as? NIOSSLExtraError == .failedToValidateHostname {
             return SynclineError(code: .tlsFailed, message: "the node's certificate is not valid for \(host)")
         }
+        if error as? NIOSSLExtraError == .serverHostnameImpossibleToMatch {
+            return SynclineError(
+                code: .tlsFailed,
+                message: "TLS cannot check \(host), as a name may have only letters, digits, - and ."
+            )
+        }
         guard case NIOSSLError.handshakeFailed(.sslError(let causes)) = error else { return error }
         if causes.contains(.eofDuringHandshake) {
             return ConnectionFailure(message: "the node closed the connection during the TLS handshake")

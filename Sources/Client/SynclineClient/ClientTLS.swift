@@ -24,7 +24,7 @@ public struct ClientTLS: Sendable, Hashable {
     /// Trusts the authorities of the operating system.
     public static let systemRoots: ClientTLS = ClientTLS()
 
-    /// Trusts only the authorities in a PEM file. The client reads the file again after a failed handshake, so it
+    /// Trusts only the authorities in a PEM file. The client reads the file again for each connection, so it
     /// follows a change of authority.
     public static func authorities(file: String) -> ClientTLS { ClientTLS(file: file) }
 
@@ -34,14 +34,22 @@ public struct ClientTLS: Sendable, Hashable {
     /// Messages call the authorities this.
     var source: String { file ?? (pem == nil ? "the system's trust store" : "the given PEM text") }
 
-    func makeContext() throws -> NIOSSLContext {
+    /// Returns nil for the system's authorities.
+    func roots() throws -> [UInt8]? { try file.map(Self.read) ?? pem.map { Array($0.utf8) } }
+
+    func makeContext(roots bytes: [UInt8]?) throws -> NIOSSLContext {
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.minimumTLSVersion = .tlsv12
         configuration.cipherSuites = "ECDHE+AESGCM:ECDHE+CHACHA20"
         configuration.certificateVerification = checksHost ? .fullVerification : .noHostnameVerification
+        // By default BoringSSL accepts neither P-521 nor Ed25519, with which a node may sign.
+        configuration.verifySignatureAlgorithms = [
+            .ecdsaSecp256R1Sha256, .ecdsaSecp384R1Sha384, .ecdsaSecp521R1Sha512, .ed25519, .rsaPssRsaeSha256,
+            .rsaPssRsaeSha384, .rsaPkcs1Sha256, .rsaPkcs1Sha384,
+        ]
         // A node that hangs must not delay the move to the next one.
         configuration.shutdownTimeout = .zero
-        if let bytes = try file.map(Self.read) ?? pem.map({ Array($0.utf8) }) {
+        if let bytes {
             // PEM is ASCII, so this undoes a byte-order mark and UTF-16.
             let text = bytes.filter { (1...127).contains($0) }
             guard !text.isEmpty, let roots = try? NIOSSLCertificate.fromPEMBytes(text) else {
@@ -58,8 +66,8 @@ public struct ClientTLS: Sendable, Hashable {
             throw SynclineError(code: .tlsFailed, message: "the authorities in \(path) cannot be read: \(cause)")
         }
         defer { fclose(stream) }
-        var bytes = [UInt8](repeating: 0, count: maximumFileBytes)
-        let count = fread(&bytes, 1, maximumFileBytes, stream)
-        return Array(bytes.prefix(Int(count)))
+        return withUnsafeTemporaryAllocation(byteCount: maximumFileBytes, alignment: 1) { bytes in
+            Array(bytes.prefix(Int(fread(bytes.baseAddress, 1, maximumFileBytes, stream))))
+        }
     }
 }

@@ -37,6 +37,7 @@ final class EndpointSelector: Sendable {
         var lastMessage = "no endpoint was tried"
         // A failure of TLS or of the login says more than that of a node that is down.
         var rejection: (error: SynclineError, since: ContinuousClock.Instant)?
+        var failuresAtRejection = 0
         guard !endpoints.isEmpty else {
             throw SynclineError(code: .unreachable, message: "the client was given no endpoint")
         }
@@ -59,6 +60,10 @@ final class EndpointSelector: Sendable {
                 if let code = error.code {
                     let since = rejection?.error.code == code ? rejection?.since : nil
                     rejection = (SynclineError(code: code, message: error.message), since ?? .now)
+                    failuresAtRejection = failures
+                } else if failures - failuresAtRejection >= endpoints.count {
+                    // A whole round went by without it, so what remains is an outage.
+                    rejection = nil
                 }
                 refusals = error.isRefusal ? refusals + 1 : 0
                 avoid(endpoint)

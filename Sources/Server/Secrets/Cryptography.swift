@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import CNIOBoringSSL
 
-/// These primitives come from the BoringSSL inside swift-nio-ssl, because a second copy would lengthen every cold build.
+/// These primitives come from the BoringSSL inside swift-nio-ssl, because a second copy would lengthen every cold
+/// build.
 package enum Cryptography {
     package static func sha256(_ bytes: [UInt8]) -> [UInt8] {
         var digest = [UInt8](repeating: 0, count: 32)
