@@ -37,4 +37,15 @@ struct AccessOptionTests {
         let error = #expect(throws: ValidationError.self) { try addresses([], ["SYNCLINE_HTTP": "https://:marker@a"]) }
         #expect(error?.message.contains("marker") == false)
     }
+
+    @Test(
+        "a token is not sent in the clear because a setting cannot be read",
+        arguments: [["SYNCLINE_ENDPOINTS": "rediss://a:1/0"], ["SYNCLINE_CONFIG": "/no/such/file"]]
+    )
+    func unreadable(environment: [String: String]) throws {
+        let (http, connection) = try (HTTPOptions.parse(["--http", "a:1"]), ConnectionOptions.parse([]))
+        #expect(try http.addresses(connection, environment: environment).count == 1)
+        let withToken = environment.merging(["SYNCLINE_AUTH_TOKEN": "t"]) { $1 }
+        #expect(throws: (any Error).self) { try http.addresses(connection, environment: withToken) }
+    }
 }

@@ -33,7 +33,13 @@ struct AccessOptions: ParsableArguments {
         let isAsked = tls || authorities != nil || addresses.contains { $0.access?.tls != nil }
         let trust = (authorities ?? node.tlsAuthorities).map(ClientTLS.authorities(file:)) ?? .systemRoots
         let isSecure = try isAsked || Self.isOn(node.tls)
-        return Access(tls: isSecure ? trust : nil, token: token(environment.filter { !$0.value.isEmpty }))
+        let token = token(environment.filter { !$0.value.isEmpty })
+        if token != nil, !isSecure, node.isUncertain {
+            throw ValidationError(
+                "The file in SYNCLINE_CONFIG cannot be read, so the token was not sent; set SYNCLINE_TLS."
+            )
+        }
+        return Access(tls: isSecure ? trust : nil, token: token)
     }
 
     /// Nodes read the same variable, so their words count as well as those for yes and no.

@@ -158,6 +158,7 @@ struct HTTPOptions: ParsableArguments {
         // A rediss:// endpoint speaks for the HTTP port too, or the token would travel in the clear there.
         let all = addresses + ((try? connection.named(environment)) ?? [])
         let access = try connection.security.access(to: all, environment: environment)
+        if access.hasToken, access.tls == nil { _ = try connection.named(environment) }
         return addresses.map { $0.with(access) }
     }
 

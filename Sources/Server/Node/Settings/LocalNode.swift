@@ -10,11 +10,14 @@ package struct LocalNode: Sendable, Equatable {
     /// This is the text of the setting `tls`, or what a certificate or an authority implies for it.
     package let tls: String
     package let tlsAuthorities: String?
+    /// The settings file cannot be used, so it may ask for TLS without anybody knowing.
+    package let isUncertain: Bool
 
     /// What cannot be used counts as not there: it is the node's to complain about. Kubernetes also sets some of these
     /// variables, to the addresses of services and in the containers of clients too.
     package init(environment: [String: String]) {
-        let entries = (try? SettingsFile.load(flags: [], environment: environment)?.entries()) ?? []
+        let read = try? SettingsFile.load(flags: [], environment: environment)?.entries() ?? []
+        let entries = read ?? []
         func value<Value>(_ key: String, _ read: (String) -> Value?) -> Value? {
             guard let definition = SettingDefinition.all.first(where: { $0.key == key }) else { return nil }
             return environment[definition.environmentName].flatMap(read)
@@ -29,6 +32,7 @@ package struct LocalNode: Sendable, Equatable {
         httpPort = value("http-port", port) ?? defaults.httpPort
         tlsAuthorities = text("tls-ca")
         tls = text("tls") ?? (text("tls-ca") == nil && text("tls-cert") == nil ? "off" : "required")
+        isUncertain = read == nil && text("tls") == nil
     }
 
     package func isHere(_ other: String) -> Bool { other == host || Loopback.contains(other) }
