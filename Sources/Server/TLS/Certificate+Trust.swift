@@ -16,10 +16,12 @@ extension Certificate {
 
     var logFields: Logger.Metadata {
         // A stranger chooses these texts, and with them the length of the line.
-        let longest = 512
+        func cut(_ text: String) -> Logger.MetadataValue {
+            .string(String(decoding: text.utf8.prefix(512), as: UTF8.self))
+        }
         return [
-            "names": "\(dnsNames.joined(separator: ",").prefix(longest))", "issuer": "\(issuer.prefix(longest))",
-            "serial": "\(serial.prefix(longest))", "from": "\(validFrom)", "until": "\(validUntil)",
+            "names": cut(dnsNames.joined(separator: ",")), "issuer": cut(issuer), "serial": cut(serial),
+            "from": "\(validFrom)", "until": "\(validUntil)",
         ]
     }
 

@@ -13,8 +13,8 @@ package final class Entrance: Sendable {
 
     private struct State {
         var open = 0
-        /// The oldest comes first. The source is a hash of its address.
-        var waiting: [(id: ObjectIdentifier, source: Int, channel: any Channel)] = []
+        /// The oldest comes first. The source is its network.
+        var waiting: [(id: ObjectIdentifier, source: UInt64, channel: any Channel)] = []
         var pacers: [ObjectIdentifier: NIOLoopBound<HandshakePacer>] = [:]
     }
 
@@ -36,7 +36,7 @@ package final class Entrance: Sendable {
 
     /// In a full port the newcomer displaces the oldest connection that waits, so silent strangers lock nobody out.
     package func receive(_ channel: any Channel, serve: @escaping Serve) throws {
-        let (loop, source) = (channel.eventLoop, channel.remoteAddress?.ipAddress?.hashValue ?? 0)
+        let (loop, source) = (channel.eventLoop, channel.remoteAddress?.network ?? 0)
         let (pacer, displaced) = state.withLock { state in
             var displaced: (any Channel)?
             state.open += 1

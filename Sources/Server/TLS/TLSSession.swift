@@ -36,7 +36,9 @@ final class TLSSession: ChannelDuplexHandler {
         let (session, material) = (TLSSession(role, report: report), identity.material)
         // NIOSSL's own check would not tell which certificate it refused, and takes no address as a node's name.
         let judge: NIOSSLCustomVerificationCallback = { chain, promise in
-            let verdict = session.judge(chain.compactMap(Certificate.init), from: channel, identity)
+            // Only the key of the first certificate is proved, so no other may move into its place.
+            let read = chain.compactMap(Certificate.init)
+            let verdict = session.judge(read.count == chain.count ? read : [], from: channel, identity)
             session.verdict = verdict
             promise.completeWith(verdict.map { _ in .certificateVerified }.mapError { $0 })
         }
