@@ -151,6 +151,7 @@ final class FrontDoor: ChannelDuplexHandler, RemovableChannelHandler {
 
     private func admit(_ certificate: PeerCertificate?) {
         guard let context else { return }
+        if state == .undecided { entrance.identity.metrics.plainAdmissions.increment() }
         state = .admitted
         pacer.release(self)
         guard entrance.remove(context.channel), (try? serve(context.channel, certificate)) != nil else {

@@ -7,6 +7,10 @@ package struct TLSMetrics: Sendable {
     private let expiry: PulledMetric
     package let failedHandshakes =
         Counter("tls_failed_handshakes_total", "This many connections were closed because they did not complete TLS.")
+    package let plainAdmissions: Counter = Counter(
+        "tls_plain_connections_total",
+        "This many connections came in without TLS while it was optional."
+    )
     /// Sets the seconds that the certificate has left. The series is absent until then.
     package let setExpiry: @Sendable (Int) -> Void
 
