@@ -17,10 +17,12 @@ package final class ValueSealer: Sendable {
 
     package let prefixes: SealedPrefixes
     private let cluster: [UInt8]
+    private let file: SecretFile?
     private let current: Mutex<KeyRing>
 
     /// - Parameter cluster: All ids have the same length, so the id and the name need nothing between them.
-    package init(_ prefixes: SealedPrefixes, _ ring: KeyRing, cluster: [UInt8]) {
+    package init(_ prefixes: SealedPrefixes, _ ring: KeyRing, cluster: [UInt8], file: SecretFile? = nil) {
+        self.file = file
         self.prefixes = prefixes
         self.cluster = cluster
         current = Mutex(ring)
@@ -30,6 +32,9 @@ package final class ValueSealer: Sendable {
         get { current.withLock { $0 } }
         set { current.withLock { $0 = newValue } }
     }
+
+    /// This reads the file of the keys, and it is true if they are not the ones in force.
+    package var isBehindFile: Bool { file.map { (try? KeyRing($0.read()))?.ids != ring.ids } ?? false }
 
     package func seal(_ value: [UInt8], name: [UInt8]) throws(Failure) -> [UInt8] {
         if let key = ring.writingKey(name) { return key.seal(value, place: cluster + name) }

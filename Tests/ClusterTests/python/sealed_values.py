@@ -197,6 +197,7 @@ def check_rotation(cluster, store):
     with Load(cluster, "s:") as load, counting(cluster, "s:count"), counting(cluster, "s:volatile:count"):
         cluster.write("node-0.keys", NEW[:50])
         eventually("the bad file is reported", lambda: "64 hexadecimal digits" in cluster[0].log())
+        assert "has not taken the keys" in reseal(cluster, status=1).stderr
         give_keys(cluster, OLD, NEW)
         give_keys(cluster[:2], NEW, OLD)
         load.advance()

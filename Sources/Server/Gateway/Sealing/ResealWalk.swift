@@ -42,6 +42,13 @@ final class ResealWalk {
     }
 
     func begin(cursor: UInt64, count: Int) {
+        // With the former keys nothing would need resealing, and the operator would remove the key that is in use.
+        if cursor == 0, port.isBehindFile {
+            let reason = "this node has not taken the keys that are in its file"
+            return completion(
+                .failed(Problem(.invalid, "\(reason); wait for reload-ms, and see its log if that does not help"))
+            )
+        }
         port.scan(cursor: cursor, count: count) { [self] result in
             switch result {
             case .failure(let failure): obstacle = Problem(failure)

@@ -35,6 +35,8 @@ package final class SealedCachePort: CachePort {
         self.port = port
     }
 
+    var isBehindFile: Bool { values.sealer.isBehindFile }
+
     func covers(_ key: CacheKey) -> Bool { values.sealer.prefixes.covers(key.bytes) }
 
     // MARK: Values

@@ -21,7 +21,7 @@ extension NodeContext {
         guard let prefixes = settings.cacheSealed.flatMap(SealedPrefixes.init) else {
             return log.notice("no value is sealed, because cache-keys is set without cache-sealed")
         }
-        let sealer = ValueSealer(prefixes, try KeyRing(keys.value), cluster: cluster)
+        let sealer = ValueSealer(prefixes, try KeyRing(keys.value), cluster: cluster, file: keys.file)
         self.sealer = sealer
         announce(sealer.ring)
         keys.follow(every: settings.reload, on: loops[0].loop, logger: log) { [self] text in
