@@ -69,6 +69,13 @@ struct ValueSealerTests {
         #expect(throws: Failure.ambiguous) { try ValueSealer.make("plain", old).seal(stored, name: name) }
     }
 
+    @Test("a longer sealed prefix stays sealed while a wider one is started or stopped")
+    func overlap() throws {
+        let sealer = try ValueSealer(#require(SealedPrefixes("*,s:")), KeyRing(Secret("plain *\n" + old)), cluster: [])
+        #expect(try sealer.seal(value, name: name) != value && sealer.seal(value, name: [1]) == value)
+        #expect(throws: Failure.notSealed) { try sealer.open(value, name: name) }
+    }
+
     @Test("bad lines are refused, and neither the refusal nor a dump shows a key")
     func badLines() throws {
         let short = String(new.dropLast())

@@ -12,7 +12,7 @@ package struct KeyRing: Sendable {
     /// Each line is named here in a form that anyone may see.
     package private(set) var ids: [String] = []
     private(set) var keys: [SealingKey] = []
-    private var plain: [(prefixes: SealedPrefixes, isWritten: Bool)] = []
+    private var plain: [(prefixes: SealedPrefixes?, isWritten: Bool)] = []
 
     package init(_ text: Secret) throws(Mistake) {
         let lines = text.lines
@@ -33,18 +33,25 @@ package struct KeyRing: Sendable {
             else {
                 throw Mistake(reason: "its entry \(number) is neither 64 hexadecimal digits nor `plain [PREFIX,…]`")
             }
-            plain.append((prefixes, keys.isEmpty))
-            ids.append(scope == "*" ? "plain" : "plain " + prefixes.names.joined(separator: ","))
+            plain.append((words.count > 1 ? prefixes : nil, keys.isEmpty))
+            ids.append(words.count == 1 ? "plain" : "plain " + prefixes.names.joined(separator: ","))
         }
         guard !keys.isEmpty else { throw Mistake(reason: "it has no key") }
     }
 
     package var allowsPlain: Bool { !plain.isEmpty }
 
-    func readsPlain(_ name: [UInt8]) -> Bool { plain.contains { $0.prefixes.covers(name) } }
+    func readsPlain(_ name: [UInt8], _ sealed: SealedPrefixes) -> Bool {
+        plain.contains { Self.applies($0.prefixes, name, sealed) }
+    }
 
     /// Returns nil if the value is written unsealed.
-    func writingKey(_ name: [UInt8]) -> SealingKey? {
-        plain.contains { $0.isWritten && $0.prefixes.covers(name) } ? nil : keys[0]
+    func writingKey(_ name: [UInt8], _ sealed: SealedPrefixes) -> SealingKey? {
+        plain.contains { $0.isWritten && Self.applies($0.prefixes, name, sealed) } ? nil : keys[0]
+    }
+
+    /// A longer sealed prefix wins, so that its values stay sealed while a wider one is being started or stopped.
+    private static func applies(_ scope: SealedPrefixes?, _ name: [UInt8], _ sealed: SealedPrefixes) -> Bool {
+        scope.map { $0.longestMatch(name) ?? -1 >= sealed.longestMatch(name) ?? 0 } ?? true
     }
 }

@@ -22,5 +22,7 @@ package struct SealedPrefixes: Sendable {
 
     package func covers(_ name: UnsafeRawBufferPointer) -> Bool { prefixes.contains { name.starts(with: $0) } }
 
+    func longestMatch(_ name: [UInt8]) -> Int? { prefixes.last { name.starts(with: $0) }?.count }
+
     package func covers(_ name: [UInt8]) -> Bool { name.withUnsafeBytes { covers($0) } }
 }

@@ -37,14 +37,14 @@ package final class ValueSealer: Sendable {
     package var isBehindFile: Bool { file.map { (try? KeyRing($0.read()))?.ids != ring.ids } ?? false }
 
     package func seal(_ value: [UInt8], name: [UInt8]) throws(Failure) -> [UInt8] {
-        if let key = ring.writingKey(name) { return key.seal(value, place: cluster + name) }
+        if let key = ring.writingKey(name, prefixes) { return key.seal(value, place: cluster + name) }
         guard !SealingKey.looksSealed(value) else { throw .ambiguous }
         return value
     }
 
     package func open(_ stored: [UInt8], name: [UInt8]) throws(Failure) -> [UInt8] {
         guard SealingKey.looksSealed(stored) else {
-            guard ring.readsPlain(name) else { throw .notSealed }
+            guard ring.readsPlain(name, prefixes) else { throw .notSealed }
             return stored
         }
         guard let id = SealingKey.id(in: stored) else { throw .damaged }
@@ -57,6 +57,6 @@ package final class ValueSealer: Sendable {
 
     /// Tells whether a value that opens is stored as `seal` would store it.
     package func isCurrent(_ stored: [UInt8], name: [UInt8]) -> Bool {
-        SealingKey.id(in: stored) == ring.writingKey(name)?.id[...]
+        SealingKey.id(in: stored) == ring.writingKey(name, prefixes)?.id[...]
     }
 }
