@@ -9,9 +9,11 @@ package enum LogFormat: String, Sendable, CaseIterable {
 }
 
 /// Sends swift-log's events to standard output. Once per process, before the first logger is made.
-package func bootstrapLogging(format: LogFormat, level: Logger.Level, node: String) {
+package func bootstrapLogging(format: LogFormat, level: Logger.Level, node: String, keepsAudit: Bool = true) {
     LoggingSystem.bootstrap { label in
-        LineLogHandler(label: label, node: node, format: format, level: level, sink: .standardOutput)
+        var handler = LineLogHandler(label: label, node: node, format: format, level: level, sink: .standardOutput)
+        if !keepsAudit { handler.logLevel = level }
+        return handler
     }
 }
 

@@ -46,6 +46,7 @@ def tamper(log):
 
 with Cluster(1, flags=["--shards", 1, "--log-level", "critical"]) as cluster, \
         Cluster(1, flags=["--shards", 1, "--log-format", "text"]) as other:
+    cluster.env.update(SYNCLINE_AUTH="optional", SYNCLINE_ADMIN_TOKEN_FILE=cluster.write("admin", "a" * 32))
     other[0].name = "node-1"
     nodes = cluster + other
     for end in "stop", "kill", "stop":

@@ -4,6 +4,7 @@ import FoundationEssentials
 import Logging
 import NIOCore
 import Node
+import Secrets
 import Telemetry
 
 #if canImport(Glibc)
@@ -32,7 +33,8 @@ struct NodeCommand: AsyncParsableCommand {
         bootstrapLogging(
             format: format(settings.logFormat),
             level: Logger.Level(rawValue: settings.logLevel) ?? .info,
-            node: settings.nodeID
+            node: settings.nodeID,
+            keepsAudit: settings.auth != .off || settings.tls != .off
         )
         do {
             try await NodeProcess(settings: settings).run()

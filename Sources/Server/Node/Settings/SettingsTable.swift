@@ -183,7 +183,7 @@ extension SettingDefinition {
             .choice(["trace", "debug", "info", "notice", "warning", "error", "critical"]),
             default: "info"
         )
-        .common("The node logs messages of this level and above."),
+        .common("The node logs messages of this level and above, and with `auth` or `tls` all audit lines."),
         Self("log-format", .choice(["auto", "text", "json"]), default: "auto")
             .common("The node logs to standard output in this format. `auto` is text on a terminal, otherwise JSON."),
     ]
