@@ -29,7 +29,7 @@ scripts/bench-stages.py .build-test/release/stage-bench --check
 
 # These run apart, because a test that computes for seconds would hold up those that have deadlines on sockets.
 computing='^(PrimitivesTests|CChecksumTests|RaftCoreTests|LockCoreTests|QueueCoreTests|PlacementCoreTests|CacheCoreTests|ReplicaTests'
-computing+='|WireTests|StorageTests|SimulationTests|TidyTests)\.'
+computing+='|AccessCoreTests|WireTests|StorageTests|SimulationTests|TidyTests)\.'
 
 step "unit and simulation tests"
 SYNCLINE_SIM_PLANTED=$PWD/.build-planted/release/syncline-sim \

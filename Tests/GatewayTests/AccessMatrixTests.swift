@@ -126,7 +126,7 @@ struct AccessMatrixTests {
                 words.dropFirst(2).joined(),
                 header: header
             )
-            #expect(reply.status != 400, "\(request): \(reply.body)")
+            #expect(reply.json?["code"] != .string("bad_request"), "\(request): \(reply.body)")
             isRefused = reply.status == (token == nil ? 401 : 403)
         } else {
             let answer = try await ask(words, token: token, backend, gatekeeper)
