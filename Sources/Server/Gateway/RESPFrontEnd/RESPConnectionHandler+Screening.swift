@@ -25,6 +25,10 @@ extension RESPConnectionHandler {
     /// No command is held for longer, so that a client that does one thing at a time still gets to its renewals.
     static let longestHold = TimeAmount.seconds(1)
 
+    /// Held commands wake at multiples of this many nanoseconds. Their writes then share a sync of the log, instead of
+    /// each holding up other principals with one of its own. The extra wait becomes credit, so the rate stays the same.
+    private static let beat: UInt64 = 100_000_000
+
     /// Where there are tokens or rates, every command but a cache hit comes through here.
     func screen(_ command: RESPCommand) {
         let (id, isFree) = classify(command)
@@ -56,9 +60,11 @@ extension RESPConnectionHandler {
         }
         gatekeeper.count(.throttled, 1)
         entry?.description.withLock { $0.throttled += 1 }
-        // The command is paid for at once, so that the connections of one account wake one after another.
+        // The command is paid for at once, so that the next connection of the account waits longer.
         meter?.account.charge(operations: 1, bytes: command.buffer.readableBytes, at: loop.now)
-        let pause = loop.assumeIsolated().scheduleTask(in: min(debt, Self.longestHold)) {
+        let beats = ((loop.now + debt).uptimeNanoseconds + Self.beat - 1) / Self.beat
+        let due = min(.uptimeNanoseconds(beats * Self.beat), loop.now + Self.longestHold)
+        let pause = loop.assumeIsolated().scheduleTask(deadline: due) {
             if debt < Self.longestHold, let batch = self.meter?.account.batch { self.meter?.quota = batch - 1 }
         }
         hold(command, until: pause.futureResult)
