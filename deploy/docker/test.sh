@@ -268,4 +268,20 @@ docker start "${IDS[@]}" >/dev/null
 for number in 0 1 2; do eventually 60 "node-$number is healthy" healthy "$number"; done
 [ "$(resp 2 LOCK.CHECK held TOKEN "${TOKEN#:}")" = :1 ] || fail "the held lock was lost"
 
+step "the same data with TLS, tokens and sealed values from Docker secrets"
+export SYNCLINE_SECRETS=$WORK/secrets
+docker run --rm --user "$(id -u)" --volume "$WORK:$WORK" --entrypoint syncline "$SYNCLINE_IMAGE" \
+    init "$SYNCLINE_SECRETS" >/dev/null
+chmod a+r "$SYNCLINE_SECRETS"/admin.token "$SYNCLINE_SECRETS"/node-*/*
+compose -f "$HERE/compose.protected.yml" up -d --no-build 2>&1 | tail -5
+for number in 0 1 2; do IDS[number]=$(compose ps -q "node-$number"); done
+for number in 0 1 2; do eventually 60 "node-$number is healthy" healthy "$number"; done
+as_admin() { docker exec --env SYNCLINE_AUTH_TOKEN_FILE=/run/secrets/admin-token "${IDS[$1]}" syncline "${@:2}"; }
+[[ $(resp 0 PING) = *"TLS only"* ]] || fail "a plain client was not refused"
+eventually 20 "a sealed write" as_admin 0 cache set sealed:key value
+[ "$(as_admin 1 cache get sealed:key)" = value ] || fail "the sealed value did not come back"
+[[ $(as_admin 2 locks list) = *held* ]] || fail "the held lock was lost"
+if docker exec "${IDS[1]}" syncline cache get sealed:key 2>/dev/null; then fail "a client without a token was served"; fi
+[[ $(docker inspect "${IDS[@]}") != *"$(cat "$SYNCLINE_SECRETS/admin.token")"* ]] || fail "docker inspect shows the token"
+
 step "docker-test: passed"
