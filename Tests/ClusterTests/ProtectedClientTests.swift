@@ -77,6 +77,31 @@ extension RealProcesses {
             }
         }
 
+        @Test("a client that has connected stops trusting an authority that its file loses")
+        func removedAuthority() async throws {
+            let cluster = try TestCluster()
+            defer { try? cluster.killAll() }
+            let (folder, token) = (cluster.directory.path, UUID().uuidString)
+            try token.write(toFile: folder + "/accepted", atomically: true, encoding: .utf8)
+            try protect(cluster)
+            try require(["cp", folder + "/ca.pem", folder + "/trusted.pem"])
+            var configuration = SynclineClient.Configuration()
+            configuration.tls = .authorities(file: folder + "/trusted.pem")
+            configuration.token = { token }
+            configuration.requestTimeout = .seconds(2)
+            let endpoints = cluster.nodes.map { Endpoint(host: $0.host, port: $0.clientPort) }
+            let client = SynclineClient(endpoints: endpoints, configuration: configuration)
+            try await eventually("the client is served", within: .seconds(30)) {
+                await (try? client.queue("q").declare()) != nil
+            }
+            try require([Installation.binary, "certs", "ca", "--dir", folder + "/other"])
+            try require(["cp", folder + "/other/ca.pem", folder + "/trusted.pem"])
+            // The cache has a connection of its own, which is not open yet.
+            let error = await #expect(throws: SynclineError.self) { try await client.cache.get("k") }
+            #expect(error?.code == .tlsFailed)
+            await client.close()
+        }
+
         private func protect(_ cluster: TestCluster) throws {
             let folder = cluster.directory.path
             try require([Installation.binary, "certs", "ca", "--dir", folder])

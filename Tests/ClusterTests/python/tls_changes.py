@@ -44,6 +44,9 @@ def turn_on():
     eventually("one plain client is left", lambda: metric(first, series) == 1)
     plain.must("QUIT")
     eventually("no plain client is left", lambda: metric(first, series) == 0)
+    before = metric(first, "tls_plain_connections_total")
+    first.http("GET", "/livez", ca=None)
+    same(metric(first, "tls_plain_connections_total"), before + 1)
     for node in cluster:
         restart(node, [])
         assert "TLS only" in node.resp(ca=None)("PING")

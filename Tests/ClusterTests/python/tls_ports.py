@@ -274,6 +274,8 @@ with Cluster(3) as cluster:
     same(logged(first, "a peer's certificate was taken", "node-2")["logger"], "syncline.audit")
     versions()
     clients()
+    # The Swift client must accept the Ed25519 key that the peers accept.
+    run(cluster.binary, "cache", "set", "k", "v", "--endpoint", second.endpoint, "--tls-ca", cluster.ca)
     endings()
     log_flood()
     for connection in stalled:
