@@ -111,7 +111,7 @@ extension RealProcesses {
         private func lead(_ node: TestNode, in cluster: TestCluster) throws {
             let body = "{\"target\": \"\(node.name)\"}"
             try eventually("\(node.name) leads", within: .seconds(20)) {
-                _ = try cluster.nodes[0].http("POST", "/v1/cluster/transfer", body: body)
+                _ = try cluster.leader().http("POST", "/v1/cluster/transfer", body: body)
                 return try cluster.leader() === node
             }
         }
