@@ -114,7 +114,7 @@ struct LoginTests {
         #expect(try rotated.heard() == ended && world.port.watching.isEmpty)
     }
 
-    @Test("a token that expires ends its connections")
+    @Test("a token that expires ends its connections, and it works again if the clock was only ahead")
     func expiry() throws {
         let date = Atomic<Int64>(99)
         var short = ada
@@ -125,6 +125,9 @@ struct LoginTests {
         #expect(try CacheTalk(talk.world).say("AUTH ada-1") == wrong)
         gatekeeper.tick(at: talk.world.loop.now)
         #expect(try talk.heard() == ended)
+        date.store(99, ordering: .relaxed)
+        gatekeeper.tick(at: talk.world.loop.now)
+        #expect(try CacheTalk(talk.world).say("AUTH ada-1|PING") == "+OK/+PONG/")
     }
 
     @Test("a login as another principal ends watches, tracking and redirections")

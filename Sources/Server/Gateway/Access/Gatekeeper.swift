@@ -142,6 +142,18 @@ package final class Gatekeeper: Sendable {
     func tick(at now: NIODeadline) {
         let date = clock()
         for login in logins.withLock(\.principals).values where login.expiresAt <= date { login.ended.fire() }
+        // A clock that was ahead and has been set right must not leave valid tokens dead.
+        logins.withLock { logins in
+            for (digest, old) in logins.principals where date < old.expiresAt && old.ended.isFired {
+                logins.principals[digest] = Login(
+                    .principal,
+                    old.name,
+                    old.grants,
+                    account: old.account,
+                    expiresAt: old.expiresAt
+                )
+            }
+        }
         trail.flush(at: now)
     }
 
