@@ -57,6 +57,7 @@ final class Account: Sendable {
     func takeConnection() throws(Problem) -> Allowance.Part? {
         guard let connections else { return nil }
         if let place = connections.take(1) { return place }
-        throw Problem(.limit, "the principal already has its \(connections.limit) connections to this node")
+        let next = "close one, or raise its max_connections"
+        throw Problem(.limit, "the principal already has its \(connections.limit) connections to this node; \(next)")
     }
 }

@@ -33,7 +33,8 @@ final class HTTPAdmission: Sendable {
     func admit(_ head: HTTPRequestHead, _ route: HTTPRoute, _ gatekeeper: Gatekeeper) async throws(Problem) -> Clearance
     {
         guard !head.isCrossSite else {
-            throw Problem(.crossSite, "a web page of another site may not change anything here; nothing was done")
+            let next = "nothing was done, serve the page from this host or let its proxy pass the header Host on"
+            throw Problem(.crossSite, "a web page of another site may not change anything here; \(next)")
         }
         if let token = head.bearerToken, (try? identify(head, gatekeeper)) == nil {
             // A health check with an outdated token must not get a healthy node restarted.
