@@ -126,7 +126,10 @@ struct AccessMatrixTests {
                 words.dropFirst(2).joined(),
                 header: header
             )
-            #expect(reply.json?["code"] != .string("bad_request"), "\(request): \(reply.body)")
+            #expect(
+                reply.status != 400 || reply.body.contains("this node seals no values"),
+                "\(request): \(reply.body)"
+            )
             isRefused = reply.status == (token == nil ? 401 : 403)
         } else {
             let answer = try await ask(words, token: token, backend, gatekeeper)

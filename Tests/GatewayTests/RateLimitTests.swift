@@ -80,4 +80,15 @@ struct RateLimitTests {
         world.loop.advanceTime(by: .seconds(1))
         #expect(try talk.heard().contains("payload"))
     }
+
+    @Test("debt ends at thirty seconds, and an address has 256 places for connections without a login")
+    func bounds() throws {
+        let account = Account(.init(bytes: 1), defaults: .init())
+        for _ in 0..<2 { #expect(account.charge(bytes: 1 << 30, at: .uptimeNanoseconds(0)) == .seconds(30)) }
+        let (strangers, all) = (Strangers(rates: .init()), Allowance(limit: 1_000))
+        let seats = (0..<300).map { _ in strangers.seat(for: ClientAddress(nil), among: all) }
+        let other = ClientAddress(try SocketAddress(ipAddress: "192.0.2.1", port: 1))
+        #expect(!strangers.seat(for: other, among: all).isEmpty)
+        #expect(seats.filter { !$0.isEmpty }.count == 256)
+    }
 }
