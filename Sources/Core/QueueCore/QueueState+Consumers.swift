@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import Primitives
+package import Primitives
 
 extension QueueState {
     mutating func openConsumer(_ open: OpenConsumer, _ context: ApplyContext, into effects: inout QueueEffects) {
@@ -71,6 +71,14 @@ extension QueueState {
         guard term == context.term, let consumer = consumerIndex[id] else { return }
         guard opened == .zero || consumers[consumer].opened == opened else { return }
         _ = end(consumer, .expired, context, into: &effects)
+    }
+
+    /// Ends every wait and closes every consumer, for a restore. The waits go first, so that nothing is delivered.
+    package mutating func endConsumers(_ context: ApplyContext) {
+        var commands = (0..<waits.end).filter(waits.contains).map { QueueCommand.cancelWait(waits[$0].request) }
+        commands += (0..<consumers.end).filter(consumers.contains).map { .closeConsumer(consumers[$0].id) }
+        var effects = QueueEffects()
+        for command in commands { apply(command, context, into: &effects) }
     }
 
     /// Ends the waits first, so that nothing it gives back can be delivered to it. Returns how many deliveries it had.

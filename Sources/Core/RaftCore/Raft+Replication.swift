@@ -297,7 +297,7 @@ extension Raft {
         let agreed = quorum.agreed { [followers, own = persistence.durableIndex] id in
             followers.position(of: id).map { followers[$0].match } ?? own
         }
-        guard agreed > commitIndex else { return }
+        guard agreed > commitIndex, commitHeldUntil == nil else { return }
         #if PLANTED_BUGS
             if configuration.plantedBug == .commitOldTermByCounting { return advanceCommit(to: agreed, &effects) }
         #endif

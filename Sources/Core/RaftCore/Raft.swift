@@ -63,6 +63,7 @@ package struct Raft: Sendable {
     var reads = ReadQueue()
     var handover = Handover()
     var declinesLeadership = false
+    var commitHeldUntil: Instant?
 
     /// `recovered` must have passed `RecoveredLog.validate()`.
     package init(configuration: RaftConfiguration, recovered: RecoveredLog, seed: UInt64, now: Instant) {
@@ -116,6 +117,7 @@ package struct Raft: Sendable {
             snapshotChunkStored(snapshot, from: peer, nextOffset: nextOffset, &effects)
         case .snapshotInstalled(let peer, let snapshot): snapshotInstalled(snapshot, from: peer, clock, &effects)
         case .stoodStill: reads.forgetTimes()
+        case .holdCommit(let end): holdCommit(until: end, &effects)
         }
         finish(&effects)
     }
@@ -186,11 +188,17 @@ package struct Raft: Sendable {
     }
 
     private mutating func tick(_ now: Instant, _ effects: inout RaftEffects) {
+        if let end = commitHeldUntil { holdCommit(until: end, &effects) }
         if role == .leader {
             tickLeader(now, &effects)
         } else if now >= electionDeadline {
             startElection(now, &effects)
         }
+    }
+
+    private mutating func holdCommit(until end: Instant, _ effects: inout RaftEffects) {
+        commitHeldUntil = end > clock ? end : nil
+        if role == .leader { advanceCommit(&effects) }
     }
 
     private mutating func persisted(_ mark: UInt64, _ effects: inout RaftEffects) {

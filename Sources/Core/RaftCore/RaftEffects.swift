@@ -44,6 +44,8 @@ package enum RaftInput: Sendable {
     case snapshotInstalled(from: NodeID, SnapshotMetadata)
     /// The machine has, and its clock with it: the leader's lease may be over.
     case stoodStill
+    /// A leader commits nothing before this moment. To everybody else that looks like late acknowledgements.
+    case holdCommit(until: Instant)
 }
 
 package enum ReadMode: UInt8, ByteCodable, Sendable {

@@ -67,10 +67,15 @@ extension Replica {
         guard !snapshotInProgress, isSmaller || now >= snapshotPause.end, state.applied > raft.snapshotIndex else {
             return
         }
-        guard let term = raft.term(at: state.applied) else { return }
+        guard let job = snapshotJob(of: state) else { return }
         snapshotInProgress = true
         messagesInJob = state.queues.messageCount
-        effects.snapshotJob = SnapshotJob(
+        effects.snapshotJob = job
+    }
+
+    func snapshotJob(of state: ShardState) -> SnapshotJob? {
+        guard let term = raft.term(at: state.applied) else { return nil }
+        return SnapshotJob(
             index: state.applied,
             term: term,
             voters: configuration.raft.voters,

@@ -13,6 +13,7 @@ enum PendingRead: Sendable {
     case confirmWaits(UInt64, [RequestID], from: NodeID)
     /// The home's own: whether this replica still leads, for the member that the node is.
     case confirmHome(HomeTicket)
+    case confirmCopy(UInt64)
 }
 
 extension Replica {
@@ -186,7 +187,7 @@ extension Replica {
             case .request(_, let request, let from):
                 reply(.notLeader(hint: raft.leader), request, to: from, &effects)
             case .confirmHome: isConfirmingHome = false
-            case .confirmWaits, nil: break
+            case .confirmWaits, .confirmCopy, nil: break
             }
         case .ready(let id, let index):
             guard let read = reads.removeValue(forKey: id) else { return }
@@ -219,6 +220,7 @@ extension Replica {
             let refusal = refusalAsFirst(command).map { RoutedReply.answer(.access(.refused($0))) }
             reply(refusal ?? .notLeader(hint: nil), id, to: from, &effects)
         case .request(.command, _, _), .request(.queue, _, _): invariantFailure("a change was taken for a read")
+        case .confirmCopy(let ticket): confirmedTicket = max(confirmedTicket, ticket)
         case .confirmHome(let ticket): homeIsConfirmed(ticket, now, &effects)
         case .confirmWaits(let query, let requests, let from):
             // Whole and ahead of the answer, also to the asker itself: an earlier report may be lost, or be on its way

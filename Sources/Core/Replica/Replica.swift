@@ -23,6 +23,8 @@ package struct Replica: Sendable {
     var callers = CallerTable()
     var reads = LookupTable<UInt64, PendingRead>()
     var nextRead: UInt64 = 1
+    /// A quorum has confirmed the copies for backups up to this ticket.
+    var confirmedTicket: UInt64 = 0
     /// Renewals of sessions whose expiry has been proposed; answered once the log has decided.
     var heldRenewals: [(session: SessionID, id: RequestID, from: NodeID)] = []
     var heldConsumerRenewals: [(consumer: Name, id: RequestID, from: NodeID)] = []

@@ -73,7 +73,7 @@ package final class SnapshotJob: Sendable {
     /// The log since the snapshot before: the bodies of its messages are nowhere else yet.
     package let entries: [Entry]
 
-    init(index: LogIndex, term: Term, voters: [NodeID], state: ShardState, entries: [Entry]) {
+    package init(index: LogIndex, term: Term, voters: [NodeID], state: ShardState, entries: [Entry]) {
         self.index = index
         self.term = term
         self.voters = voters
@@ -88,18 +88,22 @@ package final class SnapshotJob: Sendable {
     package func forEachFreshBody<Failure>(
         _ body: (UInt64, [UInt8]) throws(Failure) -> Void
     ) throws(Failure) {
-        for entry in entries where entry.kind == .command {
-            var stored: [(UInt64, [UInt8])] = []
-            // The entry was applied, so it can be read.
-            if var reader = try? CommandEnvelope.queueCommand(in: entry.payload) {
-                try? QueueCommand.forEachStored(
-                    decoding: &reader,
-                    where: { state.queues.isLive(MessageID(entry: entry.index, ordinal: $0)) },
-                    { stored.append((MessageID(entry: entry.index, ordinal: $0).rawValue, $1.bytes)) }
-                )
-            }
-            for (id, bytes) in stored { try body(id, bytes) }
+        for entry in entries {
+            for (id, bytes) in liveBodies(of: entry) { try body(id, bytes) }
         }
+    }
+
+    package func liveBodies(of entry: Entry) -> [(UInt64, [UInt8])] {
+        var stored: [(UInt64, [UInt8])] = []
+        // The entry was applied, so it can be read.
+        if entry.kind == .command, var reader = try? CommandEnvelope.queueCommand(in: entry.payload) {
+            try? QueueCommand.forEachStored(
+                decoding: &reader,
+                where: { state.queues.isLive(MessageID(entry: entry.index, ordinal: $0)) },
+                { stored.append((MessageID(entry: entry.index, ordinal: $0).rawValue, $1.bytes)) }
+            )
+        }
+        return stored
     }
 
     /// Ids of all live messages from `id` on, ascending, while `body` says true.

@@ -137,6 +137,18 @@ package struct ShardState: Sendable {
         }
     }
 
+    /// Makes a backup's state the first state of a new cluster. Sessions end, because their locks may have passed to
+    /// others after the backup, and a client that still renews its session would otherwise hold them again.
+    package mutating func restore(at point: RestorePoint) {
+        invariant(point.index > applied, "a restore moves the log forwards")
+        applied = point.index
+        locks = LockState(limits: locks.limits)
+        queues.endConsumers(ApplyContext(index: point.index, term: point.term, stamp: stamp, request: .internal))
+        cache.restore(at: point.index)
+        requests = RequestTable()
+        placement = nil
+    }
+
     /// A copy for nothing but `encoded`, while this state goes on.
     var encodable: ShardState {
         var copy = self

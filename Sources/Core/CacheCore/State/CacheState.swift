@@ -99,6 +99,18 @@ package struct CacheState: Sendable {
         return .done
     }
 
+    /// Forgets the nodes of a backup's cluster. Redis may have later versions of the keys that are held here, and
+    /// those would come back when the keys are released, so the keys are written back with a version above them.
+    package mutating func restore(at index: LogIndex) {
+        view = CacheView()
+        guard store.isWrittenBack else { return }
+        let held = store
+        held.forEach { entry in
+            let effect = entry.value.map { CacheEffect.store($0, expiresAt: entry.expiresAt) } ?? .remove
+            store.apply(effect, to: entry.key, hash: entry.hash, at: CacheVersion(index: index.rawValue))
+        }
+    }
+
     private mutating func persist(
         _ data: LineData,
         _ key: CacheKey,

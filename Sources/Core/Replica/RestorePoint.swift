@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Primitives
+
+/// A restored cluster's logs begin at this position.
+///
+/// Fencing tokens, message ids and cache versions are log indexes, and the lost cluster went on issuing them after its
+/// backup. A fixed step above the backup would issue them again when one backup is restored twice, so the position
+/// follows from the time of the restore. It grows faster than any log does.
+package struct RestorePoint: Sendable, Equatable {
+    /// This is the start of 2025 as a Unix time.
+    private static let origin: UInt64 = 1_735_689_600
+    private static let entriesPerSecond: UInt64 = 1 << 20
+    /// Indexes stay within the 52 bits that a message id has for them, which a JSON number also holds exactly.
+    private static let maxSeconds: UInt64 = 1 << 31
+
+    package let index: LogIndex
+    /// Terms fence the cache's backing store, so they must rise too.
+    package let term: Term
+
+    /// Fails for a Unix time outside the years 2025 to 2092.
+    package init?(time: UInt64) {
+        guard time > Self.origin, time - Self.origin < Self.maxSeconds else { return nil }
+        index = LogIndex((time - Self.origin) * Self.entriesPerSecond)
+        term = Term(time - Self.origin)
+    }
+}

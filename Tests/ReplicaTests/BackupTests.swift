@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+import LockCore
+import Primitives
+import QueueCore
+import RaftCore
+import Replica
+import Testing
+
+/// Three replicas of one shard, whose messages arrive at once unless a replica is cut off.
+private struct Trio {
+    var replicas: [Replica]
+    var effects = [ReplicaEffects](repeating: ReplicaEffects(), count: 3)
+    var cutOff: Int?
+    var now = Instant.zero
+    var answers = 0
+    private var number: UInt64 = 0
+
+    init() throws {
+        let nodes = (1...3).map { NodeID($0) }
+        replicas = try nodes.map {
+            let configuration = ReplicaConfiguration(shard: .system, raft: RaftConfiguration(id: $0, voters: nodes))
+            return try Replica(
+                configuration: configuration,
+                recovered: RecoveredLog(),
+                snapshot: nil,
+                seed: $0.rawValue,
+                now: .zero
+            )
+        }
+        pass(2_000)
+    }
+
+    var leader: Int { get throws { try #require((0..<3).first { $0 != cutOff && replicas[$0].isReadyLeader }) } }
+
+    /// A replica that is cut off gets no ticks either, as if it were paused, so it goes on believing that it leads.
+    mutating func pass(_ milliseconds: Int) {
+        for _ in 0..<milliseconds / 10 {
+            now = now + .milliseconds(10)
+            for place in 0..<3 where place != cutOff {
+                step(place, .tick)
+                replicas[place].flush(now: now, into: &effects[place])
+                let due = exchange(&effects[place], with: ReplicaEffects())
+                answers += due.replies.count
+                if let mark = due.persistMark { step(place, .persisted(mark: mark)) }
+                for envelope in due.sendNow + due.sendAfterPersist where Int(envelope.to.rawValue) - 1 != cutOff {
+                    step(Int(envelope.to.rawValue) - 1, .message(from: NodeID(UInt64(place + 1)), envelope.message))
+                }
+            }
+        }
+    }
+
+    mutating func ask(_ request: Request = .queue(.publish(Publish(queue: "q", messages: [PublishMessage(body: [1])]))))
+        throws
+    {
+        number += 1
+        let routed = RoutedRequest(
+            shard: .system,
+            id: RequestID(origin: 9, number: number),
+            acknowledgedBelow: 1,
+            request: request
+        )
+        step(try leader, .request(from: NodeID(1), routed))
+        pass(100)
+    }
+
+    mutating func hold(_ place: Int) throws -> SnapshotJob {
+        let copy = replicas[place].hold(until: now + .milliseconds(1_000), now: now, into: &effects[place])
+        return try #require(copy)
+    }
+
+    mutating func release(_ copy: SnapshotJob, _ place: Int) -> Bool? {
+        guard let ticket = replicas[place].release(copy, now: now, into: &effects[place]) else { return false }
+        pass(100)
+        return replicas[place].isConfirmed(copy, ticket: ticket)
+    }
+
+    private mutating func step(_ place: Int, _ input: ReplicaInput) {
+        replicas[place].step(input, now: now, into: &effects[place])
+    }
+}
+
+@Suite("Backups of a replica")
+struct BackupTests {
+    @Test("a hold delays writes on every replica but no read, and its copy counts")
+    func hold() throws {
+        var trio = try Trio()
+        let leader = try trio.leader
+        let copy = try trio.hold(leader)
+        try trio.ask()
+        #expect(trio.answers == 0 && trio.replicas.allSatisfy { $0.state.applied == copy.index })
+        try trio.ask(.accessTable(known: nil))
+        #expect(trio.answers == 1)
+        #expect(trio.release(copy, leader) == true)
+        #expect(trio.answers == 2 && copy.state.queues.messageCount == 0)
+    }
+
+    @Test("a hold that nobody releases ends by itself, and its copy does not count")
+    func abandoned() throws {
+        var trio = try Trio()
+        let leader = try trio.leader
+        let copy = try trio.hold(leader)
+        try trio.ask()
+        trio.pass(1_000)
+        #expect(trio.answers == 1)
+        #expect(trio.release(copy, leader) == false)
+    }
+
+    @Test("the copy of a leader that was replaced without knowing it does not count")
+    func deposed() throws {
+        var trio = try Trio()
+        let old = try trio.leader
+        let copy = try trio.hold(old)
+        trio.cutOff = old
+        trio.pass(5_000)
+        try trio.ask()
+        #expect(trio.answers == 1 && trio.replicas[old].isReadyLeader)
+        #expect(trio.release(copy, old) == nil)
+        trio.cutOff = nil
+        #expect(trio.release(copy, old) == false)
+    }
+
+    @Test("a salvage includes the entries that a follower has not heard to be committed")
+    func salvage() throws {
+        var trio = try Trio()
+        let leader = try trio.leader
+        _ = try trio.hold(leader)
+        try trio.ask()
+        let follower = trio.replicas[(leader + 1) % 3]
+        let copy = try #require(follower.salvage())
+        #expect(follower.state.queues.messageCount == 0 && copy.state.queues.messageCount == 1)
+        #expect(copy.entries.flatMap(copy.liveBodies).count == 1)
+    }
+
+    @Test("a restore ends sessions, consumers and waits, and gives their messages to the next receive")
+    func restore() throws {
+        var trio = try Trio()
+        try trio.ask()
+        try trio.ask(.command(.openSession(OpenSession(id: SessionID("s"), ttlMilliseconds: 60_000))))
+        try trio.ask(.queue(.openConsumer(OpenConsumer(id: "c", ttlMilliseconds: 60_000))))
+        try trio.ask(.queue(.receive(Receive(queue: "q", consumer: "c"))))
+        try trio.ask(.queue(.receive(Receive(queue: "q", waitMilliseconds: 10_000))))
+        var state = trio.replicas[try trio.leader].state
+        #expect(state.locks.sessionCount == 1 && trio.answers == 4)
+        let point = try #require(RestorePoint(time: 1_800_000_000))
+        state.restore(at: point)
+        state = try ShardState(decoding: state.encoded(), shard: .system, limits: ShardLimits())
+        #expect(state.applied == point.index && state.locks.sessionCount == 0 && state.requests.resultCount == 0)
+        var (queues, effects) = (state.queues, QueueEffects())
+        #expect(queues.totals.delivered == 1)
+        let context = ApplyContext(index: point.index.next, term: point.term, stamp: state.stamp, request: .internal)
+        queues.apply(.receive(Receive(queue: "q")), context, into: &effects)
+        #expect(queues.totals.delivered == 2)
+    }
+
+    @Test("restore points rise by a million entries a second, and fit a message id")
+    func points() throws {
+        let first = try #require(RestorePoint(time: 1_800_000_000))
+        let second = try #require(RestorePoint(time: 1_800_000_001))
+        #expect(second.index.rawValue - first.index.rawValue > 1_000_000 && second.term > first.term)
+        let last = try #require(RestorePoint(time: 3_883_173_247)).index
+        #expect(MessageID(entry: last, ordinal: 0).entry == last)
+        #expect([0, 1_735_689_600, 3_883_173_248, .max].allSatisfy { RestorePoint(time: $0) == nil })
+    }
+}
