@@ -147,7 +147,8 @@ let outer: [Target] = [
     module(
         "Sources/CommandLine/SynclineCommands",
         cores + nio + [
-            "Node", "Gateway", "Secrets", "Telemetry", "TLS", "RESP", "SynclineClient", arguments, logging, histogram,
+            "Node", "Gateway", "Storage", "Secrets", "Telemetry", "TLS", "RESP", "SynclineClient", arguments, logging,
+            histogram,
         ]
     ),
     program("Sources/CommandLine/syncline", ["SynclineCommands"], link: staticRuntime),

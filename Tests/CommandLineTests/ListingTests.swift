@@ -52,7 +52,9 @@ struct ListingTests {
     @Test("health in JSON: what was asked, whether it is so, and what is wrong")
     func health() throws {
         func report(_ isReady: Bool, _ status: Int, _ body: String) throws -> HealthReport {
-            let text = JSONText.encode(HealthReport(isReady: isReady, HTTPResponse(status: status, body: body)))
+            let text = JSONText.encode(
+                HealthReport(isReady: isReady, HTTPResponse(status: status, bytes: Array(body.utf8)))
+            )
             return try JSONDecoder().decode(HealthReport.self, from: Data(text.utf8))
         }
         let well = try report(false, 200, "ok\n")

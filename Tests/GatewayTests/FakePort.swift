@@ -76,6 +76,8 @@ final class FakePort: RequestPort {
 struct FakeAdministration: NodeAdministration {
     var checks: [ReadinessCheck] = []
 
+    func backup(_ id: String, _ step: BackupStep) -> BackupProgress { BackupProgress() }
+
     func status() async -> NodeStatus {
         NodeStatus(
             name: "node-0",

@@ -34,7 +34,7 @@ struct LayerTests {
             "Wire", "Storage", "Secrets", "Telemetry", "TLS", "BackingStore", "Transport", "Gateway",
         ],
 
-        "SynclineCommands": process + replicated + commandLine,
+        "SynclineCommands": process + replicated + commandLine + ["Storage"],
         "syncline": ["SynclineCommands"],
 
         "Simulator": replicated + ["Wire"],

@@ -12,7 +12,7 @@ package struct SynclineTool: AsyncParsableCommand {
         version: SynclineVersion.text,
         subcommands: [
             InitCommand.self, NodeCommand.self, DemoCommand.self, LockCommand.self, LocksCommand.self,
-            SessionsCommand.self,
+            SessionsCommand.self, BackupCommand.self, RestoreCommand.self,
             QueueTool.self, CacheTool.self, ClusterCommand.self, TokenTool.self, BenchCommand.self, HealthCommand.self,
             ConfigCommand.self, CertsCommand.self, AuditCommand.self, VersionCommand.self,
         ]

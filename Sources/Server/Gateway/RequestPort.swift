@@ -58,6 +58,7 @@ package struct WatchHandle: Hashable, Sendable {
 
 /// The front ends may ask this of the node itself, from any thread.
 package protocol NodeAdministration: Sendable {
+    func backup(_ id: String, _ step: BackupStep) async throws(BackupRefusal) -> BackupProgress
     func status() async -> NodeStatus
     /// Hands the leadership of one shard (or of all that this node leads) to `target`, or to the best other node.
     /// Returns the shards for which a hand-over was begun.

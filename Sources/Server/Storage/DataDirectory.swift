@@ -10,6 +10,7 @@ package import Wire
 /// LOCK        held by flock(2) while open; holds the process id
 /// identity    who this is (`NodeIdentity`)
 /// peers       in which incarnation each peer was last met (`KnownPeers`)
+/// restoring   exists while a restore is unfinished
 /// wal/        log segments
 /// journal/    what the cache has acknowledged in mode `local` and the log may lack (`Journal`)
 /// snapshots/  one folder per shard (`SnapshotDirectory`)
@@ -35,6 +36,7 @@ package final class DataDirectory: Sendable {
     ///
     /// - Parameters:
     ///   - clusterID: sixteen bytes; nil takes what is on disk, or random ones for a new directory.
+    ///   - restoreID: only a new directory takes it.
     ///   - shardCount: of the cluster; cannot change later.
     ///   - configuration: of the cluster; cannot change later by this. Nil for a node alone.
     ///   - acceptsLoss: peers that have met this node with newer data shall talk to it all the same.
@@ -42,6 +44,7 @@ package final class DataDirectory: Sendable {
         path: String,
         nodeName: String,
         clusterID: [UInt8]? = nil,
+        restoreID: UInt64? = nil,
         shardCount: UInt32,
         configuration: ClusterConfiguration? = nil,
         acceptsLoss: Bool = false,
@@ -68,7 +71,8 @@ package final class DataDirectory: Sendable {
                 incarnation: 0,
                 nonce: 0,
                 configuration: configuration,
-                hasLog: false
+                hasLog: false,
+                restoreID: restoreID
             )
         }
         identity.incarnation &+= 1
@@ -122,7 +126,7 @@ package final class DataDirectory: Sendable {
     /// A process that is just ending, or a child between fork and exec, may still hold the lock for a moment.
     private static let lockTries = 50
 
-    private static func take(_ lock: borrowing File) throws(StorageError) {
+    static func take(_ lock: borrowing File) throws(StorageError) {
         var tries = 0
         while flock(lock.descriptor, LOCK_EX | LOCK_NB) != 0 {
             switch errno {

@@ -140,7 +140,7 @@ struct File: ~Copyable, Sendable {
     }
 }
 
-private func retrying(_ operation: String, _ path: String, _ call: () -> Int32) throws(FileFailure) -> Int32 {
+func retrying(_ operation: String, _ path: String, _ call: () -> Int32) throws(FileFailure) -> Int32 {
     while true {
         let result = call()
         if result >= 0 { return result }

@@ -16,17 +16,24 @@ package struct NodeIdentity: Equatable, Sendable {
     package var configuration: ClusterConfiguration
     /// This is set once the first log segment was made: from then on a missing log is an error, not a new node.
     var hasLog: Bool
+    /// A restored cluster keeps its id. This tells it from the original, and from other restores.
+    package var restoreID: UInt64?
 
     package var node: NodeID { NodeID(name: nodeName) }
+
+    /// Nodes talk to each other only if they agree on this.
+    package var configurationHash: UInt64 {
+        restoreID.map { StableHash.combine(configuration.hash, $0) } ?? configuration.hash
+    }
 }
 
 extension NodeIdentity {
-    static let format = SealedFormat(magic: "SYNCNODE", version: 1, name: "an identity file")
+    static let format = SealedFormat(magic: "SYNCNODE", version: 2, name: "an identity file")
     private static let maxMembers = 1024
     private static let maxQuotas = 64
 
     func encoded() -> [UInt8] {
-        Self.format.encode { writer in
+        Self.format.encode(as: restoreID == nil ? 1 : nil) { writer in
             writer.raw(clusterID)
             writer.text(nodeName)
             writer.u32(shardCount)
@@ -38,6 +45,7 @@ extension NodeIdentity {
             writer.varint(UInt64(configuration.quotas.count))
             for quota in configuration.quotas { writer.u64(quota) }
             writer.bool(hasLog)
+            if let restoreID { writer.u64(restoreID) }
         }
     }
 
@@ -55,6 +63,7 @@ extension NodeIdentity {
         for _ in 0..<(try reader.count(limit: Self.maxQuotas, "quotas")) { quotas.append(try reader.u64()) }
         configuration = ClusterConfiguration(names: names, copies: copies, quotas: quotas)
         hasLog = try reader.bool()
+        if !reader.isAtEnd { restoreID = try reader.u64() }
     }
 
     /// The cluster id in hexadecimal.

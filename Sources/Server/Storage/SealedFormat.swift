@@ -9,10 +9,11 @@ struct SealedFormat {
     /// Messages call the file by this name.
     let name: String
 
-    func encode(_ content: (inout ByteWriter) -> Void) -> [UInt8] {
+    /// A file that needs nothing of the newest version names an older one, so that older programs can read it.
+    func encode(as older: UInt32? = nil, _ content: (inout ByteWriter) -> Void) -> [UInt8] {
         var writer = ByteWriter(capacity: 128)
         writer.raw(magic.utf8)
-        writer.u32(version)
+        writer.u32(older ?? version)
         content(&writer)
         writer.u32(Checksum.crc32c(writer.bytes))
         return writer.bytes

@@ -88,8 +88,11 @@ final class AcceptedConnection: ChannelInboundHandler {
 
     /// Tells the peer why before closing. A node that joins learns its cluster's id from such a refusal.
     func refuse(_ hello: Hello, _ refusal: HandshakeRefusal) {
+        if case .wrongCluster(let id) = refusal, hello.clusterID == Handshake.noCluster {
+            write(.refused(transport.configuration.restoreID.map { .restored(cluster: id, restoreID: $0) } ?? refusal))
+            return close(.clusterAsked)
+        }
         write(.refused(refusal))
-        if case .wrongCluster = refusal, hello.clusterID == Handshake.noCluster { return close(.clusterAsked) }
         close(.refused(refusal))
     }
 

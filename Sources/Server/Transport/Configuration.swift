@@ -41,6 +41,8 @@ package struct TransportConfiguration: Sendable {
     package var maxPendingHandshakes = 64
     /// This is nil if the setting `tls` is off.
     package var tls: TLSIdentity?
+    /// A node that is rebuilt from its peers learns this together with the cluster id.
+    package var restoreID: UInt64?
     /// After an authority was removed, links are made anew this far apart, so that the node keeps its majority.
     package var renewalInterval = Interval.milliseconds(2_000)
     /// Seeds the jitter of reconnection.

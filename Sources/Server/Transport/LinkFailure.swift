@@ -85,12 +85,12 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
     /// The refusal's own text is written for the one who is refused.
     private static func ownSide(_ refusal: HandshakeRefusal) -> String {
         switch refusal {
-        case .wrongCluster: "the peer belongs to another cluster"
+        case .wrongCluster, .restored: "the peer belongs to another cluster"
         case .wrongVersion(let min, let max): "there is no common protocol version; this node speaks \(min) to \(max)"
         case .unknownNode(let name): "node \(name) is not the peer expected here"
         case .sameNode(let name): "the peer is called \(name), as this node is"
         case .shardCountDiffers(let count): "the peer's number of shards is not \(count)"
-        case .configurationDiffers: "the peer has different members, copies or quotas"
+        case .configurationDiffers: "the peer has different members, copies or quotas, or is from another restore"
         case .staleData(let last): "the peer's data is older than when it was last met, in incarnation \(last)"
         case .notCertified(let name): "the certificate does not name \(name)"
         case .tlsRequired(let name): "\(name) came without TLS, but this node's setting tls is required"

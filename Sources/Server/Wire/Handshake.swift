@@ -67,6 +67,8 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
     case notCertified(name: String)
     /// The node of this name came without TLS.
     case tlsRequired(name: String)
+    /// A restored cluster gives this answer to a node that has no cluster id yet.
+    case restored(cluster: [UInt8], restoreID: UInt64)
 
     package var description: String {
         switch self {
@@ -77,7 +79,9 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
         case .shardCountDiffers(let count): "it has \(count) shards: all nodes need the same number"
         case .configurationDiffers:
             "it has a different cluster configuration: --peers, --replicas, --virtual-nodes, --memory, --max-sessions, "
-                + "--max-locks, --max-waiters and --max-message-bytes must be the same on all nodes"
+                + "--max-locks, --max-waiters and --max-message-bytes must be the same on all nodes, and so must the "
+                + "backup and --time of a restore"
+        case .restored: "its cluster was restored from a backup"
         case .staleData(let last):
             "it has met this node with newer data (incarnation \(last)): put that data directory back. If it is lost "
                 + "for good, start this node once with --accept-data-loss, which loses whatever was confirmed only by "
@@ -218,6 +222,10 @@ extension HandshakeRefusal {
         case .tlsRequired(let name):
             writer.u8(9)
             writer.text(name)
+        case .restored(let cluster, let restoreID):
+            writer.u8(10)
+            writer.raw(cluster)
+            writer.u64(restoreID)
         }
     }
 
@@ -232,6 +240,7 @@ extension HandshakeRefusal {
         case 7: self = .staleData(lastMet: try reader.u64())
         case 8: self = .notCertified(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
         case 9: self = .tlsRequired(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
+        case 10: self = try .restored(cluster: reader.raw(Handshake.clusterIDBytes), restoreID: reader.u64())
         default: throw .unknownTag(what: "refusal", value: UInt64(tag))
         }
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
+import Storage
 import SynclineClient
 
 /// The statuses this tool exits with. `syncline lock` also exits with its command's own; so the statuses of the tool
@@ -62,7 +63,9 @@ enum Failure {
         } catch let error as HTTPError {
             Console.error("\(error.message)\n  → \(error.remedy)")
             throw error.isUnreachable ? ExitStatus.unreachable : error.isDenial ? .notAllowed : .failure
-        } catch let error as InputError {
+        } catch let error as FileFailure {
+            throw ExitStatus.failure.reporting("\(error)\n  → check the path, its permissions and the free space")
+        } catch let error where error is InputError || error is BackupError || error is StorageError {
             throw ExitStatus.failure.reporting("\(error)")
         }
     }

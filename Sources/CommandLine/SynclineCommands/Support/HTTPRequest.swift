@@ -13,15 +13,17 @@ struct HTTPError: Error, Equatable {
 
 struct HTTPResponse: Sendable {
     var status: Int
-    var body: String
+    var bytes: [UInt8]
     /// This is the address that answered.
     var sender: Endpoint?
+
+    var body: String { String(decoding: bytes, as: UTF8.self) }
 
     func decoded<Value: Decodable>(_ type: Value.Type) throws(HTTPError) -> Value {
         do {
             let decoder = JSONDecoder()
             if type is any SnakeCaseReport.Type { decoder.keyDecodingStrategy = .convertFromSnakeCase }
-            return try decoder.decode(type, from: Data(body.utf8))
+            return try decoder.decode(type, from: Data(bytes))
         } catch {
             throw HTTPError(
                 message: "the node's answer is not what this version expects: \(error)",
@@ -34,15 +36,14 @@ struct HTTPResponse: Sendable {
 /// As much HTTP/1.1 as asking a node takes: one request a connection, and an answer of known length, chunked, or
 /// until close.
 enum HTTPRequest {
-    static let maximumBytes = 16 << 20
-
     /// Asks each address in turn until one answers. A refusal for want of TLS, a token or a grant is thrown.
     static func send(
         _ path: String,
         method: String? = nil,
         body: String? = nil,
         to addresses: [Endpoint],
-        timeout: Duration = .seconds(5)
+        timeout: Duration = .seconds(5),
+        maximumBytes: Int = 16 << 20
     ) async throws(HTTPError) -> HTTPResponse {
         var failures: [String] = []
         var remedy = "name a node's HTTP address with --http HOST:PORT, or start a cluster with: syncline demo"
@@ -55,7 +56,7 @@ enum HTTPRequest {
                     head.append("Authorization: Bearer \(token)")
                 }
                 let request = (head + ["", body ?? ""]).joined(separator: "\r\n")
-                var response = try admitted(await exchange(request, with: address, timeout: timeout))
+                var response = try admitted(await exchange(request, with: address, timeout, maximumBytes))
                 response.sender = address
                 return response
             } catch let error as SynclineError where error.isDenial {
@@ -84,14 +85,15 @@ enum HTTPRequest {
         }
     }
 
-    private static func exchange(_ request: String, with address: Endpoint, timeout: Duration) async throws
+    private static func exchange(_ request: String, with address: Endpoint, _ timeout: Duration, _ limit: Int)
+        async throws
         -> HTTPResponse
     {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let answer = loop.makePromise(of: HTTPResponse.self)
         let channel: any Channel
         do {
-            channel = try await address.connect(on: loop, timeout: timeout) { _ in HTTPAnswerHandler(answer) }
+            channel = try await address.connect(on: loop, timeout: timeout) { _ in HTTPAnswerHandler(answer, limit) }
         } catch {
             answer.fail(error)
             throw error
@@ -112,12 +114,13 @@ private final class HTTPAnswerHandler: ChannelInboundHandler {
 
     private var collected = ByteBuffer()
     private let answer: EventLoopPromise<HTTPResponse>
+    private let limit: Int
 
-    init(_ answer: EventLoopPromise<HTTPResponse>) { self.answer = answer }
+    init(_ answer: EventLoopPromise<HTTPResponse>, _ limit: Int) { (self.answer, self.limit) = (answer, limit) }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         collected.writeImmutableBuffer(unwrapInboundIn(data))
-        if collected.readableBytes > HTTPRequest.maximumBytes {
+        if collected.readableBytes > limit {
             answer.fail(HTTPError(message: "the answer is too large"))
             context.close(promise: nil)
         } else if let response = HTTPAnswer.parse(collected, isComplete: false) {
@@ -144,9 +147,9 @@ private final class HTTPAnswerHandler: ChannelInboundHandler {
 enum HTTPAnswer {
     /// Nil while more is to come, or when the bytes are no HTTP answer.
     static func parse(_ bytes: ByteBuffer, isComplete: Bool) -> HTTPResponse? {
-        let text = String(decoding: bytes.readableBytesView, as: UTF8.self)
-        guard let end = text.firstRange(of: "\r\n\r\n") else { return nil }
-        let lines = text[..<end.lowerBound].split(separator: "\r\n")
+        let all = bytes.readableBytesView
+        guard let end = all.firstRange(of: Array("\r\n\r\n".utf8)) else { return nil }
+        let lines = String(decoding: all[..<end.lowerBound], as: UTF8.self).split(separator: "\r\n")
         guard let first = lines.first, first.hasPrefix("HTTP/1."),
             let status = Int(first.split(separator: " ").dropFirst().first ?? "")
         else { return nil }
@@ -155,25 +158,25 @@ enum HTTPAnswer {
             guard let colon = line.firstIndex(of: ":") else { continue }
             headers[line[..<colon].lowercased()] = line[line.index(after: colon)...].trimmingPrefix(" ").lowercased()
         }
-        let body = text[end.upperBound...]
+        let body = all[end.upperBound...]
         if headers["transfer-encoding"] == "chunked" {
-            return dechunked(body).map { HTTPResponse(status: status, body: $0) }
+            return dechunked(body).map { HTTPResponse(status: status, bytes: $0) }
         }
         if let length = headers["content-length"].flatMap({ Int($0) }) {
-            guard body.utf8.count >= length else { return nil }
-            return HTTPResponse(status: status, body: String(decoding: body.utf8.prefix(length), as: UTF8.self))
+            guard length >= 0, body.count >= length else { return nil }
+            return HTTPResponse(status: status, bytes: Array(body.prefix(length)))
         }
-        return isComplete ? HTTPResponse(status: status, body: String(body)) : nil
+        return isComplete ? HTTPResponse(status: status, bytes: Array(body)) : nil
     }
 
-    private static func dechunked(_ body: Substring) -> String? {
-        var rest = body.utf8[...]
+    private static func dechunked(_ body: ByteBufferView) -> [UInt8]? {
+        var rest = body
         var collected: [UInt8] = []
         while let lineEnd = rest.firstIndex(of: 0x0d) {
             let header = String(decoding: rest[..<lineEnd].prefix { $0 != UInt8(ascii: ";") }, as: UTF8.self)
             guard let size = Int(header, radix: 16), size >= 0 else { return nil }
             rest = rest[lineEnd...].dropFirst(2)
-            if size == 0 { return String(decoding: collected, as: UTF8.self) }
+            if size == 0 { return collected }
             guard rest.count >= size + 2 else { return nil }
             collected.append(contentsOf: rest.prefix(size))
             rest = rest.dropFirst(size + 2)

@@ -14,6 +14,18 @@ struct NodeCaller: Sendable {
 
     var mayRead: Bool { clearance.login.may(.node(.read)) }
 
+    func backup(_ id: String, _ step: BackupStep) async throws(Problem) -> BackupProgress {
+        try clearance.require(BackupOperations.demands, for: "backup")
+        do {
+            let progress = try await administration.backup(id, step)
+            // Nothing can be read unless one of these steps has copied it.
+            if step == .hold || step == .salvage { clearance.record("backup", BackupOperations.demands, nil) }
+            return progress
+        } catch {
+            throw Problem(error)
+        }
+    }
+
     /// A caller that may not read the node's figures learns only whether the node is ready.
     func status() async -> NodeStatus {
         var status = await administration.status()

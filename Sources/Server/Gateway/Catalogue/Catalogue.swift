@@ -26,6 +26,7 @@ enum Catalogue {
         Section("messages", .queue, PublishOperations.all + MessageOperations.all + SettleOperations.all),
         Section("consumers", .queue, ConsumerOperations.all),
         Section("cache", .cache, CacheOperations.values + CacheOperations.administration),
+        Section("backups", .cluster, BackupOperations.all),
         Section("tokens", .cluster, TokenOperations.all),
         Section("cluster", .cluster, NodeOperations.cluster),
         Section("node", .cluster, NodeOperations.node),

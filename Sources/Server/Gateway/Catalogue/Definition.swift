@@ -135,7 +135,9 @@ extension NodeDefinition {
     func takes(_ fields: [any AnyField]) -> Self { with { $0.fields = fields.map(\.info) } }
 
     /// An operation that says neither this nor `open` demands the grant `all`.
-    func demands(_ demands: Demand...) -> Self { with { $0.demands = demands } }
+    func demands(_ demands: Demand...) -> Self { self.demands(demands) }
+
+    func demands(_ demands: [Demand]) -> Self { with { $0.demands = demands } }
 
     var open: Self { with { $0.isOpen = true } }
 

@@ -108,7 +108,7 @@ extension ShardLoop {
 }
 
 extension SnapshotContents {
-    fileprivate init(_ job: SnapshotJob) {
+    init(_ job: SnapshotJob) {
         self.init(
             state: job.encode(),
             forEachFresh: { (take) throws(StorageError) in

@@ -14,6 +14,8 @@ import Wire
 /// without an id and reading the right one from the refusal. So the id is random, one node decides it, and a peer of
 /// another cluster that listens on a reused address is found out at every later handshake.
 struct ClusterDiscovery {
+    typealias Found = (clusterID: [UInt8], restoreID: UInt64?)
+
     let hello: Hello
     let map: ClusterMap
     let group: any EventLoopGroup
@@ -24,8 +26,8 @@ struct ClusterDiscovery {
     /// True for the node that makes the id up.
     static func decides(_ node: NodeID, in map: ClusterMap) -> Bool { map.members.first?.id == node }
 
-    /// Asks all peers in turn until one knows; ends only by cancellation.
-    func ask() async throws -> [UInt8] {
+    /// Asks all peers in turn until one knows. With a `fallback`, it asks each only once.
+    func ask(fallback: Found?) async throws -> Found {
         var rounds = 0
         let (first, address) = (map.members[0].name, HostPort.text(map.members[0].host, map.members[0].port))
         door.tells("waits for the cluster's first node, \(first) at \(address), to start")
@@ -38,6 +40,7 @@ struct ClusterDiscovery {
                     reasons.append("\(member.name): \(error as? LinkFailure ?? LinkFailure(dialling: error))")
                 }
             }
+            if let fallback { return fallback }
             if rounds % 20 == 0 {
                 log.notice(
                     "this node is waiting for the cluster's first node to start",
@@ -51,7 +54,7 @@ struct ClusterDiscovery {
         }
     }
 
-    private func ask(_ member: PeerAddress) async throws -> [UInt8]? {
+    private func ask(_ member: PeerAddress) async throws -> Found? {
         var writer = ByteWriter()
         try Handshake.encode(hello, into: &writer)
         let (bytes, loop) = (writer.bytes, group.next())
@@ -62,7 +65,7 @@ struct ClusterDiscovery {
             )
         }
         return try await opening.flatMap { channel, _ in
-            let answer = loop.makePromise(of: [UInt8]?.self)
+            let answer = loop.makePromise(of: Found?.self)
             try? channel.pipeline.syncOperations.addHandler(HelloAsker(answer))
             channel.closeFuture.whenComplete { _ in answer.fail(LinkFailure.closedByPeer) }
             loop.scheduleTask(in: .seconds(1)) { channel.close(promise: nil) }
@@ -76,18 +79,19 @@ struct ClusterDiscovery {
 private final class HelloAsker: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
-    private let answer: EventLoopPromise<[UInt8]?>
+    private let answer: EventLoopPromise<ClusterDiscovery.Found?>
     private var splitter = FrameSplitter(maxFrameBytes: Handshake.maxFrameBytes)
 
-    init(_ answer: EventLoopPromise<[UInt8]?>) { self.answer = answer }
+    init(_ answer: EventLoopPromise<ClusterDiscovery.Found?>) { self.answer = answer }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         splitter.append(unwrapInboundIn(data))
         do {
             guard let (header, body) = try splitter.next() else { return }
             switch try Handshake.decodeReply(header, body: body) {
-            case .accepted(_, let hello): answer.succeed(hello.clusterID)
-            case .refused(.wrongCluster(let id)): answer.succeed(id == Handshake.noCluster ? nil : id)
+            case .accepted(_, let hello): answer.succeed((hello.clusterID, nil))
+            case .refused(.wrongCluster(let id)): answer.succeed(id == Handshake.noCluster ? nil : (id, nil))
+            case .refused(.restored(let id, let restoreID)): answer.succeed((id, restoreID))
             case .refused(let refusal): answer.fail(LinkFailure.refusedByPeer(refusal))
             }
         } catch {

@@ -170,26 +170,11 @@ struct Node: Sendable {
         _ store: inout NodeStore,
         _ context: NodeContext
     ) async throws {
-        var limits = LockLimits()
-        limits.sessionsPerNamespace = settings.maxSessions
-        limits.locksPerNamespace = settings.maxLocks
-        limits.waitersPerLock = settings.maxWaiters
-        var queues = QueueLimits()
-        queues.bodyBytes = settings.maxMessageBytes
-        queues.publishBytes = max(queues.publishBytes, 2 * settings.maxMessageBytes)
         let now = NodeClock.now()
         for (index, holders) in context.map.placement.enumerated() where holders.contains(context.node) {
             let shard = ShardID(UInt16(index))
             let raft = try raftConfiguration(settings, context, shard, holders)
-            var configuration = ReplicaConfiguration(
-                shard: shard,
-                raft: raft,
-                limits: ShardLimits(
-                    locks: limits,
-                    queues: queues,
-                    isCacheWrittenBack: settings.redis.isBackingStore
-                )
-            )
+            var configuration = ReplicaConfiguration(shard: shard, raft: raft, limits: ShardLimits(settings))
             configuration.cacheLease = Self.cacheLease
             configuration.maxCacheBytes = settings.cacheStoreBytes / settings.shards
             configuration.maxDirtyCacheBytes = settings.cacheDirtyBytes / settings.shards
@@ -258,6 +243,7 @@ struct Node: Sendable {
         var configuration = TransportConfiguration(seed: .random(in: .min ... .max))
         configuration.maxPendingHandshakes = descriptors.handshakes
         configuration.tls = tls
+        configuration.restoreID = directory.identity.restoreID
         let transportConfiguration = configuration
         let (identity, peers, log) = (directory.identity, directory.peers, context.log)
         let host = context.map.member(named: settings.nodeID)?.host ?? settings.host
@@ -266,7 +252,7 @@ struct Node: Sendable {
             nodeName: identity.nodeName,
             incarnation: identity.incarnation,
             nonce: identity.nonce,
-            configuration: context.map.configuration.hash,
+            configuration: identity.configurationHash,
             clientAddress: HostPort.text(host, settings.clientPort),
             httpAddress: HostPort.text(host, settings.httpPort),
             shardCount: UInt32(settings.shards)
@@ -391,6 +377,17 @@ struct Node: Sendable {
                 "log-level": "\(settings.logLevel)",
             ]
         )
+    }
+}
+
+extension ShardLimits {
+    init(_ settings: Settings) {
+        self.init(isCacheWrittenBack: settings.redis.isBackingStore)
+        locks.sessionsPerNamespace = settings.maxSessions
+        locks.locksPerNamespace = settings.maxLocks
+        locks.waitersPerLock = settings.maxWaiters
+        queues.bodyBytes = settings.maxMessageBytes
+        queues.publishBytes = max(queues.publishBytes, 2 * settings.maxMessageBytes)
     }
 }
 

@@ -19,11 +19,17 @@ final class NodeAdministrator: NodeAdministration {
     private let directory: DataDirectory
     private let startedAt = NodeClock.now()
     private let addresses: MemberAddresses
+    private let backups: BackupService
 
     init(_ context: NodeContext, _ directory: DataDirectory, _ addresses: MemberAddresses) {
         self.context = context
         self.directory = directory
         self.addresses = addresses
+        backups = BackupService(context)
+    }
+
+    func backup(_ id: String, _ step: BackupStep) async throws(BackupRefusal) -> BackupProgress {
+        try await backups.run(id, step)
     }
 
     func status() async -> NodeStatus {

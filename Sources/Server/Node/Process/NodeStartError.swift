@@ -6,6 +6,14 @@ import Primitives
 package struct NodeStartError: Error, CustomStringConvertible {
     package let description: String
 
+    static let unfinishedRestore = NodeStartError(
+        description: "the restore of this data directory did not finish. Run syncline restore again."
+    )
+    static let notRestored = NodeStartError(
+        description: "the cluster was restored from a backup, but this node's data directory is empty. Run syncline "
+            + "restore for it too. If it lost its disk later, rebuild it from its peers with --accept-data-loss."
+    )
+
     static func placementDiffers(stored version: UInt64) -> NodeStartError {
         NodeStartError(
             description: "the cluster's placement table (version \(version)) names other nodes than these settings "

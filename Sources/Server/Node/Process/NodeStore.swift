@@ -37,12 +37,16 @@ struct NodeStore {
         metrics: SynclineMetrics,
         logger: Logger
     ) async throws -> NodeStore {
-        let clusterID = try await clusterID(settings, map, group, door, tls, logger)
+        if DataDirectory.isRestoreUnfinished(settings.dataDirectory) { throw NodeStartError.unfinishedRestore }
+        let found = try await discover(settings, map, group, door, tls, logger)
+        // Empty nodes could form a majority and elect each other over the restored ones.
+        if found?.restoreID != nil, !settings.acceptDataLoss { throw NodeStartError.notRestored }
         door.tells("reads its data")
         let directory = try DataDirectory.open(
             path: settings.dataDirectory,
             nodeName: settings.nodeID,
-            clusterID: clusterID,
+            clusterID: settings.clusterID ?? found?.clusterID,
+            restoreID: found?.restoreID,
             shardCount: UInt32(settings.shards),
             configuration: map.configuration,
             acceptsLoss: settings.acceptDataLoss
@@ -114,19 +118,17 @@ struct NodeStore {
         )
     }
 
-    /// The configured id, or for an empty directory the one that the cluster's first node decides; nil when the
-    /// directory knows.
-    private static func clusterID(
+    /// Asks the peers which cluster an empty directory joins. Returns nil if the directory or this node decides that.
+    private static func discover(
         _ settings: Settings,
         _ map: ClusterMap,
         _ group: any EventLoopGroup,
         _ door: HTTPDoor,
         _ tls: TLSIdentity?,
         _ logger: Logger
-    ) async throws -> [UInt8]? {
-        if let configured = settings.clusterID { return configured }
+    ) async throws -> ClusterDiscovery.Found? {
         let node = NodeID(name: settings.nodeID)
-        let decides = ClusterDiscovery.decides(node, in: map) && !settings.acceptDataLoss
+        let decides = (ClusterDiscovery.decides(node, in: map) || settings.clusterID != nil) && !settings.acceptDataLoss
         guard !DataDirectory.isBound(settings.dataDirectory), !decides else { return nil }
         let hello = Hello(
             clusterID: Handshake.noCluster,
@@ -138,7 +140,8 @@ struct NodeStore {
             httpAddress: "",
             shardCount: UInt32(settings.shards)
         )
-        return try await ClusterDiscovery(hello: hello, map: map, group: group, door: door, tls: tls, log: logger).ask()
+        return try await ClusterDiscovery(hello: hello, map: map, group: group, door: door, tls: tls, log: logger)
+            .ask(fallback: settings.clusterID.map { ($0, nil) })
     }
 }
 

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+import Glibc
+
+/// A restore fills the directory in place, because it is often a mount point that cannot be renamed. Until the restore
+/// is complete, a marker keeps nodes from starting with some of their shards empty.
+extension DataDirectory {
+    private static let contents = ["identity", "peers", "wal", "snapshots", "journal"]
+
+    private static func marker(_ path: String) -> String { path + "/restoring" }
+
+    package static func isRestoreUnfinished(_ path: String) -> Bool { access(marker(path), F_OK) == 0 }
+
+    /// Sets the marker and removes what an unfinished restore left behind. A node's data is never removed.
+    package static func beginRestore(_ path: String) throws {
+        guard isRestoreUnfinished(path) || contents.allSatisfy({ access("\(path)/\($0)", F_OK) != 0 }) else {
+            throw BackupError(
+                "\(path) holds a node's data, which is never overwritten",
+                "stop that node and move its directory aside, or choose another with --data-dir"
+            )
+        }
+        let files = FileSystem(.system)
+        try files.makeDirectories(path)
+        let lock = try File(path + "/LOCK", O_RDWR | O_CREAT, calls: files.calls)
+        try take(lock)
+        try files.replaceFile(marker(path), with: [])
+        for name in contents { try removeTree("\(path)/\(name)", files) }
+        _ = consume lock
+    }
+
+    package func finishRestore() throws(FileFailure) { try files.removeDurably(Self.marker(path)) }
+
+    private static func removeTree(_ path: String, _ files: FileSystem) throws(FileFailure) {
+        do {
+            try files.remove(path)
+        } catch {
+            guard error.code == EISDIR else { throw error }
+            for name in try files.list(path) { try removeTree("\(path)/\(name)", files) }
+            _ = try retrying("remove", path) { rmdir(path) }
+        }
+    }
+}

@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The tests of backup and restore share these commands."""
+
+import json
+import time
+
+from harness import HOST, run
+
+_last_time = 0
+
+
+def backup_command(node, path, *flags):
+    """Returns the words and the variables."""
+    cluster = node.cluster
+    tls = ["--tls-ca", cluster.ca] if cluster.ca else []
+    words = [cluster.binary, "backup", path, "--http", f"{HOST}:{node.http_port}", "--output", "json", *tls, *flags]
+    return words, {"SYNCLINE_AUTH_TOKEN": cluster.token}
+
+
+def backup(node, path, *flags, status=0, env={}):
+    """Returns the report, or the error's text if one is expected."""
+    words, usual = backup_command(node, path, *flags)
+    done = run(*words, env=usual | env, status=status)
+    return done.stderr if status else json.loads(done.stdout)
+
+
+def next_time():
+    """Tests restore more often than once a second, so this may run a little ahead of the clock."""
+    global _last_time
+    _last_time = max(_last_time + 1, int(time.time()))
+    return _last_time
+
+
+def restore_command(node, path, *flags):
+    return [node.binary, "restore", path, *node.command()[2:], *flags]
+
+
+def restore_node(node, path, *flags, status=0):
+    return run(*restore_command(node, path, *flags), env=node.cluster.env | node.env, status=status).stderr
+
+
+def restore(cluster, path):
+    moment = next_time()
+    for node in cluster:
+        restore_node(node, path, "--time", moment)
+    cluster.start()
+
+
+def fencing_token(node, session):
+    client = node.resp()
+    client.must("SESSION.OPEN", "ID", session, "TTL", 600_000)
+    return client.must("LOCK.ACQUIRE", "guard", "SESSION", session)
