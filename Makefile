@@ -56,7 +56,9 @@ check: tools ## Build all programs as users get them, checking that imports are 
 	@swift build -c release --explicit-target-dependency-import-check error
 	@scripts/test.sh
 
-lint: ## Check the formatting of every Swift file.
+lint: ## Check the formatting of every Swift file, Python with ruff, and shell scripts with shellcheck.
+	@scripts/setup.sh lint
+	@scripts/lint.sh
 	@swift format lint --strict $(SWIFT_FILES)
 
 format: ## Format every Swift file in place.

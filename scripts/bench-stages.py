@@ -63,7 +63,8 @@ def show(workload, results):
     rows = {text: [table[text] for table in tables] for text in tables[0]}
     rows["sum"] = [[sum(kind) for kind in zip(*table.values())] for table in tables]
     for text, cells in rows.items():
-        columns = [f"{cells[place][kind]:{width},.0f}" for kind, width in ((0, 9), (1, 7), (2, 6)) for place in range(3)]
+        columns = [f"{cells[place][kind]:{width},.0f}"
+                   for kind, width in ((0, 9), (1, 7), (2, 6)) for place in range(3)]
         print(f"{text:34}" + "".join(columns))
 
 
@@ -111,7 +112,7 @@ def compare(found, written):
                 print(f"This costs less than the page says. {where}")
     if risen:
         print("\nReplicated operations cost more than docs/PERFORMANCE.md says:", *risen, sep="\n  ")
-        sys.exit("Find out why. If it is worth it, write the sums down with `make bench-stages ARGS=--write`, and say so.")
+        sys.exit("Find out why. If it is worth it, record the sums with `make bench-stages ARGS=--write`, and say so.")
 
 
 def swift_version():

@@ -43,27 +43,35 @@ install() {
     rm -f "$log"
 }
 
-python_with_redis() {
-    local venv=.build-venv
-    "$venv/bin/python" -c 'import redis' 2>/dev/null && return
-    say "preparing redis-py"
-    if python3 -c 'import ensurepip, venv' 2>/dev/null && python3 -m venv --clear "$venv" \
-        && "$venv/bin/pip" install -q 'redis>=5'; then return; fi
-    rm -rf "$venv"
-    say "redis-py could not be installed (python3 -m venv $venv && $venv/bin/pip install redis); its tests are skipped"
+python_packages() {
+    local venv=.build-venv wanted
+    # Tests/requirements.txt may include the lists of other folders.
+    wanted=$(cat ./*/requirements.txt)
+    [ -x "$venv/bin/python" ] && [ "$wanted" = "$(cat "$venv/installed.txt" 2>/dev/null)" ] && return
+    # Debian splits the module from the interpreter.
+    python3 -c 'import ensurepip, venv' 2>/dev/null || install python3-venv
+    say "installing Tests/requirements.txt into $venv"
+    if python3 -m venv "$venv" \
+        && "$venv/bin/pip" install -q --disable-pip-version-check --no-compile -r Tests/requirements.txt; then
+        printf '%s\n' "$wanted" >"$venv/installed.txt"
+    else
+        say "Tests/requirements.txt could not be installed, so the checks that need those packages are skipped"
+    fi
 }
 
 check_swift
 ensure git:git make:make
 case ${1:-build} in
     build) ;;
+    lint)
+        ensure python3:python3 shellcheck:shellcheck
+        python_packages
+        ;;
     test)
         ensure redis-cli:redis-tools redis-server:redis-server openssl:openssl setpriv:util-linux ip:iproute2 \
             nft:nftables mkfs.ext4:e2fsprogs mount:mount pgrep:procps python3:python3 valgrind:valgrind \
             objcopy:binutils curl:curl jq:jq
-        # Debian splits the module from the interpreter.
-        python3 -c 'import ensurepip, venv' 2>/dev/null || install python3-venv
-        python_with_redis
+        python_packages
         ;;
-    *) fail "usage: setup.sh build|test" ;;
+    *) fail "usage: setup.sh build|lint|test" ;;
 esac

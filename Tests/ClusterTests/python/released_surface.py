@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What programs are written against stays: commands and their options, routes, fields, flags, settings, exit statuses, metrics.
+"""What programs rely on stays: commands and their options, routes, fields, flags, settings, exit statuses, metrics.
 
   released_surface.py note PROGRAM FILE.txt     adds what PROGRAM offers to the file, a line for each
   released_surface.py check PROGRAM FILE.txt    names what stands in the file and is gone; whatever is new is welcome
