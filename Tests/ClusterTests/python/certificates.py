@@ -60,3 +60,12 @@ def logged(node, *texts):
 def linked(cluster):
     for node in cluster:
         eventually(f"{node.name} has its links", lambda: metric(node, "transport_connected_peers") == len(cluster) - 1)
+
+
+def protect(cluster):
+    """Makes a cluster that has not started require TLS and tokens."""
+    authority = Authority(cluster)
+    cluster.ca = authority.path
+    cluster.use_admin_token()
+    for node in cluster:
+        node.flags += flags(authority.issue(node.name), authority.path)
