@@ -79,6 +79,11 @@ bench-stages: ## Count the instructions, retains and mallocs of an operation (AR
 kill-run: test-build ## Kill nodes at random while producers and consumers work, for SPAN=600 seconds.
 	@SYNCLINE_KILL_SECONDS=$(SPAN) $(CLUSTER_TEST) '^ClusterTests\.RealProcesses/Queues/randomKills'
 
+.PHONY: backup-run
+backup-run: build ## Back up and restore 1 GiB under load, compare every byte, and print the times.
+	@scripts/setup.sh test
+	@.build-venv/bin/python -B Tests/ClusterTests/python/backup_large.py .build/release/syncline
+
 cache-run: test-build ## Kill, pause and cut off nodes and Redis, and check what cache clients saw (twice SPAN=600 s).
 	@SYNCLINE_CACHE_SECONDS=$(SPAN) $(CLUSTER_TEST) '^ClusterTests\.RealProcesses/Cache[A-Za-z]+/randomFaults'
 
