@@ -86,7 +86,7 @@ struct ClientTLSTests {
     @Test("the probe of a waiting connection uses TLS and logs in")
     func probe() async throws {
         let server = try await server()
-        let connection = try await client(server, trust).selector.connect(deadline: .now + .seconds(20))
+        let connection = try await client(server, trust).selector.connect(for: .locks, deadline: .now + .seconds(20))
         #expect(await LivenessProbe.answers(connection.endpoint, within: .seconds(20)))
         #expect(server.received("AUTH").count == 2)
         await server.stop()

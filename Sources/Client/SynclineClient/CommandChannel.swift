@@ -22,13 +22,15 @@ struct TimedReply: Sendable {
 ///
 /// Commands that wait must not use it: answers come in order, so one wait would hold up everything behind it.
 actor CommandChannel {
+    private let service: Service
     private let selector: EndpointSelector
     private let configuration: SynclineClient.Configuration
     private var connection: Connection?
     private var connecting: (task: Task<Connection, any Error>, deadline: ContinuousClock.Instant)?
     private var isClosed = false
 
-    init(_ selector: EndpointSelector, _ configuration: SynclineClient.Configuration) {
+    init(_ service: Service, _ selector: EndpointSelector, _ configuration: SynclineClient.Configuration) {
+        self.service = service
         self.selector = selector
         self.configuration = configuration
     }
@@ -141,7 +143,8 @@ actor CommandChannel {
         while true {
             guard !isClosed else { throw .clientClosed }
             if let connection, connection.isOpen { return connection }
-            let attempt = connecting ?? (Task { try await selector.connect(deadline: deadline) }, deadline)
+            let attempt =
+                connecting ?? (Task { try await selector.connect(for: service, deadline: deadline) }, deadline)
             connecting = attempt
             let result = await attempt.task.result
             if connecting?.task == attempt.task {
@@ -195,7 +198,7 @@ extension SynclineError {
 
     /// Whether a node has decided on the request.
     private var isVerdict: Bool {
-        !isTransient && !isDenial
+        !isTransient && !isDenial && code != .notServed
             && ![.timeout, .unreachable, .tlsFailed, .keyMissing, .badSeal, .cancelled, .closed, .staleSequence]
                 .contains(code)
     }

@@ -36,8 +36,11 @@ struct Exchange: Sendable {
 final class Connection: Sendable {
     let endpoint: Endpoint
     private let channel: any Channel
+    /// This is the node's answer to `HELLO`.
+    private let greeting: RESPValue?
 
-    private init(endpoint: Endpoint, channel: any Channel) {
+    private init(endpoint: Endpoint, channel: any Channel, greeting: RESPValue? = nil) {
+        self.greeting = greeting
         self.endpoint = endpoint
         self.channel = channel
     }
@@ -66,8 +69,8 @@ final class Connection: Sendable {
             throw ConnectionFailure(message: message, isRefusal: ConnectionCause.isRefusal(error), code: code)
         }
         do {
-            try await connection.greet(token: token, timeout: timeout)
-            return connection
+            let greeting = try await connection.greet(token: token, timeout: timeout)
+            return Connection(endpoint: endpoint, channel: connection.channel, greeting: greeting)
         } catch {
             connection.close()
             guard let refusal = error as? SynclineError else {
@@ -83,7 +86,7 @@ final class Connection: Sendable {
     }
 
     /// The login is a command of its own, so that HELLO also succeeds at a node that has no tokens.
-    private func greet(token: String?, timeout: Duration) async throws {
+    private func greet(token: String?, timeout: Duration) async throws -> RESPValue {
         if let token, case .error(let text) = try await send(Command("AUTH", token).encoded(), timeout: timeout),
             let refusal = Access.refusal(text, of: token)
         {
@@ -91,6 +94,12 @@ final class Connection: Sendable {
         }
         let reply = try await send(Command("HELLO", "3").encoded(), timeout: timeout)
         if case .error(let text) = reply { throw SynclineError(serverText: text) }
+        return reply
+    }
+
+    /// Returns nil if the node takes the requests of this service.
+    func refusal(of service: Service) -> SynclineError? {
+        greeting?["not_served_\(service)"]?.string.map { SynclineError(serverText: $0) }
     }
 
     /// Sends one command (already encoded) and waits for its answer, which may be an error value.

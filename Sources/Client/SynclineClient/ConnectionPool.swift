@@ -20,21 +20,22 @@ final class ConnectionPool: Sendable {
         self.limit = limit
     }
 
-    func checkOut(deadline: ContinuousClock.Instant) async throws(SynclineError) -> Connection {
+    func checkOut(for service: Service, deadline: ContinuousClock.Instant) async throws(SynclineError) -> Connection {
         let idle = try state.withLock { state throws(SynclineError) -> Connection? in
             guard !state.isClosed else { throw .clientClosed }
             guard state.inUse < limit else {
                 throw SynclineError(code: .busy, message: "\(limit) requests of this client are already waiting")
             }
             state.inUse += 1
-            while let connection = state.idle.popLast() {
+            while let index = state.idle.lastIndex(where: { $0.refusal(of: service) == nil }) {
+                let connection = state.idle.remove(at: index)
                 if connection.isOpen { return connection }
             }
             return nil
         }
         if let idle { return idle }
         do throws(SynclineError) {
-            return try await selector.connect(deadline: deadline)
+            return try await selector.connect(for: service, deadline: deadline)
         } catch {
             state.withLock { $0.inUse -= 1 }
             throw error
@@ -43,13 +44,14 @@ final class ConnectionPool: Sendable {
 
     /// Takes back a connection whose command has been answered.
     func checkIn(_ connection: Connection) {
-        let surplus = state.withLock { state in
+        let surplus = state.withLock { state -> Connection? in
             state.inUse -= 1
-            guard connection.isOpen, !state.isClosed, state.idle.count < Self.idleLimit else { return true }
+            guard connection.isOpen, !state.isClosed else { return connection }
             state.idle.append(connection)
-            return false
+            // The oldest one goes, or connections for one service could keep those for another out forever.
+            return state.idle.count > Self.idleLimit ? state.idle.removeFirst() : nil
         }
-        if surplus { connection.close() }
+        surplus?.close()
     }
 
     /// Ends a connection that broke or is no longer wanted.

@@ -7,7 +7,8 @@ import Synchronization
 final class EndpointSelector: Sendable {
     private let endpoints: [Endpoint]
     private let configuration: SynclineClient.Configuration
-    private let current: Mutex<Int>
+    /// Each service has its own position, and they differ only where nodes do not serve everything.
+    private let current: Mutex<[Int]>
     private let hasConnected = Atomic(false)
 
     init(_ endpoints: [Endpoint], _ configuration: SynclineClient.Configuration) {
@@ -15,18 +16,22 @@ final class EndpointSelector: Sendable {
         self.endpoints = endpoints.map { $0.with($0.access ?? access) }
         self.configuration = configuration
         // Clients that start together should not all sit on the first node.
-        current = Mutex(endpoints.isEmpty || configuration.beginsWithFirst ? 0 : Int.random(in: 0..<endpoints.count))
+        let first = endpoints.isEmpty || configuration.beginsWithFirst ? 0 : Int.random(in: 0..<endpoints.count)
+        current = Mutex(Service.allCases.map { _ in first })
     }
 
     /// Turns away from an endpoint that failed; no effect when another caller has done so already.
-    func avoid(_ endpoint: Endpoint) {
-        current.withLock { index in
-            if !endpoints.isEmpty, endpoints[index] == endpoint { index = (index + 1) % endpoints.count }
+    func avoid(_ endpoint: Endpoint, for services: [Service] = Service.allCases) {
+        current.withLock { positions in
+            for slot in services.map(\.rawValue) where !endpoints.isEmpty && endpoints[positions[slot]] == endpoint {
+                positions[slot] = (positions[slot] + 1) % endpoints.count
+            }
         }
     }
 
-    /// A fresh connection to the first endpoint that answers before `deadline`.
+    /// A fresh connection to the first endpoint that answers before `deadline` and takes the service.
     func connect(
+        for service: Service,
         deadline: ContinuousClock.Instant,
         onPush: @escaping @Sendable ([RESPValue]) -> Void = { _ in }
     ) async throws(SynclineError) -> Connection {
@@ -38,6 +43,8 @@ final class EndpointSelector: Sendable {
         // A failure of TLS or of the login says more than that of a node that is down.
         var rejection: (error: SynclineError, since: ContinuousClock.Instant)?
         var failuresAtRejection = 0
+        var notServing: Set<Endpoint> = []
+        var notServed: SynclineError?
         guard !endpoints.isEmpty else {
             throw SynclineError(code: .unreachable, message: "the client was given no endpoint")
         }
@@ -47,14 +54,21 @@ final class EndpointSelector: Sendable {
             let isHopeless = isRefused && configuration.refusalTimeout.map { began.duration(to: .now) >= $0 } ?? false
             guard remaining > .zero, !isHopeless else {
                 if let rejection { throw rejection.error }
-                let names = endpoints.map(\.description).joined(separator: ", ")
+                let names = endpoints.filter { !notServing.contains($0) }.map(\.description).joined(separator: ", ")
                 throw SynclineError(code: .unreachable, message: "no node answers at \(names) (\(lastMessage))")
             }
-            let endpoint = current.withLock { endpoints[$0] }
+            let endpoint = current.withLock { endpoints[$0[service.rawValue]] }
             do throws(ConnectionFailure) {
                 let connection = try await open(endpoint, deadline: deadline, onPush: onPush)
-                hasConnected.store(true, ordering: .relaxed)
-                return connection
+                notServed = connection.refusal(of: service)
+                if notServed == nil {
+                    hasConnected.store(true, ordering: .relaxed)
+                    return connection
+                }
+                connection.close()
+                notServing.insert(endpoint)
+                refusals += 1
+                avoid(endpoint, for: [service])
             } catch {
                 lastMessage = error.message
                 if let code = error.code {
@@ -67,8 +81,9 @@ final class EndpointSelector: Sendable {
                 }
                 refusals = error.isRefusal ? refusals + 1 : 0
                 avoid(endpoint)
-                failures += 1
             }
+            if let notServed, notServing.isSuperset(of: endpoints) { throw notServed }
+            failures += 1
             if failures % endpoints.count == 0 {
                 if let (error, since) = rejection, isFinal(error, since: since) { throw error }
                 try await Backoff.pause(round: failures / endpoints.count, deadline: deadline)

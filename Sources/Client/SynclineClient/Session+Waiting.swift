@@ -45,7 +45,7 @@ extension Session {
     ) async throws(SynclineError) -> RESPValue {
         var sequence = keeper.nextSequence()
         if wait == .none { return try await client.commands.call(request.make(.none, sequence)) }
-        var state = WaitState()
+        var state = WaitState(service: .locks)
         if case .upTo(let duration) = wait { state.deadline = .now + duration }
         while true {
             if let end = handle.end { throw await ended(end, request, state.isUnknown ? sequence : nil) }
@@ -108,7 +108,9 @@ extension Session {
     ) async -> RESPValue? {
         let command = request.make(.upTo(.milliseconds(1)), sequence)
         for _ in 0..<3 {
-            guard let connection = try? await client.waiting.checkOut(deadline: deadline) else { return nil }
+            guard let connection = try? await client.waiting.checkOut(for: .locks, deadline: deadline) else {
+                return nil
+            }
             let value = try? await client.send(command, on: connection, wait: .milliseconds(1), WaitHandle())
             if let value { return value }
         }

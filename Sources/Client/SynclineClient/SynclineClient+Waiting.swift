@@ -3,6 +3,7 @@ import RESP
 
 /// The progress of a waiting command over its attempts.
 struct WaitState {
+    let service: Service
     /// The end of the wait, or nil if it has none.
     var deadline: ContinuousClock.Instant?
     var round = 0
@@ -25,7 +26,7 @@ extension SynclineClient {
         recover: (@Sendable () async throws(SynclineError) -> Void)? = nil,
         _ make: (LockWait) -> Command
     ) async throws(SynclineError) -> RESPValue {
-        var state = WaitState(deadline: .now + wait)
+        var state = WaitState(service: .queues, deadline: .now + wait)
         let limit = requestDeadline + wait
         while true {
             if handle.end != nil { throw .taskCancelled.after(unknownSending: state.isUnknown) }
@@ -53,7 +54,7 @@ extension SynclineClient {
         let connection: Connection
         do throws(SynclineError) {
             guard ContinuousClock.now <= limit else { throw .deadlinePassed }
-            guard let fresh = try await checkOut(round: state.round, deadline: limit, handle) else { return nil }
+            guard let fresh = try await checkOut(state, deadline: limit, handle) else { return nil }
             connection = fresh
         } catch {
             if handle.end != nil { return nil }
@@ -74,7 +75,7 @@ extension SynclineClient {
     /// Returns a connection to wait on, after a pause if this is not the first attempt. Returns nil as soon as the
     /// wait is ended, and a connection that opens later goes to the pool.
     private func checkOut(
-        round: Int,
+        _ state: WaitState,
         deadline: ContinuousClock.Instant,
         _ handle: WaitHandle
     ) async throws(SynclineError) -> Connection? {
@@ -82,8 +83,8 @@ extension SynclineClient {
         let (results, source) = AsyncStream.makeStream(of: Result<Connection, SynclineError>.self)
         let attempt = Task {
             do throws(SynclineError) {
-                if round > 0 { try await Backoff.pause(round: round, deadline: .now + .seconds(1)) }
-                let connection = try await waiting.checkOut(deadline: deadline)
+                if state.round > 0 { try await Backoff.pause(round: state.round, deadline: .now + .seconds(1)) }
+                let connection = try await waiting.checkOut(for: state.service, deadline: deadline)
                 if case .terminated = source.yield(.success(connection)) { waiting.checkIn(connection) }
             } catch {
                 source.yield(.failure(error))

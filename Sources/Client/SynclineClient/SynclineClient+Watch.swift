@@ -69,7 +69,7 @@ extension SynclineClient {
         while !Task.isCancelled {
             let (closed, signal) = AsyncStream.makeStream(of: Void.self)
             let gate = EventGate(continuation)
-            let connection = try await selector.connect(deadline: requestDeadline) { parts in
+            let connection = try await selector.connect(for: .locks, deadline: requestDeadline) { parts in
                 if parts.isEmpty { return signal.finish() }
                 if let event = LockEvent(push: parts) { gate.pass(event) }
             }

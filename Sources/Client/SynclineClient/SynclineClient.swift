@@ -3,8 +3,9 @@ import RESP
 
 /// A client of a Syncline cluster.
 ///
-/// It needs the addresses of only some of the nodes, because any node serves any request. It connects on first use,
-/// moves to another node when one fails, and resends requests that cannot take effect twice.
+/// It needs the addresses of only some of the nodes, because by default any node serves any request. Where nodes are
+/// limited by their setting `serve`, it finds among its endpoints one for each service. It connects on first use, moves
+/// to another node when one fails, and resends requests that cannot take effect twice.
 ///
 /// ```swift
 /// let client = SynclineClient(endpoints: [Endpoint(host: "127.0.0.1", port: 7700)])
@@ -56,6 +57,7 @@ public final class SynclineClient: Sendable {
     let commands: CommandChannel
     /// Renewals are separate, so that nothing large or slow comes between a session and its renewal.
     let renewals: CommandChannel
+    let consumerRenewals: CommandChannel
     /// Queues are separate from locks, since a node keeps the order of a connection's requests of one kind only.
     let queues: CommandChannel
     /// Settlements are separate, so that no lease runs out behind publishes that a rate limit holds.
@@ -73,11 +75,12 @@ public final class SynclineClient: Sendable {
         self.configuration = configuration
         let selector = EndpointSelector(endpoints, configuration)
         self.selector = selector
-        self.commands = CommandChannel(selector, configuration)
-        self.renewals = CommandChannel(selector, configuration)
-        self.queues = CommandChannel(selector, configuration)
-        self.settlements = CommandChannel(selector, configuration)
-        self.values = CommandChannel(selector, configuration)
+        self.commands = CommandChannel(.locks, selector, configuration)
+        self.renewals = CommandChannel(.locks, selector, configuration)
+        self.consumerRenewals = CommandChannel(.queues, selector, configuration)
+        self.queues = CommandChannel(.queues, selector, configuration)
+        self.settlements = CommandChannel(.queues, selector, configuration)
+        self.values = CommandChannel(.cache, selector, configuration)
         self.waiting = ConnectionPool(selector: selector, limit: configuration.waitingLimit)
     }
 
@@ -87,6 +90,7 @@ public final class SynclineClient: Sendable {
     public func close() async {
         await commands.close()
         await renewals.close()
+        await consumerRenewals.close()
         await queues.close()
         await settlements.close()
         await values.close()
@@ -135,8 +139,8 @@ public final class SynclineClient: Sendable {
         try await commands.count(Command("SESSION.CLOSE", id), repeatable: .no)
     }
 
-    /// Returns the INFO text of the node that answers.
+    /// Returns the INFO text of the node that answers for queues.
     package func nodeInfo() async throws(SynclineError) -> String {
-        try await commands.call(Command("INFO")).string ?? ""
+        try await queues.call(Command("INFO")).string ?? ""
     }
 }

@@ -77,6 +77,8 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let badSeal = Code(rawValue: "BADSEAL")
         /// The node's certificate was not accepted, or only one of the two sides uses TLS.
         public static let tlsFailed = Code(rawValue: "TLS")
+        /// No endpoint serves this kind of request, and the message names the nodes that do.
+        public static let notServed = Code(rawValue: "NOTSERVED")
         /// No endpoint could be reached.
         public static let unreachable = Code(rawValue: "UNREACHABLE")
         /// No node answered within the deadline.

@@ -7,7 +7,7 @@ extension Problem {
         case methodNotAllowed, held, sessionExists, notHeld, reentry, deadlock, wrongKind, cancelled, staleSeq
         case exists, full, paused, fenced, consumerExists, inFlight, stale, notLeader, notReplica, leadsAlready
         case sessionEnded, ended, conditionFailed, tooLarge, limit, noCredit, unavailable, busy, backendDown
-        case partlyDone, notReady, unknown, oom, keyMissing, badSeal
+        case partlyDone, notReady, unknown, oom, keyMissing, badSeal, notServed
 
         /// Programs branch on the status and the code, so released ones never change.
         var names: (status: Int, code: String, title: String) {
@@ -52,6 +52,7 @@ extension Problem {
             case .ended: (410, "ended", "Ended")
             case .conditionFailed: (412, "condition_failed", "Condition failed")
             case .tooLarge: (413, "too_large", "Too large")
+            case .notServed: (421, "not_served", "Not served by this node")
             case .limit: (429, "limit", "Limit reached")
             case .noCredit: (429, "no_credit", "No credit")
             case .unavailable: (503, "unavailable", "Unavailable")

@@ -58,6 +58,7 @@ package struct Problem: Error, Equatable, Sendable {
         .init(name: "results", schema: SettleOperations.results.schema, help: "It comes with `stale`."),
         .init(name: "version", schema: .text(), help: "It comes with `condition_failed`."),
         .init(name: "leader", schema: .nullable(.text()), help: "It comes with `not_leader`."),
+        .init(name: "nodes", schema: MemberStatus.view.list.schema, help: "It comes with `not_served`."),
         .init(name: "missing", schema: .array(.text()), help: "It comes with `not_ready`."),
     ]
     static let schema = Schema.named("Problem", .object(common.flatMap(\.properties) + particular))

@@ -142,6 +142,8 @@ package struct MemberStatus: Sendable, Equatable {
     package var httpAddress: String?
     package var isSelf: Bool
     package var isConnected: Bool
+    /// This is nil while the node was never met.
+    package var served: ServiceSet?
 
     package init(
         name: String,
@@ -149,7 +151,8 @@ package struct MemberStatus: Sendable, Equatable {
         clientAddress: String?,
         httpAddress: String?,
         isSelf: Bool,
-        isConnected: Bool
+        isConnected: Bool,
+        served: ServiceSet? = nil
     ) {
         self.name = name
         self.address = address
@@ -157,6 +160,7 @@ package struct MemberStatus: Sendable, Equatable {
         self.httpAddress = httpAddress
         self.isSelf = isSelf
         self.isConnected = isConnected
+        self.served = served
     }
 }
 
@@ -180,6 +184,7 @@ package struct NodeStatus: Sendable, Equatable {
     package var incarnation: UInt64
     package var uptimeMilliseconds: UInt64
     package var dataDirectory: String
+    package var unixMilliseconds: Int64 = 0
     package var sealedPrefixes: [String] = []
     package var cacheKeyIDs: [String] = []
     package var members: [MemberStatus]

@@ -114,6 +114,7 @@ package struct GatewayMetrics: Sendable {
             "BACKENDDOWN", "BUSY", "DEADLOCK", "ERR", "EXISTS", "FENCED", "FULL", "LIMIT", "NOAUTH", "NOCONSUMER",
             "NOCREDIT", "NOPROTO", "NOQUEUE", "NOSESSION", "NOTHELD", "OOM", "PAUSED", "REENTRY", "STALE", "TOOLARGE",
             "UNAVAILABLE", "UNKNOWN", "WRONGTYPE", "KEYMISSING", "BADSEAL", "WRONGPASS", "NOPERM", "LOADING",
+            "NOTSERVED",
         ]
     )
     package let access = LabelledCounters(

@@ -12,7 +12,7 @@ package struct PeerInfo: Sendable, Equatable {
     package var httpAddress: String
     /// The newest of the peer protocol that both nodes speak.
     package var version: UInt16
-
+    package var served = UInt8.max
 }
 
 extension PeerInfo {
@@ -23,7 +23,8 @@ extension PeerInfo {
             incarnation: hello.incarnation,
             clientAddress: hello.clientAddress,
             httpAddress: hello.httpAddress,
-            version: min(hello.maxVersion, HandshakePolicy.maxVersion)
+            version: min(hello.maxVersion, HandshakePolicy.maxVersion),
+            served: hello.served
         )
     }
 }

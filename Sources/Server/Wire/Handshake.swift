@@ -20,6 +20,8 @@ package struct Hello: Equatable, Sendable {
     package var clientAddress: String
     package var httpAddress: String
     package var shardCount: UInt32
+    /// These bits are the services that the node's ports take. Older nodes send none, and they take all.
+    package var served: UInt8
 
     package init(
         minVersion: UInt16 = HandshakePolicy.minVersion,
@@ -31,7 +33,8 @@ package struct Hello: Equatable, Sendable {
         configuration: UInt64,
         clientAddress: String,
         httpAddress: String,
-        shardCount: UInt32
+        shardCount: UInt32,
+        served: UInt8 = .max
     ) {
         self.minVersion = minVersion
         self.maxVersion = maxVersion
@@ -44,6 +47,7 @@ package struct Hello: Equatable, Sendable {
         self.clientAddress = clientAddress
         self.httpAddress = httpAddress
         self.shardCount = shardCount
+        self.served = served
     }
 }
 
@@ -173,6 +177,7 @@ extension Hello {
         writer.text(clientAddress)
         writer.text(httpAddress)
         writer.u32(shardCount)
+        writer.u8(served)
     }
 
     fileprivate init(decoding reader: inout ByteReader) throws(DecodingError) {
@@ -190,6 +195,7 @@ extension Hello {
         clientAddress = try reader.text(limit: Handshake.maxNameBytes, "client address")
         httpAddress = try reader.text(limit: Handshake.maxNameBytes, "http address")
         shardCount = try reader.u32()
+        served = (try? reader.u8()) ?? .max
     }
 }
 

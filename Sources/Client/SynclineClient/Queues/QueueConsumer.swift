@@ -224,7 +224,8 @@ final class QueueConsumer: Sendable {
                 try await Task.sleep(for: interval)
                 guard state.withLock({ $0.isOpen }) else { continue }
                 let (end, attempt) = (ContinuousClock.now + options.ttl, SessionLease.attemptTimeout(ttl: options.ttl))
-                _ = try await queue.client.renewals.call([command("RENEW")], deadline: end, attempt: attempt)[0].get()
+                let renewals = queue.client.consumerRenewals
+                _ = try await renewals.call([command("RENEW")], deadline: end, attempt: attempt)[0].get()
             } catch let error as SynclineError where error.code == .noConsumer {
                 state.withLock { $0.isOpen = false }
                 _ = try? await open()

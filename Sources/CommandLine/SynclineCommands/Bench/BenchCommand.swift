@@ -28,12 +28,14 @@ struct BenchOptions: ParsableArguments {
     /// Carries out `count` measurements, then prints their results and errors.
     func report<Report: BenchReport>(
         _ count: Int,
+        of service: Service,
         table: ([Report]) -> String,
         measure: (Int, [Endpoint]) async throws -> Report
     ) async throws -> [Report] {
         var results: [Report] = []
         try await Failure.reporting {
-            for number in 0..<count { results.append(try await measure(number, connection.endpoints())) }
+            let endpoints = try await connection.endpoints(serving: service)
+            for number in 0..<count { results.append(try await measure(number, endpoints)) }
         }
         if count == 1 {
             connection.report(table(results), results[0])

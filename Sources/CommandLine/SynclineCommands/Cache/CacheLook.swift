@@ -60,7 +60,7 @@ struct CacheStatistics: AsyncParsableCommand {
 
     func run() async throws {
         try await Failure.reporting {
-            let endpoints = try connection.endpoints()
+            let endpoints = try await connection.endpoints(serving: .cache)
             var found: [(endpoint: Endpoint, stats: CacheStats)] = []
             var failures: [(endpoint: Endpoint, error: SynclineError)] = []
             for endpoint in endpoints {

@@ -69,7 +69,7 @@ struct CacheReseal: AsyncParsableCommand {
                 )
             }
         }
-        return found[0]
+        return found.first { $0.status.nodes.first(where: \.isSelf)?.serve?.contains("cache") != false } ?? found[0]
     }
 
     private func walk(_ address: Endpoint) async throws -> Tally {

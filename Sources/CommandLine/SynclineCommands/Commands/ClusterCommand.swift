@@ -28,13 +28,13 @@ struct ClusterCommand: AsyncParsableCommand {
                     [
                         node.name, node.isSelf ? "this node" : node.isConnected ? "connected" : "unreachable",
                         "\(shards.count { $0.leader == node.name })", node.address, node.clientAddress ?? "-",
-                        node.httpAddress ?? "-",
+                        node.httpAddress ?? "-", node.serve?.joined(separator: ",") ?? "-",
                     ]
                 }
                 let state = cluster.isReady ? style.green("ready") : style.red("not ready")
                 Console.out("cluster \(cluster.clusterID), asked \(cluster.node): \(state)")
                 for reason in cluster.notReady { Console.out("  \(reason)") }
-                Console.out(TextTable.render(["NODE", "STATE", "LEADS", "PEERS", "CLIENTS", "HTTP"], rows))
+                Console.out(TextTable.render(["NODE", "STATE", "LEADS", "PEERS", "CLIENTS", "HTTP", "SERVES"], rows))
             }
         }
     }

@@ -9,9 +9,11 @@ struct ClusterView: Codable, Sendable {
         var httpAddress: String?
         var isSelf: Bool
         var isConnected: Bool
+        /// This is nil if the member was never met, or if the node that was asked is too old to tell.
+        var serve: [String]?
 
         enum CodingKeys: String, CodingKey {
-            case name, address
+            case name, address, serve
             case clientAddress = "client_address"
             case httpAddress = "http_address"
             case isSelf = "self"

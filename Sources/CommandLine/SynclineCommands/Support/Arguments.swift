@@ -117,6 +117,16 @@ struct ConnectionOptions: ParsableArguments {
         return endpoints.map { $0.with(access) }
     }
 
+    /// Leaves out the nodes that do not serve this. If none does, all are kept, so that their refusal is shown.
+    func endpoints(serving service: Service) async throws -> [Endpoint] {
+        let all = try endpoints()
+        var serving: [Endpoint] = []
+        for endpoint in all where all.count > 1 {
+            if await endpoint.probe(for: service, timeout: .seconds(2))?.code != .notServed { serving.append(endpoint) }
+        }
+        return serving.isEmpty ? all : serving
+    }
+
     /// Nil when nothing says which nodes are meant.
     fileprivate func named(_ environment: [String: String]) throws -> [Endpoint]? {
         if !given.isEmpty { return given }

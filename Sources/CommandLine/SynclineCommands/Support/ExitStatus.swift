@@ -102,6 +102,7 @@ enum Failure {
             "use --tls-ca FILE and a host that the certificate lists, or SYNCLINE_TLS=off for nodes without TLS"
         case .unauthenticated, .wrongToken: "give a valid token with --auth-token-file FILE or SYNCLINE_AUTH_TOKEN"
         case .forbidden: "use another token, or have the grant added with: syncline token update"
+        case .notServed: "add a node that serves it to --endpoint or SYNCLINE_ENDPOINTS"
         case .keyMissing: "add the key to the cache-keys of every node"
         case .badSeal: "set the value again or delete it, and check that all nodes have the same cache-sealed"
         case .unavailable, .timeout, .loading: "a majority of the nodes must be up; check with: syncline cluster status"

@@ -49,6 +49,8 @@ struct APIOperation: Sendable {
     var isOpen = false
     /// No rate applies, because a limit must not lose a lock or a message, or fail a health check.
     var isFree = false
+    /// Every node takes the route, whatever its setting `serve` says.
+    var isEverywhere = false
 
     /// The name has two words for a subcommand.
     var command: (id: CommandID, name: String, flags: String)?

@@ -22,6 +22,8 @@ struct Definition<Result: Sendable>: Sendable {
 
     var free: Self { with { $0.isFree = true } }
 
+    var everywhere: Self { with { $0.isEverywhere = true } }
+
     /// `flags` are those of `COMMAND INFO`, separated by blanks.
     func command(_ id: CommandID, _ name: String, _ flags: String) -> Self { with { $0.command = (id, name, flags) } }
 

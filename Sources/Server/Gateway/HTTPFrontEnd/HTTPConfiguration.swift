@@ -35,6 +35,7 @@ package struct HTTPConfiguration: Sendable {
     package var sessionTTL: UInt64
     /// A node that starts cannot check tokens yet, so it keeps its reasons to itself if tokens are required.
     package var explainsStart: Bool = true
+    package var filter = ServiceFilter()
 
     package init(
         host: String = "127.0.0.1",

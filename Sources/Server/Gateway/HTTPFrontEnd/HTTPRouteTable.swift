@@ -93,6 +93,7 @@ struct HTTPRouteTable: Sendable {
         _ query: Substring,
         _ preconditions: Preconditions
     ) throws(Problem) -> Arguments {
+        if let refusal = services.configuration.filter.refusal(route.service) { throw refusal }
         var given = Arguments(.http, defaultTTL: services.configuration.sessionTTL)
         given.preconditions = preconditions
         do { try route.read(parameters, body, query, into: &given) } catch { throw Problem(error) }

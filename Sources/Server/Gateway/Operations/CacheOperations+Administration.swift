@@ -45,7 +45,7 @@ extension CacheOperations {
             }
             .answers(ResealPage.view) { if case .resealed(let page) = $0 { page } else { nil } },
         CacheDefinition("getLine", "Shows the state, version and lease with which each node holds a key.")
-            .command(.line, "LINE", "readonly").route(.get, "/v1/cache/{key}/line")
+            .command(.line, "LINE", "readonly").route(.get, "/v1/cache/{key}/line").everywhere
             .takes([key]) { try .inspect($0[key]) }
             .answersRESP(line) { if case .line(let report) = $0 { (nil, report) } else { nil } }
             .answersHTTP(line) { if case .line(let report) = $0 { (try $1[key], report) } else { nil } },

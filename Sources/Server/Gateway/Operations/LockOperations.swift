@@ -67,7 +67,7 @@ enum LockOperations {
             .answers(.single(.number("holds")), \.holdsLeft),
         inspect("getLock", "lock").command(.lockInfo, "LOCK.INFO", "readonly").route(.get, "/v1/locks/{name}"),
         LockDefinition("listLocks", "Lists the locks of a namespace, page by page.")
-            .command(.lockList, "LOCK.LIST", "readonly").route(.get, "/v1/locks")
+            .command(.lockList, "LOCK.LIST", "readonly").route(.get, "/v1/locks").everywhere
             .takes([namespace, prefix, cursor, pageSize]) {
                 try .query(
                     .list(namespace: $0[namespace], prefix: $0[prefix], cursor: $0[cursor], limit: $0[pageSize]),
@@ -84,7 +84,7 @@ enum LockOperations {
             }
             .answers(.single(.flag("current"))) { if case .check(let isCurrent) = $0 { isCurrent } else { nil } },
         LockDefinition("breakLock", "Takes a lock from its holders and returns how many there were.")
-            .command(.lockBreak, "LOCK.BREAK", "write admin").route(.post, "/v1/locks/{name}/break")
+            .command(.lockBreak, "LOCK.BREAK", "write admin").route(.post, "/v1/locks/{name}/break").everywhere
             .takes([name, reason, namespace]) {
                 try .command(.breakLock(namespace: $0[namespace], name: $0[name], reason: $0[reason]))
             }

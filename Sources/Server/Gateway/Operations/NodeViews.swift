@@ -10,6 +10,11 @@ extension MemberStatus: Viewable {
         Member("http_address", \.httpAddress),
         Member("self", \.isSelf),
         Member("connected", { $0.isSelf || $0.isConnected }),
+        Member(
+            "serve",
+            { $0.served?.names },
+            "The node's ports take these services. It is null until the node is met."
+        ),
     ]
 }
 
@@ -57,6 +62,7 @@ extension NodeStatus {
         Member("cluster_id", \.clusterID),
         Member("incarnation", \.incarnation, "This number counts the node's starts."),
         Member("uptime_ms", \.uptimeMilliseconds),
+        Member("time_ms", \.unixMilliseconds, "The node's wall clock showed this Unix time."),
         Member("data_directory", \.dataDirectory),
         Member("cache_sealed", \.sealedPrefixes, "The node seals the values of keys with these prefixes."),
         Member("cache_key_ids", \.cacheKeyIDs, "These name the lines of `cache-keys` in force, in their order."),

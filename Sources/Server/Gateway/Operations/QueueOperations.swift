@@ -26,7 +26,7 @@ enum QueueOperations {
 
     static let all: [QueueDefinition] = [
         QueueDefinition("listQueues", "Lists the queues in the order of their names, page by page.")
-            .command(.queueList, "QUEUE.LIST", "readonly").route(.get, "/v1/queues")
+            .command(.queueList, "QUEUE.LIST", "readonly").route(.get, "/v1/queues").everywhere
             .takes([prefix, after, pageSize]) { try .list(prefix: $0[prefix], after: $0[after], limit: $0[pageSize]) }
             .answers(.pair(.named("next", next), .named("queues", QueueView.view.list))) {
                 if case .list(let views, let next) = $0 { (next, views) } else { nil }
@@ -63,7 +63,7 @@ enum QueueOperations {
             .takes([name]) { try .delete($0[name]) }
             .answers(.single(.number("messages_removed"))) { if case .deleted(let count) = $0 { count } else { nil } },
         QueueDefinition("purgeQueue", "Removes the messages in all states and returns how many there were.")
-            .command(.queuePurge, "QUEUE.PURGE", "write").route(.post, "/v1/queues/{name}/purge")
+            .command(.queuePurge, "QUEUE.PURGE", "write").route(.post, "/v1/queues/{name}/purge").everywhere
             .takes([name]) { try .purge($0[name]) }
             .answers(.single(.number("messages_removed"))) { if case .purged(let count) = $0 { count } else { nil } },
         QueueDefinition("pauseQueue", "Refuses publishes, or delivers nothing, until the queue is resumed.")
@@ -75,7 +75,7 @@ enum QueueOperations {
             .takes([name, side]) { try .resume($0[name], $0[side]) }
             .answersHTTP(paused) { try ($1[name], $1[side], false) },
         QueueDefinition("redriveQueue", "Sends dead letters back and returns how many have moved and are left.")
-            .command(.queueRedrive, "QUEUE.REDRIVE", "write").route(.post, "/v1/queues/{name}/redrive")
+            .command(.queueRedrive, "QUEUE.REDRIVE", "write").route(.post, "/v1/queues/{name}/redrive").everywhere
             .takes([name, count, rate, target, cause]) {
                 try .redrive(
                     Redrive(queue: $0[name], count: $0[count], rate: $0[rate], target: $0[target], cause: $0[cause])

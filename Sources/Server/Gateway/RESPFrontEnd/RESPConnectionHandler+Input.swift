@@ -59,8 +59,12 @@ extension RESPConnectionHandler {
     private func refusal(_ id: CommandID, count: Int) -> String? {
         guard table[id].accepts(count: count) else { return table[id].arityError }
         if isConfined, !Self.allowedWhileListening.contains(id) { return CacheMistake.confined(id).line }
-        return transactionRefusal(id) ?? (id.isCache && cache == nil ? Problem(CacheFailure.disabled).line : nil)
+        if let refusal = transactionRefusal(id) { return refusal }
+        if id.isCache { return cache == nil ? cacheRefusal : nil }
+        return servesAll ? nil : services.configuration.filter.refusal(ServiceSet(family: table[id].family))?.line
     }
+
+    var cacheRefusal: String { (services.configuration.filter.refusal(.cache) ?? Problem(CacheFailure.disabled)).line }
 
     private func accept(_ id: CommandID, _ command: RESPCommand, _ arguments: RESPArguments) throws {
         guard let form = try table.operation(id, arguments) else {

@@ -128,7 +128,11 @@ extension RESPConnectionHandler {
             $0.protocolVersion = version.rawValue
             if let name { $0.name = name }
         }
-        writer.map(7)
+        // With these a client can choose another node before it has sent a request.
+        let refusals = ServiceSet.named.compactMap { name, service in
+            services.configuration.filter.refusal(service).map { ("not_served_\(name)", $0.line) }
+        }
+        writer.map(7 + refusals.count)
         // Client libraries keep copies of keys only of a server by this name (redis-py).
         writer.pair("server", cache == nil ? "syncline" : "redis")
         writer.pair("version", ServerIdentity.redisVersion)
@@ -138,6 +142,10 @@ extension RESPConnectionHandler {
         writer.pair("role", "master")
         writer.bulk("modules")
         writer.array(0)
+        for (name, line) in refusals {
+            writer.bulk(name)
+            writer.bulk(line)
+        }
     }
 
     static let badName = "ERR Client names cannot contain spaces, newlines or special characters."

@@ -181,7 +181,7 @@ extension RESPConnectionHandler: CacheTracker {
     // MARK: On and off
 
     func beginTracking(_ terms: TrackingTerms) {
-        guard let cache else { return writeError(Problem(CacheFailure.disabled).line) }
+        guard let cache else { return writeError(cacheRefusal) }
         var terms = terms
         if terms.isBroadcast {
             // No prefix means every key, which is one that is empty.

@@ -71,6 +71,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     let services: RESPServices
     let caller: Caller
     let cache: CacheCaller?
+    let servesAll: Bool
     var seat = Seat()
     /// This is nil if no rate applies.
     var meter: Meter?
@@ -144,7 +145,9 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     init(_ services: RESPServices, _ caller: Caller) {
         self.services = services
         self.caller = caller
-        cache = caller.cache
+        let served = services.configuration.filter.served
+        servesAll = served == .all
+        cache = served.contains(.cache) ? caller.cache : nil
         isPlainRead = cache != nil
         isPlainWrite = cache != nil
         parser = RESPCommandParser(limits: services.configuration.limits)

@@ -38,6 +38,7 @@ package struct RESPServerConfiguration: Sendable {
     /// Keys that all connections together may have tracked (`CLIENT TRACKING`); one of them may have a quarter.
     package var trackedKeys: Int
     package var backlog: Int32
+    package var filter = ServiceFilter()
     /// Connections above `maximumClients` that may be open for a moment, to be told why they are refused.
     package static let surplus = 32
 

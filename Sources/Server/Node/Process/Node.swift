@@ -255,10 +255,11 @@ struct Node: Sendable {
             configuration: identity.configurationHash,
             clientAddress: HostPort.text(host, settings.clientPort),
             httpAddress: HostPort.text(host, settings.httpPort),
-            shardCount: UInt32(settings.shards)
+            shardCount: UInt32(settings.shards),
+            served: settings.served.rawValue
         )
         let first = context.loops[0]
-        addresses.note(context.node, client: hello.clientAddress, http: hello.httpAddress)
+        addresses.note(context.node, client: hello.clientAddress, http: hello.httpAddress, served: hello.served)
         let relay = PeerRelay(loops: context.loops, addresses: addresses)
         try await first.loop.submit {
             let transport = try PeerTransport(
@@ -300,6 +301,7 @@ struct Node: Sendable {
         configuration.idleTimeout = settings.idleTimeout.map { .nanoseconds(Int64($0.nanoseconds)) }
         configuration.requestTimeout = settings.requestTimeout
         configuration.sessionTTL = settings.sessionTTL.milliseconds
+        configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
         return RESPServer(
             configuration: configuration,
             identity: ServerIdentity(nodeName: settings.nodeID, version: SynclineVersion.current),
@@ -319,8 +321,10 @@ struct Node: Sendable {
         _ administrator: NodeAdministrator,
         _ gatekeeper: Gatekeeper
     ) -> HTTPGateway {
-        HTTPGateway(
-            configuration: HTTPConfiguration(settings, descriptors),
+        var configuration = HTTPConfiguration(settings, descriptors)
+        configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
+        return HTTPGateway(
+            configuration: configuration,
             identity: ServerIdentity(nodeName: settings.nodeID, version: SynclineVersion.current),
             requests: AsyncRequests(
                 loops: context.loops.map(\.loop),

@@ -50,12 +50,13 @@ final class NodeAdministrator: NodeAdministration {
             shards: shards,
             checks: shards.map(Self.check)
         )
+        status.unixMilliseconds = WallClock.milliseconds
         status.sealedPrefixes = context.sealer?.prefixes.names ?? []
         status.cacheKeyIDs = context.sealer?.ring.ids ?? []
         return status
     }
 
-    private func members() -> [MemberStatus] {
+    func members() -> [MemberStatus] {
         context.map.members.map { member in
             let isSelf = member.id == context.node
             let known = addresses.find(member.id)
@@ -65,7 +66,8 @@ final class NodeAdministrator: NodeAdministration {
                 clientAddress: known?.client,
                 httpAddress: known?.http,
                 isSelf: isSelf,
-                isConnected: isSelf || (known?.isConnected ?? false)
+                isConnected: isSelf || (known?.isConnected ?? false),
+                served: known?.served
             )
         }
     }
@@ -178,18 +180,20 @@ final class MemberAddresses: Sendable {
         var client: String?
         var http: String?
         var isConnected: Bool
+        var served: ServiceSet
     }
 
     private let table = Mutex<[NodeID: Known]>([:])
 
     func find(_ node: NodeID) -> Known? { table.withLock { $0[node] } }
 
-    func note(_ node: NodeID, client: String, http: String) {
+    func note(_ node: NodeID, client: String, http: String, served: UInt8) {
         table.withLock {
             $0[node] = Known(
                 client: client.isEmpty ? nil : client,
                 http: http.isEmpty ? nil : http,
-                isConnected: true
+                isConnected: true,
+                served: ServiceSet(rawValue: served)
             )
         }
     }

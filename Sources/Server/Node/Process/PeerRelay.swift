@@ -16,7 +16,7 @@ final class PeerRelay: PeerTransportDelegate, Sendable {
     func peerMessages(_ messages: [PeerMessage], from peer: NodeID) { loops[0].peerMessages(messages, from: peer) }
 
     func peerConnected(_ peer: NodeID, info: PeerInfo) {
-        addresses.note(peer, client: info.clientAddress, http: info.httpAddress)
+        addresses.note(peer, client: info.clientAddress, http: info.httpAddress, served: info.served)
         loops[0].peerConnected(peer, version: info.version)
         for loop in loops.dropFirst() { loop.post(.peerConnected(peer, version: info.version)) }
     }

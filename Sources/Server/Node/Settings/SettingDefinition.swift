@@ -9,6 +9,8 @@ package enum SettingKind: Sendable, Equatable {
     /// `true` or `false` (also `yes`, `no`, `on`, `off`, `1`, `0`); as a flag alone it means true.
     case boolean
     case choice([String])
+    /// One or more of these words, separated by commas.
+    case choices([String])
     /// Any text of at most this many bytes.
     case text(maximumBytes: Int)
     /// A node's name: 1–63 letters, digits, `.`, `_` or `-`, beginning with a letter or digit.
@@ -25,6 +27,7 @@ package enum SettingKind: Sendable, Equatable {
         case .bytes(let range): "bytes \(Self.bytesText(range.lowerBound))–\(Self.bytesText(range.upperBound))"
         case .boolean: "true, false"
         case .choice(let names): names.joined(separator: ", ")
+        case .choices(let names): "one or more of \(names.joined(separator: ","))"
         case .text(let maximum): "text, at most \(maximum) bytes"
         case .nodeName: "name of 1–63 letters, digits, `.`, `_`, `-`"
         case .hexadecimal(let bytes): "\(bytes * 2) hexadecimal digits"

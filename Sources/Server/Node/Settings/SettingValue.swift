@@ -19,15 +19,12 @@ enum SettingValue: Sendable, Equatable {
         case .integer(let range): self = .integer(try Self.integer(text, in: range))
         case .bytes(let range): self = .integer(try Self.bytes(text, in: range))
         case .boolean: self = .boolean(try Self.boolean(text))
-        case .choice(let names):
-            guard let name = names.first(where: { $0 == text.lowercased() }) else {
-                let suggestion = Suggestion.nearest(to: text, in: names).map { "did you mean '\($0)'? " } ?? ""
-                throw SettingValueError(
-                    "'\(text)' is not known",
-                    "\(suggestion)choose one of \(names.joined(separator: ", "))"
-                )
-            }
-            self = .text(name)
+        case .choice(let names): self = .text(try Self.word(text, among: names))
+        case .choices(let names):
+            var words: [String] = []
+            for part in text.split(separator: ",") { words.append(try Self.word(part.trimmingSpaces, among: names)) }
+            guard !words.isEmpty else { throw SettingValueError("it is empty", "name \(kind.summary)") }
+            self = .text(words.joined(separator: ","))
         case .text(let maximum):
             guard !text.isEmpty else { throw SettingValueError("it is empty", "give it a value or leave it out") }
             guard text.utf8.count <= maximum, !text.utf8.contains(0) else {
@@ -51,6 +48,12 @@ enum SettingValue: Sendable, Equatable {
             self = .hexadecimal(stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
         case .peers: self = .peers(try PeerAddress.parse(text))
         }
+    }
+
+    private static func word(_ text: String, among names: [String]) throws(SettingValueError) -> String {
+        if names.contains(text.lowercased()) { return text.lowercased() }
+        let suggestion = Suggestion.nearest(to: text, in: names).map { "did you mean '\($0)'? " } ?? ""
+        throw SettingValueError("'\(text)' is not known", "\(suggestion)choose one of \(names.joined(separator: ", "))")
     }
 
     private static func integer(_ text: String, in range: ClosedRange<Int>) throws(SettingValueError) -> Int {

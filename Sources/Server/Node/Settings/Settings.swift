@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import CacheCore
+import Gateway
 import Glibc
 import NIOCore
 package import Primitives
@@ -36,6 +37,7 @@ package struct Settings: Sendable {
     package var clientPort: Int { values.integer("client-port") }
     package var httpPort: Int { values.integer("http-port") }
     package var peerPort: Int { values.integer("peer-port") }
+    var served: ServiceSet { ServiceSet(names: (values.text("serve") ?? "").split(separator: ",").map(String.init)) }
     package var insecure: Bool { values.boolean("insecure") }
     package var loops: Int { values.integer("loops") == 0 ? Self.cores : values.integer("loops") }
     package var requestTimeout: Interval { values.interval("request-timeout-ms") }

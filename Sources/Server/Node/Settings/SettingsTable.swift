@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Gateway
 
 extension SettingDefinition {
     /// Every setting of a node. Flags, variables, file keys, help, documentation and checks all come from here.
@@ -32,6 +33,8 @@ extension SettingDefinition {
             .common("This port serves the HTTP API, health checks and metrics."),
         Self("peer-port", .integer(1...65535), default: "7702")
             .common("Other nodes connect to this port. It defaults to the port of this node's entry in `peers`."),
+        Self("serve", .choices(ServiceSet.all.names), default: "locks,queues,cache")
+            .common("The node's ports take the requests of these services. It still stores the data of all three."),
         Self("insecure", .boolean, default: "false")
             .common("The node may listen beyond loopback without `tls` and `auth` required. It turns neither off."),
         Self("loops", .integer(0...64), default: "1")

@@ -73,9 +73,9 @@ extension BenchCommand {
         }
 
         func run() async throws {
-            let nodes = try common.connection.endpoints().count
+            let nodes = try await common.connection.endpoints(serving: .cache).count
             let cells = workload == .suite ? CacheBenchCell.suite(cell, nodes: nodes) : [cell]
-            let results = try await common.report(cells.count, table: { CacheBenchResult.table($0) }) {
+            let results = try await common.report(cells.count, of: .cache, table: { CacheBenchResult.table($0) }) {
                 var cell = cells[$0]
                 var result = try await CacheBenchRun(cell: cell, endpoints: $1).run()
                 guard let peer, cell.workload != .miss else { return result }

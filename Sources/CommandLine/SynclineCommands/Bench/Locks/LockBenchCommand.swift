@@ -43,7 +43,9 @@ extension BenchCommand {
         }
 
         func run() async throws {
-            let results = try await common.report(1, table: { $0[0].table(workload.unit) }) { try await measure($1) }
+            let results = try await common.report(1, of: .locks, table: { $0[0].table(workload.unit) }) {
+                try await measure($1)
+            }
             if results[0].errors > 0, results[0].operations == 0 { throw ExitStatus.failure }
         }
 

@@ -95,7 +95,7 @@ extension BenchCommand {
         func run() async throws {
             let name = queue ?? "bench-" + String(UInt64.random(in: 0..<1 << 48), radix: 16)
             let cells = chosen == .suite ? QueueBenchCell.suite(cell) : [cell]
-            let results = try await common.report(cells.count, table: { QueueBenchResult.overview($0) }) {
+            let results = try await common.report(cells.count, of: .queues, table: { QueueBenchResult.overview($0) }) {
                 let queue = cells.count == 1 ? name : "\(name)-\($0)"
                 return try await QueueBenchRun(endpoints: $1, cell: cells[$0], queue: queue, keepsQueue: keepQueue)
                     .run()
