@@ -14,7 +14,8 @@ package struct SynclineTool: AsyncParsableCommand {
             InitCommand.self, NodeCommand.self, DemoCommand.self, LockCommand.self, LocksCommand.self,
             SessionsCommand.self, BackupCommand.self, RestoreCommand.self,
             QueueTool.self, CacheTool.self, ClusterCommand.self, TokenTool.self, BenchCommand.self, HealthCommand.self,
-            ConfigCommand.self, CertsCommand.self, AuditCommand.self, VersionCommand.self,
+            DoctorCommand.self, TopCommand.self, ConfigCommand.self, CertsCommand.self, AuditCommand.self,
+            VersionCommand.self,
         ]
     )
 

@@ -138,6 +138,7 @@ package struct Raft: Sendable {
     // MARK: What the owner may look at
 
     package var lastIndex: LogIndex { log.lastIndex }
+    package var durableIndex: LogIndex { persistence.durableIndex }
 
     /// The first entry that is still in memory.
     package var firstIndex: LogIndex { log.firstIndex }

@@ -97,6 +97,7 @@ package struct ShardStatus: Sendable, Equatable {
     package var replicas: [String]
     package var firstIndex: UInt64
     package var lastIndex: UInt64
+    package var durableIndex: UInt64
     package var commitIndex: UInt64
     package var appliedIndex: UInt64
     package var sessions: Int
@@ -112,6 +113,7 @@ package struct ShardStatus: Sendable, Equatable {
         replicas: [String],
         firstIndex: UInt64,
         lastIndex: UInt64,
+        durableIndex: UInt64 = 0,
         commitIndex: UInt64,
         appliedIndex: UInt64,
         sessions: Int,
@@ -125,6 +127,7 @@ package struct ShardStatus: Sendable, Equatable {
         self.replicas = replicas
         self.firstIndex = firstIndex
         self.lastIndex = lastIndex
+        self.durableIndex = durableIndex
         self.commitIndex = commitIndex
         self.appliedIndex = appliedIndex
         self.sessions = sessions

@@ -69,3 +69,10 @@ def protect(cluster):
     cluster.use_admin_token()
     for node in cluster:
         node.flags += flags(authority.issue(node.name), authority.path)
+
+
+def client_env(nodes, token=None):
+    """Returns the variables that lead the command line to these nodes of a protected cluster."""
+    cluster = nodes[0].cluster
+    return {"SYNCLINE_ENDPOINTS": ",".join(node.endpoint for node in nodes), "SYNCLINE_TLS_CA": cluster.ca,
+            "SYNCLINE_HTTP": f"127.0.0.1:{nodes[0].http_port}", "SYNCLINE_AUTH_TOKEN": token or cluster.token}

@@ -5,7 +5,7 @@ import json
 import re
 import sys
 
-from certificates import linked, protect
+from certificates import client_env, linked, protect
 from harness import Cluster, eventually, run, same
 
 SERVICES = ["locks", "queues", "cache"]
@@ -16,11 +16,7 @@ EVERYWHERE = {"listLocks", "breakLock", "listQueues", "purgeQueue", "redriveQueu
 
 
 def tool(nodes, *words, **options):
-    cluster = nodes[0].cluster
-    env = {"SYNCLINE_ENDPOINTS": ",".join(node.endpoint for node in nodes), "SYNCLINE_TLS_CA": cluster.ca,
-           "SYNCLINE_TLS": "required", "SYNCLINE_AUTH_TOKEN": cluster.token,
-           "SYNCLINE_HTTP": f"127.0.0.1:{nodes[0].http_port}"}
-    return run(cluster.binary, *words, env=env, **options)
+    return run(nodes[0].binary, *words, env=client_env(nodes), **options)
 
 
 def every_request_is_refused(node, service, owner):

@@ -46,6 +46,8 @@ struct ShardView: Codable, Sendable {
     var commitIndex: UInt64
     var appliedIndex: UInt64
     var lastIndex: UInt64
+    /// Older versions do not tell this.
+    var durableIndex: UInt64?
     var sessions: Int
     var objects: Int
 
@@ -54,6 +56,7 @@ struct ShardView: Codable, Sendable {
         case commitIndex = "commit_index"
         case appliedIndex = "applied_index"
         case lastIndex = "last_index"
+        case durableIndex = "durable_index"
     }
 }
 

@@ -38,10 +38,12 @@ enum Console {
     }
 
     /// Columns of the terminal, 80 when there is none.
-    static func width(of descriptor: Int32) -> Int {
+    static func width(of descriptor: Int32) -> Int { size(of: descriptor).columns }
+
+    static func size(of descriptor: Int32) -> (columns: Int, rows: Int) {
         var size = winsize()
-        guard ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else { return 80 }
-        return Int(size.ws_col)
+        guard ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else { return (80, 24) }
+        return (Int(size.ws_col), size.ws_row > 0 ? Int(size.ws_row) : 24)
     }
 
     /// A pipe or a file gets exactly these bytes, and a terminal gets them as text.
@@ -82,6 +84,8 @@ struct Style {
 
     func red(_ text: String) -> String { paint("31", text) }
 
+    func yellow(_ text: String) -> String { paint("33", text) }
+
     func cyan(_ text: String) -> String { paint("36", text) }
 
     private func paint(_ code: String, _ text: String) -> String {
@@ -100,6 +104,18 @@ struct Style {
 /// Shows a Unix time in milliseconds as a date, and none as a dash.
 func dateText(_ milliseconds: Int64?) -> String {
     milliseconds.map { Date(timeIntervalSince1970: Double($0) / 1_000).formatted(.iso8601) } ?? "-"
+}
+
+/// Shows 1536 as "1.5 KiB".
+func bytesText(_ count: Double) -> String {
+    let units: [(name: String, size: Double)] = [("TiB", 0x1p40), ("GiB", 0x1p30), ("MiB", 0x1p20), ("KiB", 0x1p10)]
+    return units.first { count >= $0.size }.map { "\((count / $0.size).brief) \($0.name)" } ?? "\(Int(count)) B"
+}
+
+/// Shows 0.0015 as "1.5 ms", and no time as a dash.
+func secondsText(_ seconds: Double?) -> String {
+    if let seconds, seconds >= 60 { return LockTable.age(UInt64(min(seconds, 1e15) * 1_000)) }
+    return seconds.map { $0 < 1 ? BenchLatency.text($0 * 1e6) : "\($0.brief) s" } ?? "-"
 }
 
 /// Returns "1 message" or "2 messages".

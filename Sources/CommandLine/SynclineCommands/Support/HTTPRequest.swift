@@ -9,6 +9,9 @@ struct HTTPError: Error, Equatable {
     var remedy = ""
     var isUnreachable = false
     var isDenial = false
+    /// These say why the last address did not answer.
+    var cause: String?
+    var isTLSFailure = false
 }
 
 struct HTTPResponse: Sendable {
@@ -46,6 +49,7 @@ enum HTTPRequest {
         maximumBytes: Int = 16 << 20
     ) async throws(HTTPError) -> HTTPResponse {
         var failures: [String] = []
+        var (cause, isTLSFailure) = ("", false)
         var remedy = "name a node's HTTP address with --http HOST:PORT, or start a cluster with: syncline demo"
         for address in addresses {
             var head = ["\(method ?? (body == nil ? "GET" : "POST")) \(path) HTTP/1.1", "Host: \(address)"]
@@ -63,13 +67,17 @@ enum HTTPRequest {
                 throw HTTPError(message: error.message, remedy: Failure.remedy(error) ?? "", isDenial: true)
             } catch {
                 remedy = (error as? SynclineError).flatMap(Failure.remedy) ?? remedy
-                failures.append("\(address): \((error as? HTTPError)?.message ?? ConnectionCause.text(error))")
+                cause = (error as? HTTPError)?.message ?? ConnectionCause.text(error)
+                isTLSFailure = (error as? SynclineError)?.code == .tlsFailed
+                failures.append("\(address): \(cause)")
             }
         }
         throw HTTPError(
             message: "no node answers over HTTP (\(failures.joined(separator: "; ")))",
             remedy: remedy,
-            isUnreachable: true
+            isUnreachable: true,
+            cause: cause,
+            isTLSFailure: isTLSFailure
         )
     }
 

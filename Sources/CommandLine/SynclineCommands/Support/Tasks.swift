@@ -24,6 +24,15 @@ func waitUntil(within limit: Duration? = nil, _ condition: () async throws -> Bo
     return true
 }
 
+extension Array where Element: Sendable {
+    /// Transforms all elements at once, so that silent nodes cost one timeout together.
+    func concurrentMap<Value: Sendable>(_ transform: @escaping @Sendable (Element) async -> Value) async -> [Value] {
+        var values: [Value] = []
+        for task in map({ element in Task { await transform(element) } }) { values.append(await task.value) }
+        return values
+    }
+}
+
 extension SynclineClient {
     /// Runs `body` with this client and closes the client afterwards.
     func closing<Value>(after body: (SynclineClient) async throws -> Value) async throws -> Value {

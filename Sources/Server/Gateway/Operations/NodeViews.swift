@@ -28,6 +28,7 @@ extension ShardStatus: Viewable {
         Member("replicas", \.replicas),
         Member("first_index", \.firstIndex),
         Member("last_index", \.lastIndex),
+        Member("durable_index", \.durableIndex, "The log is on this node's disk up to here."),
         Member("commit_index", \.commitIndex),
         Member("applied_index", \.appliedIndex),
         Member("sessions", \.sessions),

@@ -155,6 +155,7 @@ extension ShardLoop {
                 replicas: replica.configuration.raft.voters.compactMap { context.map.name(of: $0) },
                 firstIndex: raft.firstIndex.rawValue,
                 lastIndex: raft.lastIndex.rawValue,
+                durableIndex: raft.durableIndex.rawValue,
                 commitIndex: raft.commitIndex.rawValue,
                 appliedIndex: replica.state.applied.rawValue,
                 sessions: replica.state.locks.sessionCount,
