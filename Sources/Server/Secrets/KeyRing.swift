@@ -19,7 +19,7 @@ package struct KeyRing: Sendable {
         guard lines.count <= Self.maxLines else { throw Mistake(reason: "it has more than \(Self.maxLines) lines") }
         for (number, line) in zip(1..., lines) {
             if let key = SealingKey(line) {
-                let id = SealingKey.text(of: key.id)
+                let id = key.id.hexadecimal
                 guard !ids.contains(id) else { throw Mistake(reason: "it has the key \(id) twice") }
                 keys.append(key)
                 ids.append(id)

@@ -26,11 +26,7 @@ struct SealingKey: Sendable, CustomReflectable {
         id = Self.derive(Self.idPlace.count, from: material, salt: [], "syncline key id")
     }
 
-    var customMirror: Mirror { Mirror(self, children: ["id": Self.text(of: id)]) }
-
-    static func text(of id: some Sequence<UInt8>) -> String {
-        id.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-    }
+    var customMirror: Mirror { Mirror(self, children: ["id": id.hexadecimal]) }
 
     static func looksSealed(_ stored: [UInt8]) -> Bool { stored.starts(with: magic) }
 

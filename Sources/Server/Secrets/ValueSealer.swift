@@ -49,7 +49,7 @@ package final class ValueSealer: Sendable {
         }
         guard let id = SealingKey.id(in: stored) else { throw .damaged }
         guard let key = ring.keys.first(where: { $0.id[...] == id }) else {
-            throw .keyMissing(id: SealingKey.text(of: id))
+            throw .keyMissing(id: id.hexadecimal)
         }
         guard let value = key.open(stored, place: cluster + name) else { throw .damaged }
         return value

@@ -12,7 +12,7 @@ package struct AuditChain: Sendable {
     package static let dataLossKey = "accept_data_loss"
     static let keys = ["run", "seq", "chain"]
 
-    private let run = Self.hexadecimal(Cryptography.randomBytes(8))
+    private let run = Cryptography.randomBytes(8).hexadecimal
     private var number = 0
     private var last = ""
 
@@ -32,11 +32,7 @@ package struct AuditChain: Sendable {
     }
 
     static func digest(of line: ArraySlice<UInt8>, after previous: String) -> String {
-        hexadecimal(Cryptography.sha256(Array(previous.utf8) + line))
-    }
-
-    private static func hexadecimal(_ bytes: [UInt8]) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        Cryptography.sha256(Array(previous.utf8) + line).hexadecimal
     }
 }
 

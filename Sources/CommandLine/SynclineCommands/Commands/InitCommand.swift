@@ -84,7 +84,7 @@ struct InitCommand: ParsableCommand {
     }
 
     private static func randomLine() -> String {
-        Cryptography.randomBytes(32).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() + "\n"
+        Cryptography.randomBytes(32).hexadecimal + "\n"
     }
 
     /// Returns an absolute path into the folder as one word of a shell.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
+import Secrets
 import SynclineClient
 
 struct LocksCommand: AsyncParsableCommand {
@@ -124,7 +125,7 @@ enum LockTable {
         if let text = String(validating: value, as: UTF8.self), !text.unicodeScalars.contains(where: isControl) {
             return text
         }
-        return "0x" + value.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        return "0x" + value.hexadecimal
     }
 
     private static func isControl(_ scalar: Unicode.Scalar) -> Bool { scalar.properties.generalCategory == .control }

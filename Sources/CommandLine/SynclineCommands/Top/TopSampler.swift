@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Gateway
+import Secrets
 import SynclineClient
 
 /// The sampler reads the cluster once for each frame, and keeps what the next frame's rates need.
@@ -98,6 +99,6 @@ struct TopSampler: Sendable {
     }
 
     private static func encoded(_ text: String) -> String {
-        text.utf8.map { ($0 < 16 ? "%0" : "%") + String($0, radix: 16) }.joined()
+        text.utf8.map { "%" + [$0].hexadecimal }.joined()
     }
 }

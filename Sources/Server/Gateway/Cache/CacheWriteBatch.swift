@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import Primitives
+import Secrets
 
 /// Writes of several keys, all in flight together, which keeps their order where keys are the same.
 final class CacheWriteBatch {
@@ -104,7 +105,7 @@ enum KeyList {
             switch byte {
             case UInt8(ascii: "'"), UInt8(ascii: "\\"): text += "\\" + String(UnicodeScalar(byte))
             case 0x20...0x7e: text.unicodeScalars.append(UnicodeScalar(byte))
-            default: text += "\\x" + (byte < 16 ? "0" : "") + String(byte, radix: 16)
+            default: text += "\\x" + [byte].hexadecimal
             }
         }
         return text + (key.bytes.count > maxBytes ? "…'" : "'")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import LockCore
 import Primitives
+import Secrets
 
 extension SessionView: Viewable {
     static let view = View.record(members, named: "Session")
@@ -66,9 +67,7 @@ extension CycleEdge: Viewable {
 }
 
 extension Member<[UInt8]?> {
-    static let electionValue = bytes("value", or: "value_hex") { bytes in
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-    }
+    static let electionValue = bytes("value", or: "value_hex") { $0.hexadecimal }
 }
 
 extension LockMode: Worded {
