@@ -1,0 +1,193 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# These rules expect a Prometheus job named `syncline`. docs/OPERATING.md says what to do about each alert.
+groups:
+  - name: syncline-cluster
+    rules:
+      - alert: SynclineNoNodeScraped
+        expr: absent(up{job="syncline"} == 1)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus reaches no node of Syncline."
+
+      - alert: SynclineNodeDown
+        expr: up{job="syncline"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+
+      - alert: SynclineNodeRestarting
+        expr: changes(syncline_process_start_time_seconds[30m]) > 2
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps restarting."
+
+      - alert: SynclinePeerDisconnected
+        expr: syncline_transport_connected_peers < syncline_cluster_members - 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} lacks a link to another node."
+
+      - alert: SynclineNoLeader
+        expr: syncline_raft_leaderless_shards > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader for some shards."
+
+      - alert: SynclineReplicaHalted
+        expr: syncline_raft_halted_shards > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A replica on {{ $labels.instance }} has halted."
+
+      - alert: SynclineFrequentElections
+        expr: increase(syncline_raft_elections_won_total[15m]) > 3 * syncline_raft_shards
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Leadership keeps moving to {{ $labels.instance }}."
+
+      - alert: SynclineMixedVersions
+        expr: count by (job) (count by (job, version) (syncline_build_info)) > 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The nodes run different versions."
+
+  - name: syncline-resources
+    rules:
+      - alert: SynclineDiskFilling
+        expr: syncline_disk_free_bytes / syncline_disk_size_bytes < 0.2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is over 80 % full."
+
+      - alert: SynclineDiskAlmostFull
+        expr: syncline_disk_free_bytes / syncline_disk_size_bytes < 0.05
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is over 95 % full."
+
+      - alert: SynclineDiskSlow
+        expr: histogram_quantile(0.99, rate(syncline_wal_fsync_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Writes wait for the disk of {{ $labels.instance }}."
+
+      - alert: SynclineMemoryHigh
+        expr: syncline_memory_used_bytes / syncline_memory_limit_bytes > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is close to its memory limit."
+
+      - alert: SynclineDescriptorsHigh
+        expr: syncline_process_open_fds / syncline_process_max_fds > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is running out of file descriptors."
+
+      - alert: SynclineCertificateExpiring
+        expr: syncline_certificate_expiry_seconds < 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within 14 days."
+
+  - name: syncline-requests
+    rules:
+      - alert: SynclineRequestsFailing
+        expr: rate(syncline_gateway_errors_total{code=~"BUSY|UNAVAILABLE|UNKNOWN|OOM|BACKENDDOWN"}[2m]) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} keeps answering {{ $labels.code }}."
+
+      - alert: SynclineRequestsSlow
+        expr: histogram_quantile(0.99, rate(syncline_gateway_request_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} answers slowly."
+
+      - alert: SynclineConnectionsRefused
+        expr: increase(syncline_gateway_refused_connections_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has reached its limit of connections."
+
+      - alert: SynclineLoginsFailing
+        expr: rate(syncline_gateway_access_events_total{event="failed_login"}[5m]) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Clients keep showing wrong tokens to {{ $labels.instance }}."
+
+  - name: syncline-services
+    rules:
+      - alert: SynclineSessionsExpiring
+        expr: sum by (job) (rate(syncline_sessions_expired_total[5m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sessions keep expiring and losing their locks."
+
+      - alert: SynclineDeadlocks
+        expr: sum by (job) (rate(syncline_lock_deadlocks_total[5m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Clients keep running into deadlocks."
+
+      - alert: SynclineMessagesWaiting
+        expr: max by (job) (syncline_queue_oldest_ready_seconds) > 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A ready message was published over an hour ago."
+
+      - alert: SynclineDeadLetters
+        expr: sum by (job) (increase(syncline_queue_dead_letters_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Messages have become dead letters."
+
+      - alert: SynclineCacheLeaseLost
+        expr: increase(syncline_cache_lease_losses_total[15m]) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps losing its cached lines."
+
+      - alert: SynclineCacheFlushBehind
+        expr: syncline_cache_dirty_age_seconds > 60
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} holds old writes that no other node has."
+
+      - alert: SynclineRedisDown
+        expr: syncline_cache_memory_connected < syncline_cache_memory_configured
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach Redis."
+
+      - alert: SynclineRedisWriteBackBehind
+        expr: syncline_cache_memory_dirty_age_seconds > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is behind with its writes to Redis."
+
+      - alert: SynclineSealedValuesUnreadable
+        expr: increase(syncline_cache_seal_failures_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot open some sealed values."
