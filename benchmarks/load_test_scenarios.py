@@ -109,7 +109,7 @@ class Service:
                 return None
             # A problem's detail is left out, because Locust makes a row of each different text.
             response.failure(f"HTTP {status} {code or ''}" if status else response.error)
-        if not status or status >= 500:
+        if not status or status >= 500 or code == "not_served":
             self.position += 1
         raise RescheduleTask
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the Locust users headless on a protected cluster, with the grants that benchmarks/README.md names."""
+"""Runs the Locust users headless on protected nodes that serve one service each, with the grants of their page."""
 
 import csv
 import re
@@ -94,6 +94,8 @@ def a_user_leaves_a_dead_node():
 
 with Cluster() as cluster:
     protect(cluster)
+    for node, service in zip(cluster, ["locks", "queues", "cache"]):
+        node.flags += ["--serve", service]
     cluster.start()
     cluster.write("token", f"{cluster[0].create_token('load', *GRANTS)}\r\n".encode("utf-16"))
     all_users_succeed()

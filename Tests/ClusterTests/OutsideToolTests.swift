@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+import Testing
+
+extension RealProcesses {
+    @Suite("Load tests, benchmarks, the OpenAPI document and the examples", .serialized, .needsScriptTools)
+    struct OutsideTools {
+        @Test("Locust's users work, and count a failed acquire as a failure but not a busy lock")
+        func locust() throws { try runScript("load_scenarios.py") }
+    }
+}
