@@ -184,6 +184,9 @@ let outer: [Target] = [
     tests("TidyTests", []),
 ]
 
+// The example is a package of its own. The tests build it here, where its dependencies are compiled anyway.
+let examples = isTesting ? [program("examples/swift/Sources/invoices", ["SynclineClient"], common)] : []
+
 let package = Package(
     name: "syncline",
     traits: [
@@ -200,7 +203,7 @@ case "planted":
     package.targets = inner + [simulator]
 default:
     package.dependencies = packages
-    package.targets = inner + [simulator] + outer
+    package.targets = inner + [simulator] + outer + examples
     package.products = [
         .library(name: "SynclineClient", targets: ["SynclineClient"]),
         .executable(name: "syncline", targets: ["syncline"]),

@@ -6,5 +6,8 @@ extension RealProcesses {
     struct OutsideTools {
         @Test("Locust's users work, and count a failed acquire as a failure but not a busy lock")
         func locust() throws { try runScript("load_scenarios.py") }
+
+        @Test("the programs in examples/ do what their page says")
+        func examples() throws { try runScript("example_programs.py") }
     }
 }
