@@ -8,8 +8,8 @@ SHELL := bash
 
 # ARGS is passed on to the program that a target runs: make run ARGS=--no-stay
 ARGS ?=
-# BENCH is what `make bench` measures.
-BENCH ?= locks
+# BENCH is what `make bench` measures: locks, queues or cache alone, or all of them beside the installed peers.
+BENCH ?= $(if $(ARGS)$(PROTECTED),locks,all)
 # PROTECTED is a folder that `syncline init` wrote. `make cluster` and `make bench` then run its nodes.
 export PROTECTED ?=
 # SPAN is how many seconds `make kill-run` and `make cache-run` last.
@@ -18,7 +18,7 @@ SPAN ?= 600
 SEED ?=
 SEEDS ?= 50
 
-SWIFT_FILES := --recursive --parallel Package.swift Sources Tests
+SWIFT_FILES := --recursive --parallel Package.swift Sources Tests examples/swift/Package.swift examples/swift/Sources
 CLUSTER_TEST := SYNCLINE_BINARY="$$PWD/.build-test/release/syncline" \
 	scripts/swift.sh test test --skip-build --no-parallel --filter
 
@@ -68,8 +68,12 @@ sim: tools ## Simulate clusters under faults. SEEDS=50 sets how many, and SEED=7
 	@swift build -c release --product syncline-sim
 	@.build/release/syncline-sim $(if $(SEED),--seed $(SEED) --trace,--seeds $(SEEDS)) $(ARGS)
 
-bench: build ## Measure latency and throughput on three fresh nodes (BENCH=locks, queues or cache; ARGS="--seconds 3").
+bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
+ifeq ($(BENCH),all)
+	@python3 -B -m benchmarks.compare $(ARGS)
+else
 	@scripts/cluster.sh .build/release/syncline bench $(BENCH) $(ARGS)
+endif
 
 bench-stages: ## Count the instructions, retains and mallocs of an operation (ARGS=--write updates docs/PERFORMANCE.md).
 	@scripts/setup.sh test

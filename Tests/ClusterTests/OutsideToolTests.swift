@@ -9,5 +9,8 @@ extension RealProcesses {
 
         @Test("the programs in examples/ do what their page says")
         func examples() throws { try runScript("example_programs.py") }
+
+        @Test("the comparison counts what the servers did and writes its report")
+        func comparison() throws { try runScript("comparison_report.py") }
     }
 }

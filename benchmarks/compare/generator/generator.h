@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The load generator sends prepared requests over open connections and times the answers. It is written in C so that
+// it leaves as much of the processor as it can to the servers. Everything that is not timed is left to Python.
+#pragma once
+#define _GNU_SOURCE
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { BUFFER_BYTES = 1 << 20, MAX_DEPTH = 256 };
+
+typedef struct {
+    size_t length;
+    char *bytes;
+} Bytes;
+
+typedef struct {
+    int socket;
+    // The requests are sent in a circle. A consumer has none, and only acknowledges what is pushed to it.
+    Bytes *requests;
+    size_t request_count;
+    uint64_t sent, answered;
+    uint64_t began[MAX_DEPTH];
+    Bytes input, output;
+    // A gRPC call that ends without a message has failed.
+    bool has_message;
+} Connection;
+
+// A reader handles the first frame of the input and returns its length, or 0 if it is incomplete.
+typedef size_t Reader(Connection *connection, const char *input, size_t length);
+Reader read_resp, read_grpc, read_nats, read_amqp;
+
+// Gives the frames of a gRPC request the id of the connection's next stream.
+void number_stream(const Connection *connection, char *frames, size_t length);
+
+// Adds bytes to the connection's output and returns where they stand.
+char *append(Connection *connection, const void *bytes, size_t length);
+void count_answer(Connection *connection);
+void count_delivery(void);
+// Ends the program, because a rate that includes refusals means nothing.
+_Noreturn void refused(const char *frame, size_t length);

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+"""This builds the load generator and takes one measurement with it."""
+
+import json
+import os
+import shutil
+import struct
+import subprocess
+import time
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from .loads import Load
+from .servers.base import BenchError, Connection, Server
+
+CORES = len(os.sched_getaffinity(0))
+GENERATORS = max(1, CORES // 2)
+FINISH_SECONDS = 60
+# The servers count as idle when they use less than this part of a core during one look.
+IDLE_SHARE, IDLE_LOOK_SECONDS, IDLE_LOOKS = 0.25, 0.1, 30
+
+
+@dataclass
+class Sample:
+    """`server_us` is the processor time of all nodes per operation, and `generator_busy` a share of one core."""
+
+    rate: float
+    p50_ms: float
+    p99_ms: float
+    server_us: float
+    generator_busy: float
+
+
+def percentile(latencies: list[list[int]], share: float) -> float:
+    """Returns the milliseconds within which this share was answered, given pairs of nanoseconds and counts."""
+    missing = share * sum(count for _, count in latencies)
+    for nanoseconds, count in sorted(latencies):
+        missing -= count
+        if missing <= 0:
+            break
+    return nanoseconds / 1e6
+
+
+def wait_until_idle(servers: Sequence[Server]) -> None:
+    """Keeps the cleaning up after one measurement out of the next, but does not wait for ever."""
+    for _ in range(IDLE_LOOKS):
+        before = sum(server.processor_seconds() for server in servers)
+        time.sleep(IDLE_LOOK_SECONDS)
+        if sum(server.processor_seconds() for server in servers) - before < IDLE_SHARE * IDLE_LOOK_SECONDS:
+            return
+
+
+class Generator:
+    """This is the program in the folder `generator`, compiled for this run."""
+
+    def __init__(self, folder: Path, warmup: float, seconds: float) -> None:
+        self.program, self.warmup, self.seconds = folder / "generator", warmup, seconds
+        if not (compiler := shutil.which("cc") or shutil.which("clang")):
+            raise BenchError("The load generator needs a C compiler, but neither cc nor clang is on the path.")
+        sources = Path(__file__).with_name("generator").glob("*.c")
+        subprocess.run([compiler, "-O2", "-Wall", "-Wextra", "-o", self.program, *sources], check=True)
+
+    def run(self, protocol: str, load: Load, connections: Sequence[Connection]) -> dict[str, Any]:
+        """Hands connections to one process, and returns its counts."""
+        plan = [struct.pack("I", len(connections))]
+        for connection in connections:
+            plan.append(struct.pack("II", connection.socket.fileno(), len(connection.requests)))
+            plan += (struct.pack("I", len(request)) + request for request in connection.requests)
+        done = subprocess.run(
+            list(map(str, [self.program, protocol, load.depth, load.steps, self.warmup, self.seconds])),
+            input=b"".join(plan), pass_fds=[connection.socket.fileno() for connection in connections],
+            capture_output=True, timeout=self.warmup + self.seconds + FINISH_SECONDS)
+        if done.returncode:
+            raise BenchError(done.stderr.decode(errors="replace") or f"The generator ended with {done.returncode}.")
+        return json.loads(done.stdout)
+
+    def measure(self, server: Server, load: Load, name: str) -> Sample:
+        """Puts a load on a server, with locks or a queue of this name."""
+        connections, count = server.prepare(load, name), min(GENERATORS, load.clients)
+        before = server.processor_seconds()
+        try:
+            with ThreadPoolExecutor(count) as pool:
+                parts = list(pool.map(lambda at: self.run(server.protocol, load, connections[at::count]), range(count)))
+            used = server.processor_seconds() - before
+        finally:
+            for connection in connections:
+                connection.socket.close()
+            stored = server.remove_queue(name) if load.bench == "queues" else None
+        unit = "deliveries" if load.consumers else "operations"
+        measured, total = (sum(part[key] for part in parts) for key in (unit, f"all_{unit}"))
+        if load.kind == "publish" and stored != total:
+            raise BenchError(f"The generator counted {total} confirmed messages, but the queue held {stored}.")
+        latencies = [pair for part in parts for pair in part["latencies"]]
+        return Sample(measured / self.seconds, percentile(latencies, 0.5), percentile(latencies, 0.99),
+                      used / max(1, total) * 1e6, max(part["busy"] for part in parts))

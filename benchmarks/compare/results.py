@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+"""This holds what a run has found, and on which machine."""
+
+import os
+import platform
+import re
+import statistics
+import time
+from dataclasses import astuple, dataclass, field
+from pathlib import Path
+
+from .measure import CORES, Sample
+
+# Above this share of a core, the generator may have been what limited a rate.
+GENERATOR_LIMIT = 0.8
+
+
+@dataclass
+class Series:
+    """These are the rounds of one server under one load."""
+
+    server: str
+    weaker: str
+    samples: list[Sample] = field(default_factory=list)
+
+    @property
+    def label(self) -> str:
+        """A weaker guarantee stands beside the name wherever a figure is shown."""
+        return f"{self.server} ({self.weaker})" if self.weaker else self.server
+
+    @property
+    def median(self) -> Sample:
+        """Each figure is the median of its own values."""
+        return Sample(*map(statistics.median, zip(*map(astuple, self.samples))))
+
+    @property
+    def rates(self) -> list[float]:
+        """The rates of the rounds are in rising order."""
+        return sorted(sample.rate for sample in self.samples)
+
+    @property
+    def rate_text(self) -> str:
+        """A rate that the generator may have limited is a lower bound."""
+        return ("≥ " if self.median.generator_busy > GENERATOR_LIMIT else "") + figure(self.median.rate)
+
+
+@dataclass
+class Results:
+    """`loads` has a series for each name of a load and of a server."""
+
+    machine: str
+    rounds: int
+    seconds: float
+    warmup: float
+    setups: dict[str, str] = field(default_factory=dict)
+    missing: list[str] = field(default_factory=list)
+    failures: list[str] = field(default_factory=list)
+    loads: dict[str, dict[str, Series]] = field(default_factory=dict)
+
+
+def figure(value: float) -> str:
+    """Rounds to three digits, because further ones would be noise."""
+    rounded = float(f"{value:.3g}")
+    return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
+
+
+def describe_machine(folder: Path) -> str:
+    """Names the processor, and measures the disk under the folder."""
+    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    syncs = []
+    with (folder / "sync").open("wb", buffering=0) as file:
+        for _ in range(50):
+            file.write(bytes(4096))
+            began = time.perf_counter()
+            os.fdatasync(file.fileno())
+            syncs.append(time.perf_counter() - began)
+    return (f"On {time.strftime('%Y-%m-%d')}, all nodes and the load generator shared {CORES} cores "
+            f"({model[1] if model else platform.machine()}) and one disk, on which an fdatasync took "
+            f"{statistics.median(syncs) * 1000:.2f} ms. The load average before the run was {os.getloadavg()[0]:.1f}.")
