@@ -14,6 +14,7 @@ RUN groupadd --system --gid 10001 syncline \
     && useradd --system --uid 10001 --gid syncline --home-dir /var/lib/syncline --shell /usr/sbin/nologin syncline \
     && install -d -o syncline -g syncline -m 0750 /var/lib/syncline
 
+LABEL org.opencontainers.image.title=Syncline org.opencontainers.image.licenses=Apache-2.0
 COPY LICENSE /usr/share/doc/syncline/LICENSE
 
 # The operator sets SYNCLINE_NODE_ID, SYNCLINE_PEERS, and either certificates and a token or SYNCLINE_INSECURE. Without
@@ -59,5 +60,18 @@ RUN swift build -c release --static-swift-stdlib -debug-info-format none --produ
     && strip /out/syncline
 
 # ── the image ────────────────────────────────────────────────────────────────────────────────────────────────────
-FROM base
+FROM base AS node
 COPY --from=build /out/syncline /usr/local/bin/syncline
+
+# With --target lock, queue or cache, the node takes only the requests of that service.
+FROM node AS lock
+ENV SYNCLINE_SERVE=locks
+
+FROM node AS queue
+ENV SYNCLINE_SERVE=queues
+
+FROM node AS cache
+ENV SYNCLINE_SERVE=cache
+
+# The last stage is the default.
+FROM node

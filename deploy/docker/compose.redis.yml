@@ -20,6 +20,9 @@ services:
     image: ${REDIS_IMAGE:-redis:7}
     user: redis
     restart: unless-stopped
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
     # Redis reads its configuration from standard input, so the password is in no argument and no variable.
     command:
       - sh

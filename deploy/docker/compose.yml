@@ -12,6 +12,9 @@ x-node: &node
       BUILD_IMAGE: ${SYNCLINE_BUILD_IMAGE:-swift:6.3-bookworm}
       RUNTIME_IMAGE: ${SYNCLINE_RUNTIME_IMAGE:-debian:bookworm-slim}
   restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
   stop_grace_period: 20s
   # The bound keeps a node from being killed for its neighbours' use of memory.
   # A node's defaults follow this bound.

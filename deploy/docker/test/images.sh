@@ -12,12 +12,15 @@ SWIFT_PACKAGES+=,libxml2,libz3-4,make,pkg-config,tzdata,zlib1g-dev
 
 # have_image IMAGE: it is here, or can be pulled.
 have_image() {
-    docker image inspect "$1" >/dev/null 2>&1 || timeout 600 docker pull -q "$1" >/dev/null 2>&1
+    is_local "$1" || { [ -z "${SYNCLINE_DOCKER_OFFLINE:-}" ] && timeout 600 docker pull -q "$1" &>/dev/null; }
 }
 
-# registry_answers: a quick look, since a pull from behind a closed network may take minutes to fail.
-registry_answers() {
-    timeout 10 docker pull -q hello-world >/dev/null 2>&1
+is_local() { docker image inspect "$1" &>/dev/null; }
+
+# A pull from behind a closed network may take minutes to fail, so this takes a quick look first.
+probe_registry() {
+    [ -n "${SYNCLINE_DOCKER_OFFLINE:-}" ] || timeout 20 docker pull -q hello-world &>/dev/null \
+        || SYNCLINE_DOCKER_OFFLINE=1
 }
 
 debootstrap_into() {
@@ -41,9 +44,26 @@ runtime_image() {
     rm -rf "$WORK/debian"
 }
 
+# The compiler of this image only points to SYNCLINE_DOCKER_BINARY, so the Dockerfile runs unchanged.
+prebuilt_image() {
+    BUILD_IMAGE=syncline-test/prebuilt
+    install_missing strip:binutils
+    mkdir "$WORK/prebuilt"
+    strip -o "$WORK/prebuilt/syncline" "$SYNCLINE_DOCKER_BINARY"
+    printf '#!/bin/sh\necho /usr/local/bin\n' | tee "$WORK/prebuilt/swift" >"$WORK/prebuilt/strip"
+    chmod +x "$WORK"/prebuilt/*
+    derive "$BUILD_IMAGE" "$WORK/prebuilt" <<<'COPY syncline swift strip /usr/local/bin/'
+}
+
+# derive IMAGE FOLDER: builds the instructions on standard input on top of RUNTIME_IMAGE.
+derive() {
+    { echo "FROM $RUNTIME_IMAGE"; cat; } >"$2/Dockerfile"
+    quietly docker build -t "$1" "$2"
+}
+
 build_image() {
     BUILD_IMAGE=swift:6.3-$DEBIAN_RELEASE
-    if registry_answers && have_image "$BUILD_IMAGE"; then return; fi
+    if have_image "$BUILD_IMAGE"; then return; fi
     BUILD_IMAGE=syncline-test/swift:6.3-$DEBIAN_RELEASE
     docker image inspect "$BUILD_IMAGE" >/dev/null 2>&1 && return
     local swift

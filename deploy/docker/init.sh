@@ -1,0 +1,112 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# This builds the image, makes the secrets that are missing, and sets up .env for compose.stack.yml.
+# It never replaces a secret, and it keeps the choices of earlier runs.
+#
+#   --redis, --no-redis     A Redis backs the cache, or the cluster does. Choose before the first start.
+#   --components, --nodes   Locks, queues and the cache get a container each, or every node serves all three.
+#   --host NAME             The certificates also name this host or address, for clients on other machines.
+#   --no-build              The image that SYNCLINE_IMAGE names is used as it is.
+set -euo pipefail
+cd "$(dirname "$0")"
+. ./common.sh
+
+# setting NAME DEFAULT: prints the value that Compose takes from the environment or from .env.
+setting() {
+    local value=${!1:-}
+    if [ -z "$value" ]; then
+        value=$(sed -nE "s/^ *(export +)?$1 *= *//p" <<<"$settings" | tail -1 \
+            | sed -E "s/( +#.*| +)$//; s/^[\"'](.*)[\"']$/\1/")
+    fi
+    echo "${value:-$2}"
+}
+
+# store NAME VALUE: replaces the variable's line, or its commented default, or else adds a line.
+store() {
+    settings=$(awk -v name="$1" -v value="$2" '
+        $0 ~ "^#? *(export +)?" name " *=" { if (!found++) print name "=" value; next }
+        { print }
+        END { if (!found) print name "=" value }' <<<"$settings")
+}
+
+drop_profile() { profiles=${profiles//,$1,/,}; }
+add_profile() { drop_profile "$1"; profiles+=$1,; }
+has_profile() { [[ $profiles = *,$1,* ]]; }
+
+# The files come through a pipe instead of a mount, so they belong to this user with a rootless engine too.
+make_certificates() {
+    local name=${host:-127.0.0.1}
+    if [[ $name = *:* ]]; then name=[$name]; fi
+    [ -z "$(find "$secrets/" -name admin.token -o -name '*.key*')" ] \
+        || fail "$secrets has keys but no ca.pem. Copy it from node-0/ca.pem, or choose another SYNCLINE_SECRETS."
+    docker run --rm --network none --log-driver none --read-only --tmpfs /tmp --entrypoint sh \
+        "$(setting SYNCLINE_IMAGE syncline:latest)" \
+        -c 'syncline init /tmp/new --peers "$0" >/dev/null && cd /tmp/new && tar -c .gitignore *' \
+        "node-0=$name:7702,node-1=$name:7712,node-2=$name:7722" | tar -xof - -C "$secrets"
+}
+
+client_port() { setting "SYNCLINE_NODE_$1_CLIENT_PORT" "77${1}0"; }
+
+if [ -e .env ]; then settings=$(tr -d '\r' <.env); else settings=$(cat .env.example); fi
+settings=${settings#$'\xef\xbb\xbf'}
+profiles=,$(setting COMPOSE_PROFILES nodes,monitoring,load | tr -d ' '),
+if [ "$(setting SYNCLINE_BACKING_STORE cluster)" = redis ]; then add_profile redis; fi
+host='' build=true
+while [ $# -gt 0 ]; do
+    case $1 in
+        --redis) add_profile redis ;;
+        --no-redis) drop_profile redis ;;
+        --components) drop_profile nodes; add_profile components ;;
+        --nodes) drop_profile components; add_profile nodes ;;
+        --host) [[ ${2:-} =~ ^[[:alnum:]:][[:alnum:].:-]*$ ]] || usage 64 >&2; host=$2; shift ;;
+        --no-build) build=false ;;
+        -h | --help) usage 0 ;;
+        *) usage 64 >&2 ;;
+    esac
+    shift
+done
+if has_profile nodes && has_profile components; then fail "Choose either --nodes or --components."; fi
+secrets=$(setting SYNCLINE_SECRETS ./secrets)
+[[ $secrets != *[~$]* ]] || fail "Write the path in SYNCLINE_SECRETS without ~ and variables."
+if [ -n "$host" ] && [ -e "$secrets/ca.pem" ]; then
+    fail "The certificates exist already, so --host cannot apply. docs/SECURITY.md says how to renew them."
+fi
+
+store COMPOSE_FILE "$(setting COMPOSE_FILE compose.stack.yml)"
+store COMPOSE_PROFILES "${profiles:1:${#profiles}-2}"
+store SYNCLINE_BACKING_STORE "$(has_profile redis && echo redis || echo cluster)"
+for pair in LOCKS:node-0 QUEUES:node-1 CACHE:node-2; do
+    store "SYNCLINE_${pair%:*}_URLS" "$(has_profile components && echo "https://${pair#*:}:7701")"
+done
+[[ $(setting COMPOSE_FILE '') = *compose.stack.yml* ]] || fail "COMPOSE_FILE names other files. Remove it first."
+echo "$settings" >.env
+if $build; then compose --profile nodes build node-0; fi
+
+mkdir -p "$secrets"
+secrets=$(cd "$secrets" && pwd)
+# Compose mounts files with their owner and mode, so all users must be able to read them. The closed folder keeps this
+# machine's other users out.
+chmod 700 "$secrets"
+[ -e "$secrets/ca.pem" ] || make_certificates
+for file in redis.password grafana.password prometheus.token locust.token; do
+    [ -s "$secrets/$file" ] || od -vAn -N32 -tx1 /dev/urandom | tr -d ' \n' | awk 1 >"$secrets/$file"
+done
+find "$secrets"/{ca.pem,*.token,*.password,node-?} stack ../monitoring ../../benchmarks/load_test_scenarios.py \
+    -type f ! -perm -444 -exec chmod a+r {} +
+
+address=$(setting SYNCLINE_PUBLISH 127.0.0.1)
+[ "$address" != 0.0.0.0 ] || address=127.0.0.1
+http_port=$(setting SYNCLINE_NODE_0_HTTP_PORT 7701)
+client=(ENDPOINTS "$address:$(client_port 0),$address:$(client_port 1),$address:$(client_port 2)" TLS required
+    TLS_CA "$secrets/ca.pem" AUTH_TOKEN_FILE "$secrets/admin.token")
+# The command line expects HTTP one port above each endpoint.
+[ "$http_port" = $(($(client_port 0) + 1)) ] || client+=(HTTP "$address:$http_port")
+printf 'export SYNCLINE_%s=%q\n' "${client[@]}" >"$secrets/client.env"
+
+echo "The secrets are in $secrets. Run 'docker compose up --detach' in $PWD, and open:"
+echo "  Dashboard  https://$address:$http_port  (trust ca.pem, and log in with admin.token)"
+if has_profile monitoring; then
+    echo "  Grafana    http://127.0.0.1:$(setting GRAFANA_PORT 3000)  (log in as admin with grafana.password)"
+fi
+if has_profile load; then echo "  Locust     http://127.0.0.1:$(setting LOCUST_PORT 8089)"; fi
