@@ -41,6 +41,8 @@ struct ClusterDiscovery {
                 }
             }
             if let fallback { return fallback }
+            // A start that waited for another machine would block whoever starts the machines one after the other.
+            ServiceNotifier.shared?.running("The node is waiting for the cluster's first node, \(first) at \(address).")
             if rounds % 20 == 0 {
                 log.notice(
                     "this node is waiting for the cluster's first node to start",

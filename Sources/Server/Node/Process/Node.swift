@@ -412,7 +412,12 @@ struct HandOverService {
             source.setEventHandler { arrival.yield() }
             source.activate()
         }
+        // Only now may the service manager learn of the start, because it may answer with a signal at once.
+        let reports = Task { [administrator] in await ServiceNotifier.shared?.follow(administrator) }
         for await _ in signals { break }
+        ServiceNotifier.shared?.stopping()
+        reports.cancel()
+        await reports.value
         await flushLines(within: .milliseconds(1_500))
         await administrator.handOver(within: .milliseconds(1_500))
         await resp.stop()

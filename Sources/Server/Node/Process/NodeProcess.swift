@@ -55,6 +55,7 @@ package struct NodeProcess: Sendable {
         pool.start()
         let readers = NIOThreadPool(numberOfThreads: 1)
         readers.start()
+        ServiceNotifier.shared?.starting()
         var node: Node?
         do {
             let built = try await withTaskExecutorPreference(StartExecutor()) {
