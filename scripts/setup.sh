@@ -71,6 +71,7 @@ case ${1:-build} in
         ensure redis-cli:redis-tools redis-server:redis-server openssl:openssl setpriv:util-linux ip:iproute2 \
             nft:nftables mkfs.ext4:e2fsprogs mount:mount pgrep:procps python3:python3 valgrind:valgrind \
             objcopy:binutils curl:curl jq:jq
+        ensure zsh:zsh fish:fish mandoc:mandoc
         python_packages
         ;;
     *) fail "usage: setup.sh build|lint|test" ;;

@@ -15,7 +15,7 @@ package struct SynclineTool: AsyncParsableCommand {
             SessionsCommand.self, BackupCommand.self, RestoreCommand.self,
             QueueTool.self, CacheTool.self, ClusterCommand.self, TokenTool.self, BenchCommand.self, HealthCommand.self,
             DoctorCommand.self, TopCommand.self, ConfigCommand.self, CertsCommand.self, AuditCommand.self,
-            VersionCommand.self,
+            CompletionCommand.self, ManualCommand.self, VersionCommand.self,
         ]
     )
 
