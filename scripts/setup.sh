@@ -59,6 +59,18 @@ python_packages() {
     fi
 }
 
+# from_conda_forge FOLDER PACKAGE …: installs programs that Debian lacks, and fails without micromamba.
+from_conda_forge() {
+    local folder=$PWD/$1
+    shift
+    [ -d "$folder/bin" ] && return
+    command -v micromamba >/dev/null || return
+    say "installing $*"
+    micromamba create -qy -p "$folder" --override-channels -c conda-forge "$@" >/dev/null
+}
+
+helm_program() { command -v helm >/dev/null || from_conda_forge .build-helm kubernetes-helm; }
+
 check_swift
 ensure git:git make:make
 case ${1:-build} in
@@ -72,7 +84,18 @@ case ${1:-build} in
             nft:nftables mkfs.ext4:e2fsprogs mount:mount pgrep:procps python3:python3 valgrind:valgrind \
             objcopy:binutils curl:curl jq:jq
         ensure zsh:zsh fish:fish mandoc:mandoc
+        helm_program || say "helm is missing, so the tests of the chart are skipped"
         python_packages
         ;;
-    *) fail "usage: setup.sh build|lint|test" ;;
+    package) ensure strip:binutils dpkg-shlibdeps:dpkg-dev ;;
+    package-test)
+        ensure strip:binutils dpkg-shlibdeps:dpkg-dev debootstrap:debootstrap systemd-nspawn:systemd-container pgrep:procps
+        ;;
+    chart-test)
+        ensure python3:python3 ip:iproute2 openssl:openssl
+        python_packages
+        helm_program && from_conda_forge .build-kubernetes kubernetes-server kubernetes-client etcd \
+            || fail "helm and Kubernetes could not be installed, which needs micromamba"
+        ;;
+    *) fail "usage: setup.sh build|lint|test|package|package-test|chart-test" ;;
 esac

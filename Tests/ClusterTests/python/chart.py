@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The tests of the Helm chart share how it is rendered."""
+
+import json
+import os
+import pathlib
+
+import yaml
+
+from harness import run
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+CHART = ROOT / "deploy/kubernetes"
+os.environ["PATH"] = f"{ROOT}/.build-helm/bin:{os.environ['PATH']}:/usr/sbin:/sbin"
+# No test may reach the developer's own cluster.
+for name in [name for name in os.environ if name.startswith(("KUBE", "HELM_"))]:
+    del os.environ[name]
+os.environ["KUBECONFIG"] = os.devnull
+
+PLAIN = {"nodes": 1, "tls": {"enabled": False}, "auth": {"enabled": False}, "settings": {"insecure": True}}
+EVERYTHING = {
+    "nodes": 5, "antiAffinity": "required", "priorityClassName": "high", "imagePullSecrets": [{"name": "pull"}],
+    "tls": {"existingSecret": "own-tls"}, "auth": {"existingSecret": "own-admin"},
+    "cacheKeysSecret": "own-keys", "redisPasswordSecret": "own-redis",
+    "settings": {"cache-sealed": "card:", "memory": "redis", "redis-url": "redis://redis", "max-locks": 20_000_000},
+    "persistence": {"storageClass": "fast"}, "service": {"type": "LoadBalancer", "annotations": {"a": "b"}},
+    "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "data", "operator": "Exists"}],
+    "podLabels": {"team": "shop"}, "podAnnotations": {"a": "b"}, "networkPolicy": {"clients": []},
+    "extraVolumes": [{"name": "more", "secret": {"secretName": "own-tls"}}],
+    "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
+}
+
+
+def helm(*words, values={}, **options):
+    values = {"image": {"repository": "syncline"}} | values
+    return run("helm", *words, CHART, "--namespace", "shop", "--values", "-", input=json.dumps(values), **options)
+
+
+def render(values={}, release="syncline"):
+    """Returns the objects by kind and name."""
+    documents = yaml.safe_load_all(helm("template", release, values=values).stdout)
+    return {(each["kind"], each["metadata"]["name"]): each for each in documents if each}
+
+
+def selects(selector, labels):
+    return selector.get("matchLabels", {}).items() <= labels.items()

@@ -1,0 +1,81 @@
+{{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
+
+{{/* Kubernetes appends 11 characters to a StatefulSet's name, for a label of at most 63. */}}
+{{- define "syncline.name" -}}
+{{- $name := ternary .Release.Name (printf "%s-syncline" .Release.Name) (contains "syncline" .Release.Name) -}}
+{{- $name | replace "." "-" | trunc 52 | trimAll "-" -}}
+{{- end }}
+
+{{- define "syncline.domain" -}}
+{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "syncline.host" -}}
+{{ include "syncline.name" . }}.{{ include "syncline.domain" . }}
+{{- end }}
+
+{{/* This maps each node's name to its host. */}}
+{{- define "syncline.nodes" -}}
+{{- $name := include "syncline.name" . -}}
+{{- range until (int .Values.nodes) }}
+{{ $name }}-{{ . }}: {{ $name }}-{{ . }}.{{ $name }}-peers.{{ include "syncline.domain" $ }}
+{{- end }}
+{{- end }}
+
+{{- define "syncline.release" -}}
+app.kubernetes.io/name: syncline
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "syncline.selector" -}}
+{{ include "syncline.release" . }}
+app.kubernetes.io/component: node
+{{- end }}
+
+{{/* This ends within the labels, so that more can follow. */}}
+{{- define "syncline.metadata" -}}
+namespace: {{ .Release.Namespace | quote }}
+labels:
+  {{- include "syncline.release" . | nindent 2 }}
+  app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+  app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{- define "syncline.tlsSecret" -}}
+{{ .Values.tls.existingSecret | default (printf "%s-tls" (include "syncline.name" .)) }}
+{{- end }}
+
+{{- define "syncline.adminSecret" -}}
+{{ .Values.auth.existingSecret | default (printf "%s-admin" (include "syncline.name" .)) }}
+{{- end }}
+
+{{/* This maps each folder below /etc/syncline to the Secret that is mounted there. */}}
+{{- define "syncline.secrets" -}}
+{{ if .Values.tls.enabled }}tls: {{ include "syncline.tlsSecret" . | quote }}{{ end }}
+{{ if .Values.auth.enabled }}admin: {{ include "syncline.adminSecret" . | quote }}{{ end }}
+{{ with .Values.cacheKeysSecret }}cache: {{ quote . }}{{ end }}
+{{ with .Values.redisPasswordSecret }}redis: {{ quote . }}{{ end }}
+{{- end }}
+
+{{- define "syncline.pod" -}}
+automountServiceAccountToken: false
+# The variables that Kubernetes makes for Services would look like settings.
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+{{- with $value }}
+{{ $key }}: {{ toJson . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "syncline.container" -}}
+{{- $repository := required "Set image.repository to your image of Syncline." .Values.image.repository -}}
+image: "{{ $repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end }}
