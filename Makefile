@@ -94,8 +94,30 @@ cache-run: test-build ## Kill, pause and cut off nodes and Redis, and check what
 docker-test: ## Test the containers on a real engine. This is slow, and it installs an engine if there is none.
 	@deploy/docker/test.sh $(ARGS)
 
+# PROGRAM is a ready program, which these targets then use instead of building one.
+PROGRAM ?=
+PACKAGED = "$(or $(PROGRAM),.build/release/syncline)"
+.PHONY: package package-test chart-test client-test
+
+package: $(if $(PROGRAM),,build) ## Write a .deb and a tarball to .build-package/dist (PROGRAM=path skips the build).
+	@scripts/setup.sh package
+	@deploy/package/build.sh $(PACKAGED) .build-package/dist
+
+package-test: $(if $(PROGRAM),,build) ## Install, run, upgrade and remove the packages in a fresh Debian with systemd.
+	@scripts/setup.sh package-test
+	@deploy/package/test.sh $(PACKAGED)
+
+chart-test: ## Install and upgrade the Helm chart on a real Kubernetes API server. This needs root and micromamba.
+	@scripts/setup.sh chart-test
+	@.build-venv/bin/python -B Tests/ClusterTests/python/chart_api_server.py
+
+client-test: $(if $(PROGRAM),,build) ## Build and run a program that depends on the last commit by its git URL.
+	@scripts/setup.sh test
+	@.build-venv/bin/python -B Tests/ClusterTests/python/client_dependency.py $(PACKAGED)
+
 clean: ## Remove everything that was built.
 	@rm -rf .build .build-core .build-test .build-planted .build-venv .build-docker
+	@rm -rf .build-package .build-helm .build-kubernetes
 
 tools:
 	@scripts/setup.sh build

@@ -1,0 +1,89 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# build.sh PROGRAM FOLDER writes a .deb, a tarball and their checksums into the folder.
+#
+# REVISION is the .deb's revision, DEBFULLNAME and DEBEMAIL name its maintainer, and SOURCE_DATE_EPOCH dates all files.
+set -euo pipefail
+umask 022
+export LC_ALL=C
+
+fail() { printf 'package: %s\n' "$*" >&2; exit 1; }
+
+[ $# = 2 ] || fail "usage: build.sh PROGRAM FOLDER"
+[ -f "$1" ] && [ -x "$1" ] || fail "$1 is not a program."
+program=$(realpath "$1")
+out=$(realpath -m "$2")
+cd "$(dirname "$0")/../.."
+version=$("$program" version | sed -n 's/^syncline //p')
+[ -n "$version" ] || fail "$program is not Syncline."
+[[ $(objdump -p "$program" | grep NEEDED) != *libswift* ]] || fail "$program needs Swift's shared libraries."
+export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
+stage=$(mktemp -d)
+trap 'rm -rf "$stage"' EXIT
+
+# put FILE writes standard input to the file.
+put() { mkdir -p "$(dirname "$1")" && cat >"$1"; }
+
+# shared_files PREFIX writes what both packages have.
+shared_files() {
+    local doc=$1/share/doc/syncline
+    install -D "$program" "$1/bin/syncline"
+    strip --remove-section=.comment "$1/bin/syncline"
+    "$program" manual | sed "1s/\"\"/$(date -u -d "@$SOURCE_DATE_EPOCH" +%F)/" | gzip -9n \
+        | put "$1/share/man/man1/syncline.1.gz"
+    "$program" completion bash | put "$1/share/bash-completion/completions/syncline"
+    "$program" completion zsh | put "$1/share/zsh/site-functions/_syncline"
+    "$program" completion fish | put "$1/share/fish/vendor_completions.d/syncline.fish"
+    put "$1/lib/sysusers.d/syncline.conf" <deploy/systemd/sysusers.conf
+    put "$doc/examples/node.conf" <deploy/systemd/node.conf
+    install -m 0644 docs/*.md "$doc"
+    deploy/package/licences.sh >"$doc/copyright"
+}
+
+tarball() {
+    local name
+    name=syncline-$version-linux-$(uname -m)
+    cp -a "$stage/shared" "$stage/$name"
+    sed 's|=/usr/bin/|=/usr/local/bin/|' deploy/systemd/syncline.service \
+        | put "$stage/$name/lib/systemd/system/syncline.service"
+    tar -C "$stage" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -c "$name" \
+        | gzip -n | put "$stage/out/$name.tar.gz"
+}
+
+deb() {
+    local root=$stage/debian/syncline libraries
+    install -D -t "$root/DEBIAN" deploy/package/debian/*
+    mv "$stage/shared" "$root/usr"
+    mv "$root"/usr/share/zsh/{site-functions,vendor-completions}
+    put "$root/usr/lib/systemd/system/syncline.service" <deploy/systemd/syncline.service
+    put "$root/etc/syncline/node.conf" <deploy/systemd/node.conf
+    echo /etc/syncline/node.conf >"$root/DEBIAN/conffiles"
+    (cd "$root" && find usr -type f | sort | xargs md5sum >DEBIAN/md5sums)
+    # dpkg-shlibdeps works only in a source package, for which an empty file is enough.
+    touch "$stage/debian/control"
+    libraries=$(cd "$stage" && dpkg-shlibdeps -O "$root/usr/bin/syncline")
+    cat >"$root/DEBIAN/control" <<END
+Package: syncline
+Version: $version-${REVISION:-1}
+Architecture: $(dpkg --print-architecture)
+Maintainer: ${DEBFULLNAME:-The Syncline authors} <${DEBEMAIL:-syncline@example.invalid}>
+Installed-Size: $(du -sk --apparent-size "$root" | cut -f1)
+Depends: ${libraries#*=}, passwd
+Suggests: redis-tools
+Section: database
+Priority: optional
+Description: replicated server for locks, work queues and a coherent cache
+ Syncline speaks the Redis protocol and HTTP, and replicates with Raft.
+ This package has the server, its command-line client and a systemd service.
+END
+    dpkg-deb --root-owner-group -Zgzip -z6 --build "$root" "$stage/out" >/dev/null
+}
+
+shared_files "$stage/shared"
+tarball
+if command -v dpkg-shlibdeps >/dev/null; then deb; else echo "package: dpkg-dev is missing, so no .deb is made." >&2; fi
+cd "$stage/out"
+sha256sum syncline* >SHA256SUMS
+install -D -m 0644 -t "$out" ./*
+for file in *; do echo "$out/$file"; done

@@ -1,0 +1,127 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# test.sh runs this in its container. It follows docs/INSTALL.md, and takes the marked examples from that page.
+set -Eeuo pipefail
+[ "$HOSTNAME" = syncline-test ] || { echo "This script removes data, so only test.sh may run it." >&2; exit 1; }
+trap 'echo "checks.sh:$LINENO: this failed: $BASH_COMMAND" >&2' ERR
+export DEBIAN_FRONTEND=noninteractive
+
+step() { echo "── $*"; }
+not() { ! "$@"; }
+same() { [ "$1" = "$2" ] || { echo "Line ${BASH_LINENO[0]} expected '$2', but got '$1'." >&2; false; }; }
+unit() { systemctl show --value --property "$1" syncline; }
+shows() { [[ $(unit "$1") == *"$2"* ]]; }
+has_value() { same "$(syncline cache get "$1")" hello; }
+
+example() {
+    local commands
+    commands=$(sed -n "/^<!-- make package-test runs: $1 -->/,/^\`\`\`\$/p" /srv/INSTALL.md | sed '1,2d;$d')
+    bash -ec "${commands:?INSTALL.md lacks the example $1}" <<<y >/dev/null
+}
+
+eventually() {
+    local deadline=$((SECONDS + 60))
+    until "$@" &>/dev/null; do
+        [ $SECONDS -lt $deadline ] || { echo "This did not happen in time: $*" >&2; return 1; }
+        sleep 0.2
+    done
+}
+
+step "the .deb installs and serves without Swift"
+cd /srv/1
+not command -v swift
+sha256sum --quiet --check SHA256SUMS
+cmp ./*.tar.gz ../2/*.tar.gz
+example deb
+same "$(dpkg --verify syncline)" ""
+syncline cache set greeting hello
+eventually shows StatusText "node-0 is ready"
+same "$(man --warnings syncline 2>&1 >/tmp/manual)" ""
+grep -q -- --client-port /tmp/manual
+for name in swift-nio-ssl/NOTICE CNIOLLHTTP "OpenSSL Project" Dispatch; do
+    grep -q "$name" /usr/share/doc/syncline/copyright
+done
+for script in bash-completion/completions/syncline zsh/vendor-completions/_syncline fish/vendor_completions.d/syncline.fish; do
+    grep -q -- --query "/usr/share/$script"
+done
+
+step "the unit is valid and confines the node"
+same "$(systemd-analyze verify syncline.service 2>&1)" ""
+systemd-analyze security --threshold=15 syncline.service | tail -1
+process=$(unit MainPID)
+same "$(stat -c %U "/proc/$process")" syncline
+same "$(grep -cP '^(CapBnd:\t0+|NoNewPrivs:\t1)$' "/proc/$process/status")" 2
+not nsenter --mount --target "$process" test -w /etc/syncline
+same "$(journalctl -u syncline -o cat | grep -E '"level":"(warning|error)"' || true)" ""
+
+step "an upgrade keeps the settings, the data and the running node"
+echo "max.clients = 500" >>/etc/syncline/node.conf
+dpkg --install /srv/2/*.deb | grep "systemctl restart"
+same "$(unit MainPID)" "$process"
+grep -q max.clients /etc/syncline/node.conf
+systemctl restart syncline
+has_value greeting
+
+step "the watchdog replaces a node that hangs, and a wrong setting is not tried again"
+mkdir /run/systemd/system/syncline.service.d
+printf '[Service]\nWatchdogSec=5\nTimeoutAbortSec=1\n' >/run/systemd/system/syncline.service.d/quick.conf
+systemctl daemon-reload
+systemctl restart syncline
+kill -STOP "$(unit MainPID)"
+eventually shows NRestarts 1
+eventually has_value greeting
+systemctl revert --quiet syncline
+echo "mistake = 1" >>/etc/syncline/node.conf
+not systemctl restart --quiet syncline
+same "$(unit ActiveState) $(unit ExecMainStatus)" "failed 64"
+systemctl reset-failed
+
+step "a node of a protected cluster starts without a quorum, and then joins"
+syncline init my-cluster >/dev/null
+source my-cluster/client.env
+cd my-cluster
+example cluster
+shows StatusText "is not ready"
+start_peers() { for n in 1 2; do systemd-run -qd -u peer-$n -p Type=notify syncline node --config node-$n/node.conf; done; }
+start_peers
+eventually shows StatusText "is ready, reaches 3 of 3"
+eventually syncline cache set sealed:greeting hello
+export SYNCLINE_ENDPOINTS=127.0.0.1:7700
+
+step "a backup is restored"
+eventually syncline backup nightly.backup
+systemctl stop syncline peer-1 peer-2
+same "$(unit Result)" success
+rm -r node-?-data
+export time=$EPOCHSECONDS
+for n in 1 2; do syncline restore nightly.backup --time "$time" --config node-$n/node.conf >/dev/null; done
+example restore
+start_peers
+eventually has_value sealed:greeting
+
+step "the secrets come from credentials that only root can read"
+example credentials
+not runuser -u syncline -- test -r /etc/credstore/syncline.tls-key
+eventually has_value sealed:greeting
+
+step "removing the package stops the node, and purging it keeps the data"
+dpkg --remove syncline >/dev/null
+same "$(unit ActiveState)" inactive
+dpkg --purge syncline 2>&1 | grep "are kept"
+same "$(find /usr /etc/systemd -name '*syncline*')" ""
+test -d /var/lib/syncline/node-0-data
+test ! -e /etc/syncline/node.conf
+systemctl stop peer-1 peer-2
+
+step "the tarball installs and serves"
+rm -r /etc/syncline /var/lib/syncline
+userdel syncline
+unset "${!SYNCLINE_@}"
+hash -r
+cd /srv/1
+example tarball
+syncline cache set greeting hello
+has_value greeting
+man -w syncline
+step "all checks passed"
