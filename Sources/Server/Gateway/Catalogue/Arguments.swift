@@ -39,6 +39,8 @@ enum Argument: Sendable {
     func integer(_ field: FieldInfo) throws(BadRequest) -> Int64 {
         switch self {
         case .json(.integer(let value)): return value
+        // JSON Schema counts 1500.0 as an integer. From 2^53 on, parsing may have rounded it to another one.
+        case .json(.double(let value)) where value == value.rounded() && abs(value) < 0x1p53: return Int64(value)
         case .json(.unsigned): throw .notANumber(field)
         case .bytes(let buffer):
             guard let value = buffer.withUnsafeReadableBytes({ RESPNumber.parse($0) }) else { throw .notANumber(field) }

@@ -48,11 +48,12 @@ extension [FieldInfo] {
 
     var properties: [Schema.Property] {
         map { field in
-            Schema.Property(
+            let exclusion = first { $0.id == field.replaces }.map { " It cannot be given together with `\($0.json)`." }
+            return Schema.Property(
                 name: field.json,
                 respName: field.word,
                 schema: field.schema,
-                help: field.help,
+                help: field.help + (exclusion ?? ""),
                 isRequired: field.isRequired && !contains { $0.replaces == field.id },
                 defaultValue: field.defaultValue
             )

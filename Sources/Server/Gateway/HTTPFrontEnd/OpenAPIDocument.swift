@@ -101,7 +101,9 @@ enum OpenAPIDocument {
 
     private static func keywords(_ schema: Schema) -> KeyValuePairs<String, JSONValue?> {
         switch schema {
-        case .integer(let range): return ["type": "integer".json, "minimum": range.low, "maximum": range.high]
+        // Without a format, generated clients keep fencing tokens and times in 32 bits.
+        case .integer(let range):
+            return ["type": "integer".json, "format": "int64".json, "minimum": range.low, "maximum": range.high]
         // JSON Schema counts characters, of which a text never has more than bytes.
         case .text(let bytes): return ["type": "string".json, "minLength": bytes.least, "maxLength": bytes.high]
         case .boolean: return ["type": "boolean".json]
@@ -115,7 +117,9 @@ enum OpenAPIDocument {
         case .object(let properties, let isClosed):
             let described = properties.map { property in
                 let help = property.help.isEmpty ? nil : property.help.json
-                return (property.name, json(property.schema, ["description": help, "default": property.defaultValue]))
+                // Only requests are closed, and in those a member that is null counts as absent.
+                let schema = isClosed && !property.isRequired ? .nullable(property.schema) : property.schema
+                return (property.name, json(schema, ["description": help, "default": property.defaultValue]))
             }
             return [
                 "type": "object".json, "required": properties.filter(\.isRequired).map(\.name).json,

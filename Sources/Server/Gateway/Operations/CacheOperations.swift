@@ -38,7 +38,8 @@ enum CacheOperations {
                 "Syncline-State": "This node holds the line in this state: M, E, S or I.",
                 "Syncline-TTL-Ms": "A key that expires has this many milliseconds left.",
             ])
-            .status(304, "The value still has the version in If-None-Match.").status(404, "The key does not exist."),
+            .status(304, "The value still has the version in If-None-Match.").status(404, "The key does not exist.")
+            .status(412, "The value does not have the version in If-Match."),
         CacheDefinition("setValue", "Sets the value of a key and returns its version, which is also the ETag.")
             .route(.put, "/v1/cache/{key}").body(.value, raw: value)
             .requestHeaders([
@@ -46,8 +47,10 @@ enum CacheOperations {
                 "If-None-Match": "With `*`, the value is set only if the key does not exist.",
             ])
             .takes([key, value, ttl, keepsTTL, durability, lock]) {
-                let condition = try $0.preconditions.ofWrite()
-                return try write(.set(value: $0[value], expiry: expiry($0), condition: condition, wantsOld: false), $0)
+                try write(
+                    .set(value: $0[value], expiry: expiry($0), condition: $0.preconditions.ofWrite(), wantsOld: false),
+                    $0
+                )
             }
             .answersHTTP(.single(version)) { result, _ in
                 guard case .written(let answer, let version) = result else { return nil }
@@ -94,11 +97,15 @@ enum CacheOperations {
             .status(409, fenced),
     ]
 
-    private static func write(_ operation: CacheOperation, _ given: Arguments) throws -> CacheRequest {
+    /// The operation is made last, so that a bad field gets 400 and not the 412 that invites another attempt.
+    private static func write(
+        _ operation: @autoclosure () throws -> CacheOperation,
+        _ given: Arguments
+    ) throws -> CacheRequest {
         var options = CacheWriteOptions()
         options.durability = try given[durability]
         options.lock = try given[lock].map { CacheLockGuard(namespace: $0.namespace, name: $0.name, token: $0.token) }
-        return .write(try given[key], operation, options)
+        return try .write(given[key], operation(), options)
     }
 
     private static func expiry(_ given: Arguments) throws -> ExpiryChange {
