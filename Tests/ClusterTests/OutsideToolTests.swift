@@ -7,6 +7,9 @@ extension RealProcesses {
         @Test("Locust's users work, and count a failed acquire as a failure but not a busy lock")
         func locust() throws { try runScript("load_scenarios.py") }
 
+        @Test("Schemathesis gets no server error, and every answer conforms to the OpenAPI document")
+        func schemathesis() throws { try runScript("api_conformance.py") }
+
         @Test("the programs in examples/ do what their page says")
         func examples() throws { try runScript("example_programs.py") }
 

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs Schemathesis against a node's OpenAPI document. Further arguments go to it, for a longer search:
+
+    python api_conformance.py PROGRAM --seed 7 --max-examples 200
+"""
+
+import os
+import sys
+from pathlib import Path
+
+from harness import HOST, Cluster, same, spawn
+
+# Two of Schemathesis' checks do not fit. A schema cannot say all that makes a request valid, such as a receipt that
+# was really delivered. And `Allow` rightly names GET for /v1/cache/clear, because `clear` may also be a key.
+CHECKS = ["not_a_server_error", "status_code_conformance", "content_type_conformance", "response_headers_conformance",
+          "response_schema_conformance", "negative_data_rejection"]
+# The answer of this route never ends.
+STREAM = "/v1/events"
+
+with Cluster(1, flags=["--cache-sealed", "sealed:"]) as cluster:
+    cluster.use_admin_token()
+    cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", os.urandom(32).hex())
+    cluster.start()
+    node = cluster[0]
+    url = f"http://{HOST}:{node.http_port}"
+    # Schemathesis would not take 413 for a refusal.
+    cluster.write("schemathesis.toml", "checks.negative_data_rejection.expected-statuses = [400, 404, 405, 409, 413]")
+    process = spawn(
+        sys.executable, "-B", "-c", "from schemathesis.cli import schemathesis; schemathesis()", "run",
+        f"{url}/openapi.json", "--header", f"Authorization: Bearer {cluster.token}", "--checks", ",".join(CHECKS),
+        "--exclude-path", STREAM, "--phases", "coverage,fuzzing", "--seed", 1, "--max-examples", 5, "--no-shrink",
+        "--request-timeout", 30, "--suppress-health-check", "all", "--warnings", "off", *sys.argv[2:],
+        cwd=cluster.folder, env={"SCHEMATHESIS_HOOKS": "api_hooks", "PYTHONPATH": Path(__file__).resolve().parent,
+                                 "NODE_URL": url, "NODE_TOKEN": cluster.token})
+    same(process.wait(), 0)
+
+    # A route that was only ever refused has not shown that its answer conforms. Schemathesis skips the document.
+    paths = node.http("GET", "/openapi.json").json["paths"]
+    routes = {f"{method.upper()} {path}" for path in paths if path != STREAM for method in paths[path]}
+    missed = routes - {"GET /openapi.json"} - set(Path(cluster.path("succeeded")).read_text().splitlines())
+    assert not missed, f"these routes never succeeded, so api_hooks.py must prepare what they need: {sorted(missed)}"
