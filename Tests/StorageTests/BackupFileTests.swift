@@ -70,7 +70,9 @@ struct BackupFileTests {
     func names() throws {
         try BackupWriter(path: path).append(.header(header))
         #expect(try files.list(folder.path).isEmpty)
+        let slower = try BackupWriter(path: path)
         _ = try write()
+        #expect(throws: FileFailure.self) { try slower.finish() }
         #expect(throws: BackupError.self) { try write() }
     }
 }

@@ -48,10 +48,13 @@ def check_pipes(cluster):
         same(spawn(*restore_command(single[0], "-"), stdin=source.stdout).wait(DEADLINE), 0)
         single.start()
         check(single[0], "first")
+        rehearsal = ["--http", f"{HOST}:{single[0].http_port}"]
+        assert "different restores" in backup(cluster[1], single.path("mixed"), *rehearsal, status=1)
 
 
 def check_refused_restores(cluster, path):
     moment = next_time()
+    cluster.write("node-0/restoring", "This file is not the marker of a restore.")
     assert "holds a node's data" in restore_node(cluster[0], path, "--time", moment, status=1)
     for flags in [], ["--time", 5], ["--time", moment + 3_600], ["--time", 2**64 - 1]:
         assert "same --time" in restore_node(cluster[0], path, *flags, status=64)
@@ -59,7 +62,7 @@ def check_refused_restores(cluster, path):
         node, whole = single[0], pathlib.Path(path).read_bytes()
         assert "--shards 4" in restore_node(node, path, status=1)
         node.flags = FLAGS
-        assert "too early" in restore_node(node, path, "--time", moment - 3_600, status=1)
+        assert "too early" in restore_node(node, path, "--time", moment - 600, status=1)
         assert "--cluster-id" in restore_node(node, path, "--cluster-id", "ab" * 16, status=1)
         assert "No such file" in restore_node(node, single.path("none"), status=1)
         assert "not a Syncline backup" in restore_node(node, single.write("text", "hello"), status=1)
@@ -117,6 +120,10 @@ def check_lost_majority(cluster):
         third.kill()
         shutil.rmtree(third.data)
         eventually("a rebuilt node gets a later incarnation", lambda met=incarnation: time.time() > met + 1)
+    # The first node would otherwise found an empty cluster.
+    cluster[0].kill()
+    shutil.rmtree(cluster[0].data)
+    assert "Run syncline restore" in run(*cluster[0].command(), status=1).stderr
 
 
 def check_newer_redis(folder):

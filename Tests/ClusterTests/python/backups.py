@@ -6,8 +6,6 @@ import time
 
 from harness import HOST, run
 
-_last_time = 0
-
 
 def backup_command(node, path, *flags):
     """Returns the words and the variables."""
@@ -25,10 +23,8 @@ def backup(node, path, *flags, status=0, env={}):
 
 
 def next_time():
-    """Tests restore more often than once a second, so this may run a little ahead of the clock."""
-    global _last_time
-    _last_time = max(_last_time + 1, int(time.time()))
-    return _last_time
+    """A restore ends only after its second has passed, so this is later than all earlier ones."""
+    return int(time.time())
 
 
 def restore_command(node, path, *flags):

@@ -46,14 +46,16 @@ struct BackupCommand: AsyncParsableCommand {
     }
 
     private func take() async throws -> BackupReport {
-        let (addresses, signals) = (try http.addresses(connection), Signals.terminations())
+        let addresses = try http.addresses(connection)
+        // A write into a stalled pipe cannot be cancelled, and there is no file to remove, so a signal just ends it.
+        let signals = file == "-" ? nil : Signals.terminations()
         let work = Task { [file, withoutQuorum] in
             let writer = try BackupWriter(path: file)
             let header = try await BackupRun(addresses, withoutQuorum: withoutQuorum).write(to: writer)
             try writer.finish()
             return BackupReport(header, writer.totals)
         }
-        _ = await Signals.cancel(work, on: signals)
+        if let signals { _ = await Signals.cancel(work, on: signals) }
         do {
             return try await work.value
         } catch is CancellationError {

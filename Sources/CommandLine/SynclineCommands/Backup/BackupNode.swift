@@ -12,12 +12,13 @@ struct BackupNode: Sendable {
         }
 
         var copies: [Copy]
+        var configuration: String
         var shards: UInt32
         var usesRedis: Bool
         var unflushedLines: Int
 
         enum CodingKeys: String, CodingKey {
-            case copies, shards
+            case copies, configuration, shards
             case usesRedis = "uses_redis"
             case unflushedLines = "unflushed_lines"
         }

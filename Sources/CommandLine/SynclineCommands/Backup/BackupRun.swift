@@ -62,6 +62,10 @@ struct BackupRun {
 
     private func open() async throws -> BackupHeader {
         let opened = try await nodes.concurrently { try await $0.ask("PUT") }.map { try $0.get() }
+        // A rehearsal has the id and the names of the cluster that it was restored from.
+        guard Set(opened.map(\.configuration)).count <= 1 else {
+            throw BackupError("the nodes belong to different restores of one cluster", "check the addresses in --http")
+        }
         for (node, progress) in zip(nodes, opened) where progress.unflushedLines > 0 {
             Console.error("the backup may lack \(counted(progress.unflushedLines, "unflushed value")) of \(node.name)")
         }

@@ -14,7 +14,7 @@ struct RestoreCommand: AsyncParsableCommand {
     )
 
     /// An old time could issue tokens again, and a future one would make the next restore do so.
-    private static let maxAge: UInt64 = 86_400
+    private static let maxAge: UInt64 = 3_600
     private static let maxLead: UInt64 = 60
 
     @Argument(help: "The backup, or - for standard input.", completion: .file())
@@ -39,13 +39,16 @@ struct RestoreCommand: AsyncParsableCommand {
             time + Self.maxAge >= now
         else {
             throw ExitStatus.usage.reporting(
-                "all nodes must be restored with the same --time, which is at most a day old and not in the future"
+                "all nodes must be restored with the same --time, which is at most an hour old and not in the future"
                     + "\n  → if this is the first node, add --time \(now) here and for every other node"
             )
         }
         try await Failure.reporting {
             let restore = try Restore(path: file, settings: settings)
-            Console.out(BackupReport(restore.header, try restore.run(time: time)).text)
+            Console.out(BackupReport(restore.header, try restore.run(time: time, now: now)).text)
+            // Whoever restores after this command has ended must read a later time from the clock.
+            try await waitUntil { WallClock.milliseconds / 1_000 > time }
+            Console.out("once this cluster has served, another restore with --time \(time) would repeat its tokens")
             Console.out("\(settings.nodeID) is restored in \(settings.dataDirectory); start it with the same settings")
         }
     }

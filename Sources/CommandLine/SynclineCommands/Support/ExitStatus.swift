@@ -64,7 +64,9 @@ enum Failure {
             Console.error("\(error.message)\n  → \(error.remedy)")
             throw error.isUnreachable ? ExitStatus.unreachable : error.isDenial ? .notAllowed : .failure
         } catch let error as FileFailure {
-            throw ExitStatus.failure.reporting("\(error)\n  → check the path, its permissions and the free space")
+            throw ExitStatus.failure.reporting(
+                "\(error)\n  → check the file or pipe, its permissions and the free space"
+            )
         } catch let error where error is InputError || error is BackupError || error is StorageError {
             throw ExitStatus.failure.reporting("\(error)")
         }

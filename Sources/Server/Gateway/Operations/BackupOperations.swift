@@ -14,6 +14,7 @@ package struct BackupProgress: Sendable {
     package typealias Copy = (shard: ShardID, term: UInt64, index: UInt64)
 
     package var copies: [Copy] = []
+    package var configuration: String = ""
     package var shardCount: Int = 0
     package var usesRedis: Bool = false
     package var unflushedLines: Int = 0
@@ -43,6 +44,7 @@ enum BackupOperations {
     private static let progress = View<BackupProgress>.record(
         [
             .named("copies", copy.list.of { $0.copies }, "These copies can be read from this node."),
+            Member("configuration", \.configuration, "Nodes that work together agree on this hash."),
             Member("shards", \.shardCount, "The whole cluster has this many shards."),
             Member("uses_redis", \.usesRedis, "Redis is the cache's backing store."),
             Member("unflushed_lines", \.unflushedLines, "This many cache values did not reach the log in time."),

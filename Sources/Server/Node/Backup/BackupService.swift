@@ -23,10 +23,11 @@ actor BackupService {
     }
 
     private let context: NodeContext
+    private let identity: NodeIdentity
     private let queue = DispatchQueue(label: "backup")
     private var backups: [String: Backup] = [:]
 
-    init(_ context: NodeContext) { self.context = context }
+    init(_ context: NodeContext, _ identity: NodeIdentity) { (self.context, self.identity) = (context, identity) }
 
     func run(_ id: String, _ step: BackupStep) async throws(BackupRefusal) -> BackupProgress {
         var progress = BackupProgress()
@@ -57,6 +58,7 @@ actor BackupService {
         progress.copies = backup.readable.map { ($0.shard, $0.copy.term.rawValue, $0.copy.index.rawValue) }
         progress.usesRedis = context.map.configuration.quotas.contains(ClusterConfiguration.redisBackingStore)
         progress.shardCount = context.map.placement.count
+        progress.configuration = String(identity.configurationHash, radix: 16)
         return progress
     }
 
@@ -107,7 +109,10 @@ actor BackupService {
 
     private func read(_ backup: Backup, _ shard: ShardID, _ part: UInt64) async throws(BackupRefusal) -> [UInt8] {
         guard let place = backup.readable.firstIndex(where: { $0.shard == shard && $0.nextPart == part }) else {
-            throw .notFound("this node has no copy of shard \(shard.rawValue) whose next part is \(part)")
+            throw .notFound(
+                "this node has no copy of shard \(shard.rawValue) whose next part is \(part); "
+                    + "it drops its copies when it restarts or runs short of memory"
+            )
         }
         let export = backup.readable.remove(at: place)
         do {

@@ -18,10 +18,13 @@ package final class Restore: Sendable {
         self.settings = settings
     }
 
-    /// - Parameter time: This is the Unix time of the restore, in seconds.
-    package func run(time: UInt64) throws -> BackupTotals {
+    /// Both times are Unix times in seconds.
+    package func run(time: UInt64, now: UInt64) throws -> BackupTotals {
         try checkSettings()
-        guard time >= header.time, let point = RestorePoint(time: time) else { throw Self.earlyTime }
+        // A backup that is dated in the future had a wrong clock, which must not block its restore.
+        guard time >= header.time || header.time > now, let point = RestorePoint(time: time) else {
+            throw Self.earlyTime
+        }
         let map = try ClusterMap(settings)
         try DataDirectory.beginRestore(settings.dataDirectory)
         let directory = try DataDirectory.open(

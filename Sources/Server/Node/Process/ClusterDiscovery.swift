@@ -26,21 +26,22 @@ struct ClusterDiscovery {
     /// True for the node that makes the id up.
     static func decides(_ node: NodeID, in map: ClusterMap) -> Bool { map.members.first?.id == node }
 
-    /// Asks all peers in turn until one knows. With a `fallback`, it asks each only once.
-    func ask(fallback: Found?) async throws -> Found {
+    /// Asks all peers in turn until one knows. A node that `decides` the id asks each only once, and heeds only a
+    /// restored cluster, so that it does not found an empty one beside it.
+    func ask(decides: Bool) async throws -> Found? {
         var rounds = 0
         let (first, address) = (map.members[0].name, HostPort.text(map.members[0].host, map.members[0].port))
-        door.tells("waits for the cluster's first node, \(first) at \(address), to start")
+        if !decides { door.tells("waits for the cluster's first node, \(first) at \(address), to start") }
         while true {
             var reasons: [String] = []
             for member in map.members where member.id != hello.node {
                 do {
-                    if let id = try await ask(member) { return id }
+                    if let found = try await ask(member), !decides || found.restoreID != nil { return found }
                 } catch {
                     reasons.append("\(member.name): \(error as? LinkFailure ?? LinkFailure(dialling: error))")
                 }
             }
-            if let fallback { return fallback }
+            if decides { return nil }
             // A start that waited for another machine would block whoever starts the machines one after the other.
             ServiceNotifier.shared?.running("The node is waiting for the cluster's first node, \(first) at \(address).")
             if rounds % 20 == 0 {

@@ -25,7 +25,7 @@ final class NodeAdministrator: NodeAdministration {
         self.context = context
         self.directory = directory
         self.addresses = addresses
-        backups = BackupService(context)
+        backups = BackupService(context, directory.identity)
     }
 
     func backup(_ id: String, _ step: BackupStep) async throws(BackupRefusal) -> BackupProgress {

@@ -128,8 +128,8 @@ struct NodeStore {
         _ logger: Logger
     ) async throws -> ClusterDiscovery.Found? {
         let node = NodeID(name: settings.nodeID)
-        let decides = (ClusterDiscovery.decides(node, in: map) || settings.clusterID != nil) && !settings.acceptDataLoss
-        guard !DataDirectory.isBound(settings.dataDirectory), !decides else { return nil }
+        let decides = settings.clusterID != nil || ClusterDiscovery.decides(node, in: map) && !settings.acceptDataLoss
+        guard !DataDirectory.isBound(settings.dataDirectory) else { return nil }
         let hello = Hello(
             clusterID: Handshake.noCluster,
             nodeName: settings.nodeID,
@@ -141,7 +141,7 @@ struct NodeStore {
             shardCount: UInt32(settings.shards)
         )
         return try await ClusterDiscovery(hello: hello, map: map, group: group, door: door, tls: tls, log: logger)
-            .ask(fallback: settings.clusterID.map { ($0, nil) })
+            .ask(decides: decides)
     }
 }
 

@@ -58,6 +58,10 @@ package final class BackupWriter {
     package func finish() throws(FileFailure) {
         guard let temporary else { return }
         try temporary.file.sync()
+        // A link fails if the name was taken meanwhile. On a file system without links, the rename does the work.
+        guard link(temporary.file.path, path) == 0 || errno != EEXIST else {
+            throw FileFailure(operation: "create", path: path, code: EEXIST)
+        }
         try FileSystem(.system).renameDurably(temporary.file.path, to: path)
     }
 
@@ -65,7 +69,7 @@ package final class BackupWriter {
         let descriptor = temporary?.file.descriptor ?? STDOUT_FILENO
         var rest = bytes[...]
         while !rest.isEmpty {
-            let count = try retrying("write", path) {
+            let count = try retrying("write", temporary == nil ? "to standard output" : path) {
                 rest.withUnsafeBytes { Int32(Glibc.write(descriptor, $0.baseAddress, $0.count)) }
             }
             rest = rest.dropFirst(Int(count))

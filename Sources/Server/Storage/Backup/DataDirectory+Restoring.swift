@@ -5,24 +5,35 @@ import Glibc
 /// is complete, a marker keeps nodes from starting with some of their shards empty.
 extension DataDirectory {
     private static let contents = ["identity", "peers", "wal", "snapshots", "journal"]
+    /// The marker allows files to be removed, so a file that merely has its name does not count.
+    private static let markerText = Array("syncline restore has not finished\n".utf8)
 
     private static func marker(_ path: String) -> String { path + "/restoring" }
 
-    package static func isRestoreUnfinished(_ path: String) -> Bool { access(marker(path), F_OK) == 0 }
+    package static func isRestoreUnfinished(_ path: String) -> Bool {
+        (try? FileSystem(.system).readStart(of: marker(path), markerText.count)) == markerText
+    }
 
-    /// Sets the marker and removes what an unfinished restore left behind. A node's data is never removed.
-    package static func beginRestore(_ path: String) throws {
-        guard isRestoreUnfinished(path) || contents.allSatisfy({ access("\(path)/\($0)", F_OK) != 0 }) else {
+    private static func checkUnused(_ path: String) throws {
+        guard isRestoreUnfinished(path) || (contents + ["restoring"]).allSatisfy({ access("\(path)/\($0)", F_OK) != 0 })
+        else {
             throw BackupError(
                 "\(path) holds a node's data, which is never overwritten",
                 "stop that node and move its directory aside, or choose another with --data-dir"
             )
         }
+    }
+
+    /// Sets the marker and removes what an unfinished restore left behind. A node's data is never removed.
+    package static func beginRestore(_ path: String) throws {
+        try checkUnused(path)
         let files = FileSystem(.system)
         try files.makeDirectories(path)
         let lock = try File(path + "/LOCK", O_RDWR | O_CREAT, calls: files.calls)
         try take(lock)
-        try files.replaceFile(marker(path), with: [])
+        // Whoever held the lock may have filled the directory meanwhile.
+        try checkUnused(path)
+        try files.replaceFile(marker(path), with: markerText)
         for name in contents { try removeTree("\(path)/\(name)", files) }
         _ = consume lock
     }
