@@ -17,7 +17,10 @@ extension RealProcesses {
     struct PageExamples {
         @Test(
             "every example prints what its page shows",
-            arguments: ["README.md", "docs/LOCKS.md", "docs/OPERATING.md", "docs/QUEUES.md", "docs/CACHE.md"]
+            arguments: [
+                "README.md", "docs/LOCKS.md", "docs/OPERATING.md", "docs/QUEUES.md", "docs/CACHE.md",
+                "docs/MONITORING.md",
+            ]
         )
         func page(_ path: String) throws {
             let (ending, output) = try runPage(Installation.packageRoot + "/" + path)

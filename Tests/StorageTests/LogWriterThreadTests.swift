@@ -52,7 +52,7 @@ import Testing
         let reports = Reports()
         var settings = LogSettings.small(64 << 10)
         let bytes = Monitor(0)
-        settings.onSync = { _, count in bytes.update { $0 += count } }
+        settings.onSync = { _, count, _ in bytes.update { $0 += count } }
         let writer = try start(reports, settings: settings, calls: calls)
         gate.update { $0 = false }
         let before = syncs.read { $0 }

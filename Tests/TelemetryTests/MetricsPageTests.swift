@@ -8,7 +8,7 @@ struct MetricsPageTests {
     /// A node exposes exactly these from its start, whatever its settings are.
     private var table: String {
         var text = "| metric | type | labels | meaning |\n|---|---|---|---|\n"
-        for family in MetricsRegistry(SynclineMetrics()).families {
+        for family in MetricsRegistry((SynclineMetrics(), CapacityMetrics())).families {
             let first = family[0].description
             let labels = first.labels.map { "`\($0.name)`" }.joined(separator: ", ")
             text += "| `\(first.name)` | \(first.kind) | \(labels.isEmpty ? "—" : labels) | \(first.help) |\n"
@@ -16,9 +16,9 @@ struct MetricsPageTests {
         return text
     }
 
-    @Test("docs/OPERATING.md lists every metric")
+    @Test("docs/MONITORING.md lists every metric")
     func page() throws {
-        let page = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../docs/OPERATING.md")
+        let page = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../docs/MONITORING.md")
         let text = try String(contentsOf: page, encoding: .utf8)
         let start = try #require(text.firstRange(of: "<!-- metrics -->\n")).upperBound
         let end = try #require(text[start...].firstRange(of: "<!-- /metrics -->")).lowerBound

@@ -63,6 +63,10 @@ package struct Problem: Error, Equatable, Sendable {
     ]
     static let schema = Schema.named("Problem", .object(common.flatMap(\.properties) + particular))
 
+    /// This has RESP's word for each HTTP code, so that the errors of both front ends are counted together.
+    package static let firstWords: [String: String] =
+        Dictionary(Kind.allCases.map { ($0.names.code, Problem($0, "").firstWord) }) { first, _ in first }
+
     static let unanswered = Problem(.unknown, "the answer does not match the request, which may have been carried out")
 
     /// The rest of the body is not read, so the connection closes.

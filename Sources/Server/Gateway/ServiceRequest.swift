@@ -9,6 +9,15 @@ enum ServiceRequest: Sendable {
     case cache(CacheRequest)
     indirect case token(TokenRequest)
 
+    /// The client is willing to wait for a lock or a message.
+    var mayWait: Bool {
+        switch self {
+        case .lock(let request): request.mayWait
+        case .queue(.receive(let receive)): receive.waitMilliseconds > 0
+        case .queue, .cache, .token: false
+        }
+    }
+
     /// A short request waits for nobody, and its answer is small however much is stored.
     var isShort: Bool {
         switch self {

@@ -7,8 +7,8 @@ package struct LogSettings: Sendable {
     package var segmentBytes = 32 << 20
     /// Prepare the next segment, and remove dead ones, on a thread of the log's own. Off: within the calls.
     package var preparesInBackground = true
-    /// Told of every sync that had something to write: its time in nanoseconds (write included) and its bytes.
-    package var onSync: (@Sendable (_ nanoseconds: UInt64, _ bytes: Int) -> Void)?
+    /// Told of every sync that had something to write: its time in nanoseconds (write included) and its size.
+    package var onSync: (@Sendable (_ nanoseconds: UInt64, _ bytes: Int, _ records: UInt64) -> Void)?
 
     package init() {}
 }

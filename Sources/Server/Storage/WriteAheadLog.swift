@@ -94,7 +94,7 @@ package final class WriteAheadLog {
     package func sync() throws(StorageError) {
         try ensureUsable()
         guard pending.count > 0 else { return preparer.poll() }
-        let bytes = pending.count
+        let (bytes, records) = (pending.count, nextSequence - batchStart)
         let began = MonotonicClock.nanoseconds()
         do throws(FileFailure) {
             try file.write(pending.bytes, at: offset)
@@ -115,7 +115,7 @@ package final class WriteAheadLog {
             preparer.request()
         }
         let took = MonotonicClock.nanoseconds() - began
-        settings.onSync?(took, bytes)
+        settings.onSync?(took, bytes, records)
         board.update { status in
             status.unwritten = nil
             status.durableSequence = durableSequence

@@ -76,6 +76,9 @@ package struct HistogramBuckets: Sendable {
     /// 25 µs to 13.1 s, observed in nanoseconds and exposed in seconds.
     package static let seconds = HistogramBuckets(smallest: 25_000, count: 20, divisor: 1e9)
 
+    /// These go on to 14 minutes.
+    package static let waits = HistogramBuckets(smallest: 25_000, count: 26, divisor: 1e9)
+
     /// 1 to 32,768 things.
     package static let sizes = HistogramBuckets(smallest: 1, count: 16, divisor: 1)
 

@@ -47,6 +47,9 @@ package struct MetricsRegistry: Sendable {
     /// Finds every metric that `root` stores, at any depth, so that declaring a metric is enough to expose it.
     package init(_ root: Any) { register(root) }
 
+    /// Takes series that are made for one scrape, which may be too many to compare with each other.
+    package init(families: [[any Metric]]) { self.families = families }
+
     private mutating func register(_ value: Any) {
         guard let metric = value as? any Metric else {
             for child in Mirror(reflecting: value).children { register(child.value) }

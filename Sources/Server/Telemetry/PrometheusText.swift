@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension MetricsRegistry {
+    package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
+
     /// Writes all families in Prometheus' text exposition format 0.0.4.
     package func prometheusText() -> String {
         var text = ""
-        for family in families {
+        for family in families where !family.isEmpty {
             let first = family[0].description
             text += "# HELP \(first.name) \(PrometheusText.escaped(first.help, quotes: false))\n"
             text += "# TYPE \(first.name) \(first.kind.rawValue)\n"

@@ -23,6 +23,10 @@ package struct QueueMetrics: Sendable {
     ]
     package let queues = Gauge("queues", "The shards led here hold this many queue lanes.")
     package let messages = Gauge("queue_messages", "The shards led here hold this many messages, in any state.")
+    package let oldestReady = Gauge(
+        "queue_oldest_ready_seconds",
+        "The oldest ready message of the shards led here was published this long ago."
+    )
     package let consumers = Gauge("queue_consumers", "The shards led here have this many consumer sessions.")
     package let waiters = Gauge("queue_waiting_receives", "This many receives wait in the shards led here.")
     package let blockReads = Counter("queue_body_block_reads_total", "This many blocks of bodies were read from disk.")

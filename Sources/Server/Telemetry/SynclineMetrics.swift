@@ -20,9 +20,6 @@ package struct SynclineMetrics: Sendable {
     package init() { tls = TLSMetrics(gateway) }
 }
 
-/// Some names were released although nothing updates them. They stay, and say so.
-private let unrecorded = "This metric is not recorded and stays at 0."
-
 /// Elections, replication and snapshots, over all shards of this node.
 package struct RaftMetrics: Sendable {
     package let electionsStarted = Counter("raft_elections_started_total", "This node stood in this many elections.")
@@ -36,8 +33,12 @@ package struct RaftMetrics: Sendable {
     package let proposalsRefused =
         Counter("raft_proposals_refused_total", "This many proposals were refused by a busy node or a non-leader.")
     package let committed = Counter("raft_committed_entries_total", "This many entries were committed and applied.")
-    package let applyBatch = Histogram("raft_apply_batch_entries", unrecorded, .sizes)
-    package let commitTime = Histogram("raft_commit_seconds", unrecorded)
+    package let applyBatch = Histogram(
+        "raft_apply_batch_entries",
+        "A replica applied this many entries in one turn.",
+        .sizes
+    )
+    package let commitTime = Histogram("raft_commit_seconds", "A batch of proposals took this long to commit.")
     package let readRounds = Counter("raft_reads_total", "This node confirmed its leadership for this many reads.")
     package let snapshotsTaken = Counter("raft_snapshots_taken_total", "This node wrote this many snapshots.")
     package let snapshotsInstalled =
@@ -54,10 +55,10 @@ package struct WriteAheadLogMetrics: Sendable {
     package let bytes = Counter("wal_written_bytes_total", "This many bytes were written to the log.")
     package let batches = Counter("wal_batches_total", "The log made this many group commits of one fdatasync each.")
     package let records = Counter("wal_records_total", "This many records were written to the log.")
-    package let batchRecords = Histogram("wal_batch_records", unrecorded, .sizes)
+    package let batchRecords = Histogram("wal_batch_records", "One group commit had this many records.", .sizes)
     package let segments = Gauge("wal_segments", "The log has this many segment files.")
     package let segmentBytes = Gauge("wal_segment_bytes", "The log's segment files take this many bytes.")
-    package let queued = Gauge("wal_queued_records", unrecorded)
+    package let queued = Gauge("wal_queued_records", "This many records wait for the log's thread to sync them.")
 }
 
 /// The links between the nodes.
@@ -102,9 +103,9 @@ package struct GatewayMetrics: Sendable {
     )
     package let httpRequests = LabelledCounters(
         "gateway_http_requests_total",
-        unrecorded,
+        "This many HTTP requests went to each group of routes.",
         label: "route",
-        values: ["sessions", "locks", "queues", "cluster", "health", "metrics"]
+        values: ["sessions", "locks", "queues", "cache", "cluster", "health", "metrics"]
     )
     package let errors = LabelledCounters(
         "gateway_errors_total",
@@ -124,27 +125,41 @@ package struct GatewayMetrics: Sendable {
         values: ["anonymous", "failed_login", "refused", "throttled"]
     )
     /// It runs from the request's last byte to the answer's first.
-    package let requestTime = Histogram("gateway_request_seconds", "A request took this long, not counting lock waits.")
+    package let requestTime = Histogram(
+        "gateway_request_seconds",
+        "A request that could not wait for a lock or a message took this long."
+    )
+    package let slowRequests = Counter(
+        "gateway_slow_requests_total",
+        "This many operations took at least `slow-log-ms`."
+    )
 
     private static func connections(_ name: String) -> Gauge {
         Gauge("gateway_connections", "This many client connections are open.", labels: [MetricLabel("protocol", name)])
     }
 }
 
-/// The lock service, over the shards that this node leads.
+/// The lock service, over the shards that this node leads or the clients that it has.
 package struct LockMetrics: Sendable {
     package let grants = Counter("lock_grants_total", "This many locks, permits and elections were granted.")
     package let releases = Counter("lock_releases_total", "This many holds were released or taken back.")
     package let waits = Counter("lock_waits_total", "This many requests joined a wait queue.")
-    package let waitTimeouts = Counter("lock_wait_timeouts_total", unrecorded)
+    package let waitTimeouts = Counter(
+        "lock_wait_timeouts_total",
+        "This many waits of this node's clients ran out of time."
+    )
     package let deadlocks = Counter("lock_deadlocks_total", "This many deadlocks were found and broken.")
     package let breaks = Counter("lock_breaks_total", "Operators released this many locks by force.")
     package let sessionsOpened = Counter("sessions_opened_total", "This many sessions were opened.")
     package let sessionsClosed = Counter("sessions_closed_total", "This many sessions were closed by their clients.")
     package let sessionsExpired = Counter("sessions_expired_total", "This many sessions expired.")
-    package let renewals = Counter("sessions_renewals_total", unrecorded)
+    package let renewals = Counter("sessions_renewals_total", "This node's clients asked for this many renewals.")
     package let sessions = Gauge("sessions", "The shards led here have this many live sessions.")
     package let objects = Gauge("lock_objects", "The shards led here have this many locks, semaphores and elections.")
     package let waiters = Gauge("lock_waiters", "This many lock requests wait in the shards led here.")
-    package let waitTime = Histogram("lock_wait_seconds", unrecorded)
+    package let waitTime = Histogram(
+        "lock_wait_seconds",
+        "A client of this node that was willing to wait got its lock after this long.",
+        .waits
+    )
 }

@@ -2,6 +2,7 @@
 import ArgumentParser
 import FoundationEssentials
 import SynclineClient
+import Telemetry
 
 struct QueueConsume: QueueSubcommand {
     static let configuration = CommandConfiguration(
@@ -11,7 +12,8 @@ struct QueueConsume: QueueSubcommand {
         discussion: """
             The command reads the message's body from standard input. Its environment has SYNCLINE_QUEUE, \
             SYNCLINE_MESSAGE_ID, SYNCLINE_ATTEMPT (counted from 1), SYNCLINE_KEY if there is a key, and all text \
-            headers. For example, the header content-type becomes SYNCLINE_HEADER_CONTENT_TYPE.
+            headers. For example, the header content-type becomes SYNCLINE_HEADER_CONTENT_TYPE. A message's trace \
+            context becomes TRACEPARENT and TRACESTATE.
 
             If the command exits with 0, the message is acknowledged. If it exits with 65 (EX_DATAERR), the message \
             becomes a dead letter immediately. Any other status or a signal is recorded as the reason of a failed \
@@ -140,6 +142,11 @@ struct ConsumePolicy: Sendable {
         for header in message.headers {
             guard let text = header.text, isPossible(text) else { continue }
             environment[variable(header.name)] = text
+        }
+        let trace = TraceContext { name in message.headers.filter { $0.name.lowercased() == name }.compactMap(\.text) }
+        if let trace {
+            environment["TRACEPARENT"] = trace.parent
+            environment["TRACESTATE"] = trace.state
         }
         return environment
     }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
+import FoundationEssentials
 import SynclineClient
+import Telemetry
 
 struct QueuePublish: QueueSubcommand {
     static let configuration = CommandConfiguration(
@@ -15,7 +17,8 @@ struct QueuePublish: QueueSubcommand {
             This prints the id of each message. A queue that does not exist is created with default settings. With \
             `-`, one message is read unchanged from standard input and may contain any bytes. With --lines, each \
             non-empty line is a message, and UTF-16 and UTF-32 are converted to UTF-8. Messages are stored in the \
-            order given. If one fails, the command stops reading and reports which were stored.
+            order given. If one fails, the command stops reading and reports which were stored. A trace context in \
+            TRACEPARENT and TRACESTATE is added to the headers.
             """
     )
 
@@ -99,6 +102,8 @@ struct QueuePublish: QueueSubcommand {
         var schedule = MessageSchedule.immediately
         if let delay = try delay?.finite("--delay") { schedule = .after(delay) }
         if let at { schedule = .at(unixMilliseconds: at) }
+        let trace = TraceContext { name in ProcessInfo.processInfo.environment[name.uppercased()].map { [$0] } ?? [] }
+        let traced = trace?.headers(beside: headers.map { ($0.header.name, $0.header.value) }) ?? []
         return OutgoingMessage(
             body: [],
             key: key,
@@ -106,7 +111,7 @@ struct QueuePublish: QueueSubcommand {
             priority: priority,
             ttl: try ttl?.finite("--ttl"),
             id: id,
-            headers: headers.map(\.header),
+            headers: headers.map(\.header) + traced.map { QueueHeader(name: $0.name, value: $0.value) },
             tenant: tenant,
             lock: lock.map { LockGrant(name: $0, mode: .exclusive, token: token ?? 0, session: "") }
         )

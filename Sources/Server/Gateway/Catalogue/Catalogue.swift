@@ -30,6 +30,7 @@ enum Catalogue {
         Section("tokens", .cluster, TokenOperations.all),
         Section("cluster", .cluster, NodeOperations.cluster),
         Section("node", .cluster, NodeOperations.node),
+        Section("monitoring", .cluster, MonitoringOperations.all),
     ]
 }
 

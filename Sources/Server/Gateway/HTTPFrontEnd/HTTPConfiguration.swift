@@ -36,6 +36,7 @@ package struct HTTPConfiguration: Sendable {
     /// A node that starts cannot check tokens yet, so it keeps its reasons to itself if tokens are required.
     package var explainsStart: Bool = true
     package var filter = ServiceFilter()
+    package var slowLog = SlowLog.disabled
 
     package init(
         host: String = "127.0.0.1",

@@ -28,11 +28,12 @@ struct HTTPConnection: Sendable {
                     // Other parts are the unread body of a request that was refused.
                     guard case .head(let head) = part else { continue }
                     switch await respond(to: head, &parts) {
-                    case .reply(let reply): try await outbound.write(contentsOf: reply.stamped().parts(for: head))
+                    case .reply(let reply):
+                        try await outbound.write(contentsOf: reply.stamped(trace: head.trace).parts(for: head))
                     case .events(let events):
                         let isHead = head.method == .HEAD
                         let opening = HTTPReply(200, "text/event-stream", isHead ? ByteBuffer() : nil)
-                        try await outbound.write(.head(opening.stamped().head))
+                        try await outbound.write(.head(opening.stamped(trace: head.trace).head))
                         if !isHead { try await events.run { try await outbound.write(.body(.byteBuffer($0))) } }
                         try await outbound.write(.end(nil))
                     }
@@ -53,19 +54,27 @@ struct HTTPConnection: Sendable {
     }
 
     private func respond(to head: HTTPRequestHead, _ parts: inout Parts, from table: HTTPRouteTable) async -> Outcome {
-        let (services, began) = (table.services, NIODeadline.now())
-        var family = CommandFamily.cluster
+        let services = table.services
+        var (family, group) = (CommandFamily.cluster, RouteGroup.other)
+        // The time starts with the last byte, so a slow upload or the delay after a wrong token is not the node's.
+        var took = TimeAmount.zero
+        var request: ServiceRequest?
         defer {
-            let seconds = Double((NIODeadline.now() - began).nanoseconds) / 1e9
-            services.observer.commandFinished(family, frontEnd: .http, seconds: seconds)
+            services.observer.routeAnswered(group)
+            if request?.mayWait == true {
+                services.observer.waitFinished(family, frontEnd: .http)
+            } else {
+                services.observer.commandFinished(family, frontEnd: .http, seconds: Double(took.nanoseconds) / 1e9)
+            }
         }
         let (path, query) = head.target
         do throws(Problem) {
             switch HTTPRouteTable.find(head.method.rawValue, path: path) {
             case .problem(let problem): throw problem
             case .route(let route, let parameters):
-                family = route.family
-                let call = services.call(route.name, by: try await admission.admit(head, route, services.gatekeeper))
+                (family, group) = (route.family, route.group)
+                let clearance = try await admission.admit(head, route, services.gatekeeper)
+                let call = services.call(route.name, by: clearance, trace: head.trace)
                 call.clearance.charge(route, operations: 1)
                 let limit = route.size.limit(services.configuration)
                 // It is held until the answer is ready: until then the body, or what became of it, is in memory.
@@ -76,6 +85,11 @@ struct HTTPConnection: Sendable {
                 }
                 let body = try await body(&parts, upTo: limit)
                 call.clearance.charge(route, bytes: body.readableBytes)
+                let began = NIODeadline.now()
+                defer {
+                    took = .now() - began
+                    call.logIfSlow(request, route, took: took)
+                }
                 let answer = try await table.run(
                     route,
                     call,
@@ -83,7 +97,8 @@ struct HTTPConnection: Sendable {
                     body: try HTTPBody(body, of: route, contentType: head["content-type"]),
                     query: query,
                     preconditions: head.preconditions,
-                    signal: { signal }
+                    signal: { signal },
+                    asking: { request = $0 }
                 )
                 let outcome = try outcome(of: answer, call)
                 if case .reply(let reply) = outcome { call.clearance.charge(route, bytes: reply.body.readableBytes) }

@@ -19,7 +19,8 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         let parameters: [[UInt8]]
         let query: Substring
         var body = ByteBuffer()
-        let began = NIODeadline.now()
+        /// This is set when the last byte has arrived.
+        var began = NIODeadline.distantPast
     }
 
     private let exchanges: HTTPExchangeHandler
@@ -56,6 +57,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         case .head(let head): arriving = request(head)
         case .body(let bytes): arriving?.body.append(bytes)
         case .end:
+            arriving?.began = .now()
             guard let request = arriving, let table else { break }
             arriving = nil
             // Behind a client that reads slowly the connection's task waits, and so do the requests that follow.
@@ -83,7 +85,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         guard !route.isLocal, let clearance = admission.glance(at: head, route, table.services.gatekeeper) else {
             return nil
         }
-        let call = table.services.call(route.name, by: clearance)
+        let call = table.services.call(route.name, by: clearance, trace: head.trace)
         return Request(head: head, route: route, call: call, parameters: parameters, query: query)
     }
 
@@ -124,12 +126,12 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
                 request.query,
                 request.head.preconditions
             )
-            operation = try request.route.request(given)
+            operation = try request.route.request(given).carrying(request.call.trace)
         } catch {
             request.call.clearance.charge(request.route, operations: 1, bytes: request.body.readableBytes)
             // After this read: if the connection ends with the answer, all that has come must have been looked at.
             context.eventLoop.assumeIsolated().execute {
-                self.send(request, table.services) { () throws(Problem) in throw error }
+                self.send(request, nil, table.services) { () throws(Problem) in throw error }
             }
             return true
         }
@@ -142,7 +144,7 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
             loop.enter {
                 table.keep(outcome, of: operation, request.call, signal) { outcome in
                     loop.enter {
-                        handler.value.send(request, table.services) { () throws(Problem) in
+                        handler.value.send(request, operation, table.services) { () throws(Problem) in
                             try request.route.answer(outcome, given)
                         }
                     }
@@ -152,7 +154,12 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         return true
     }
 
-    private func send(_ request: Request, _ services: HTTPServices, _ answer: () throws(Problem) -> HTTPAnswer) {
+    private func send(
+        _ request: Request,
+        _ operation: ServiceRequest?,
+        _ services: HTTPServices,
+        _ answer: () throws(Problem) -> HTTPAnswer
+    ) {
         var reply: HTTPReply
         do throws(Problem) {
             reply = try answer().reply ?? Problem.unanswered.reply
@@ -160,11 +167,17 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
             services.observer.errorReplied(.http, code: error.code)
             reply = error.reply
         }
-        let seconds = Double((NIODeadline.now() - request.began).nanoseconds) / 1e9
-        services.observer.commandFinished(request.route.family, frontEnd: .http, seconds: seconds)
+        let took = NIODeadline.now() - request.began
+        request.call.logIfSlow(operation, request.route, took: took)
+        services.observer.routeAnswered(request.route.group)
+        services.observer.commandFinished(
+            request.route.family,
+            frontEnd: .http,
+            seconds: Double(took.nanoseconds) / 1e9
+        )
         request.call.clearance.charge(request.route, bytes: reply.body.readableBytes)
         guard let context else { return }
-        reply = reply.stamped()
+        reply = reply.stamped(trace: request.call.trace)
         connection.answered(context)
         if request.head.method != .HEAD, exchanges.write(reply) { return }
         for part in reply.parts(for: request.head) { context.write(wrapOutboundOut(part), promise: nil) }

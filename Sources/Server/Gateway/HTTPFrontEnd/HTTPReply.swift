@@ -2,6 +2,7 @@
 import NIOCore
 import NIOHTTP1
 import Synchronization
+import Telemetry
 
 /// An answer as it is sent, but for the fields that every answer of the server has.
 struct HTTPReply: Sendable {
@@ -23,8 +24,9 @@ struct HTTPReply: Sendable {
         if let body { fields.append(("Content-Length", String(body.readableBytes))) }
     }
 
-    /// Adds the fields that every answer has.
-    consuming func stamped() -> HTTPReply {
+    /// Adds the fields that every answer has, and the request's trace context.
+    consuming func stamped(trace: TraceContext? = nil) -> HTTPReply {
+        if let trace { for (name, value) in trace.headers { fields.append((name, value)) } }
         fields.append(("Date", Self.date.text))
         fields.append(("Server", "syncline"))
         return self

@@ -29,6 +29,7 @@ final class HTTPRoute: Sendable {
     /// This is the method with the path.
     let name: String
     let family: CommandFamily
+    let group: RouteGroup
     let service: ServiceSet
     let parameters: [FieldInfo]
     let query: [FieldInfo]
@@ -42,6 +43,7 @@ final class HTTPRoute: Sendable {
         guard let (method, path) = operation.route else { return nil }
         (self.operation, self.method, self.path, self.family) = (operation, method, path, family)
         name = "\(method.rawValue) \(path)"
+        group = RouteGroup(family, path: path)
         service = operation.isEverywhere ? [] : ServiceSet(family: family)
         let parts = path.split(separator: "/")
         segments = parts.map { $0.hasPrefix("{") ? nil : Array($0.utf8) }

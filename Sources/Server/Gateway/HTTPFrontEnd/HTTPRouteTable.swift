@@ -69,7 +69,8 @@ struct HTTPRouteTable: Sendable {
         return .problem(problem)
     }
 
-    /// Runs a route. `signal` is asked for only when the request may wait for others.
+    /// Runs a route. `signal` is asked for only when the request may wait for others, and `asking` is told what
+    /// is asked of the cluster.
     func run(
         _ route: HTTPRoute,
         _ call: HTTPCall,
@@ -77,13 +78,16 @@ struct HTTPRouteTable: Sendable {
         body: HTTPBody,
         query: Substring,
         preconditions: Preconditions = Preconditions(),
-        signal: @Sendable () async -> DisconnectSignal?
+        signal: @Sendable () async -> DisconnectSignal?,
+        asking: (ServiceRequest) -> Void = { _ in }
     ) async throws(Problem) -> HTTPAnswer {
         let given = try arguments(route, parameters, body, query, preconditions)
         if let serve = route.operation.serve {
             do { return try await serve(given, call) } catch { throw error.problem }
         }
-        return try route.answer(await perform(route.request(given), call, signal), given)
+        let request = try route.request(given).carrying(call.trace)
+        asking(request)
+        return try route.answer(await perform(request, call, signal), given)
     }
 
     func arguments(

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Telemetry
 
 /// All routes share these.
 final class HTTPServices: Sendable {
@@ -37,11 +38,12 @@ final class HTTPServices: Sendable {
         self.largeBodies = largeBodies
     }
 
-    func call(_ name: String, by clearance: Clearance) -> HTTPCall {
+    func call(_ name: String, by clearance: Clearance, trace: TraceContext? = nil) -> HTTPCall {
         HTTPCall(
             services: self,
             cluster: AsyncCaller(clearance, requests, as: name),
-            node: NodeCaller(clearance, administration)
+            node: NodeCaller(clearance, administration),
+            trace: trace
         )
     }
 }

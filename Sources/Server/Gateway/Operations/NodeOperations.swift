@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import AccessCore
 import Primitives
+import Telemetry
 
 /// The node answers these operations itself.
 enum NodeOperations {
@@ -54,7 +55,7 @@ enum NodeOperations {
         NodeDefinition("metrics", "Returns the metrics for Prometheus.").route(.get, "/metrics")
             .demands(.node(.read))
             .servesRaw("text/plain") {
-                .text(200, contentType: "text/plain; version=0.0.4; charset=utf-8", $1.services.metrics())
+                .text(200, contentType: MetricsRegistry.contentType, $1.services.metrics())
             },
         NodeDefinition("version", "Returns the server's name and version.").route(.get, "/version")
             .demands()

@@ -27,6 +27,8 @@ extension CommandTable {
         Row(.cluster, "CLUSTER INFO", "admin", arity: -2)
             .does("Answers as Redis does without cluster mode, because any node serves any request.", .cluster),
         Row(.info, "INFO [section …]", "loading").does("Returns facts about this server."),
+        Row(.slowLog, "SLOWLOG GET|LEN|RESET [count]", "admin loading", arity: -2)
+            .does("Lists, counts or removes this node's slow operations.", .cluster),
         Row(.select, "SELECT index", "fast").does("Selects database 0, which is the only one."),
         Row(.reset, "RESET", "noscript fast").does("Resets the connection's state and logs it out."),
         Row(.quit, "QUIT", "noscript fast", arity: -1).does("Closes the connection."),

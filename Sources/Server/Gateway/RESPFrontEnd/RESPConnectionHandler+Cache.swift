@@ -37,7 +37,7 @@ extension RESPConnectionHandler {
         partialSince = nil
         lastCommand = .get
         headNumber += UInt64(taken)
-        let elapsed = (context?.eventLoop.now ?? lastActivity) - lastActivity
+        let elapsed = time(since: lastActivity)
         services.observer.commandsFinished(
             .cache,
             count: taken,
@@ -99,7 +99,7 @@ extension RESPConnectionHandler {
         cache.perform(request, as: table[id].name) { result in
             self.flights.end(request)
             if self.tracking != nil { self.endOwnWrites(request, result) }
-            self.answer(number, .cache(result, shape))
+            self.answer(number, .cache(result, shape), to: .cache(request))
         }
     }
 

@@ -43,6 +43,7 @@ extension RESPConnectionHandler {
         case .client: client(command)
         case .command: describeCommands(command)
         case .config: config(command)
+        case .slowLog: slowLog(command)
         case .cluster: return cluster(command)
         case .info: return info(command)
         case .subscribe: subscribeToInvalidations(command)
@@ -165,6 +166,8 @@ extension RESPConnectionHandler {
             ("appendfsync", "always"), ("appendonly", "yes"), ("databases", "1"),
             ("maxclients", String(configuration.maximumClients)),
             ("proto-max-bulk-len", String(CacheLimits.valueBytes)), ("save", ""),
+            ("slowlog-log-slower-than", String(slowThreshold.nanoseconds / 1_000)),
+            ("slowlog-max-len", String(configuration.slowLog.capacity)),
             ("timeout", String((configuration.idleTimeout?.nanoseconds ?? 0) / 1_000_000_000)),
         ]
         let wanted = (2..<command.count).map { command.text($0).lowercased() }

@@ -43,8 +43,14 @@ extension RESPConnectionHandler {
         return writer.buffer.readableBytes == 0
     }
 
-    private func finish(_ slot: Slot) {
-        let elapsed = (context?.eventLoop.now ?? slot.arrived) - slot.arrived
+    func time(since arrival: NIODeadline) -> TimeAmount {
+        guard let context else { return .zero }
+        return context.eventLoop.now - max(arrival, resumedAt)
+    }
+
+    private func finish(_ slot: Slot, after elapsed: TimeAmount? = nil) {
+        if slot.wasWait { return services.observer.waitFinished(table[slot.id].family, frontEnd: .resp) }
+        let elapsed = elapsed ?? time(since: slot.arrived)
         services.observer.commandFinished(
             table[slot.id].family,
             frontEnd: .resp,
@@ -169,7 +175,9 @@ extension RESPConnectionHandler {
         started += 1
         unanswered += 1
         self.order = order
-        let call = caller.submit(request, as: startedName) { self.answer(number, .result($0, shape)) }
+        let call = caller.submit(request, as: startedName) {
+            self.answer(number, .result($0, shape), to: .lock(request))
+        }
         // It may have been answered before `submit` returned.
         guard number >= headNumber, number - headNumber < UInt64(queue.count) else { return }
         let position = queue.index(queue.startIndex, offsetBy: Int(number - headNumber))
@@ -187,7 +195,7 @@ extension RESPConnectionHandler {
         unanswered += 1
         self.order = order
         let call = caller.perform(operation, as: startedName) { result in
-            self.answer(number, .queue(result, shape))
+            self.answer(number, .queue(result, shape), to: .queue(operation))
         }
         guard call.isTentative || call.isCancellable, number >= headNumber, number - headNumber < UInt64(queue.count)
         else { return }
@@ -205,18 +213,27 @@ extension RESPConnectionHandler {
 
     // MARK: Answers
 
-    /// Takes the answer for slot `number`, unless the connection has gone.
-    func answer(_ number: UInt64, _ reply: Reply) {
+    /// Takes the answer for slot `number`, unless the connection has gone. Only the slow log asks for `request`.
+    func answer(_ number: UInt64, _ reply: Reply, to request: @autoclosure () -> ServiceRequest? = nil) {
         guard number >= headNumber, number - headNumber < UInt64(queue.count), context != nil else { return }
         let index = queue.index(queue.startIndex, offsetBy: Int(number - headNumber))
         guard case .inFlight(let cancellable) = queue[index].state else { return }
         unanswered -= 1
         var reply = reply
         switch cancellable {
-        case .wait: reply = waitEnded(reply)
-        case .receive(_, let mayWait):
-            if mayWait { reply = waitEnded(reply) }
-        case nil: break
+        case .wait, .receive(_, mayWait: true):
+            reply = waitEnded(reply)
+            queue[index].wasWait = true
+        case .receive, nil: break
+        }
+        let elapsed = time(since: queue[index].arrived)
+        if elapsed >= slowThreshold, let request = request() {
+            services.configuration.slowLog.record(
+                request,
+                as: table[queue[index].id].name,
+                by: caller.clearance,
+                took: elapsed
+            )
         }
         if number == headNumber {
             let slot = queue.removeFirst()
@@ -224,7 +241,7 @@ extension RESPConnectionHandler {
             headNumber += 1
             started -= 1
             self.reply { write(reply) }
-            finish(slot)
+            finish(slot, after: elapsed)
             if tracking != nil { tellDelayed() }
         } else {
             queue[index].state = .answered(reply)
@@ -239,6 +256,7 @@ extension RESPConnectionHandler {
     /// The connection waits no longer. `CLIENT UNBLOCK` makes a timeout of a cancelled wait, of this one only.
     private func waitEnded(_ reply: Reply) -> Reply {
         entry?.description.withLock { $0.isBlocked = false }
+        resumedAt = context?.eventLoop.now ?? resumedAt
         let isTimeout = unblockAsTimeout
         unblockAsTimeout = false
         switch reply {

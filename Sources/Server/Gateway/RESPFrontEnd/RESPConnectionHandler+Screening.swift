@@ -92,6 +92,7 @@ extension RESPConnectionHandler {
         // A future that is already complete must not take further commands from within this one.
         release.flatMap { release.eventLoop.submit {} }.assumeIsolated().whenComplete { _ in
             self.isHolding = false
+            self.resumedAt = self.caller.now
             guard !self.isClosing else { return }
             self.accept(command)
             self.advance()

@@ -62,6 +62,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
 
     struct Slot {
         var id: CommandID
+        /// The command was allowed to wait for others, so its time is not measured.
+        var wasWait = false
         var arrived: NIODeadline
         var state: SlotState
         /// This many bytes are set aside for the answer until it is written.
@@ -72,6 +74,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     let caller: Caller
     let cache: CacheCaller?
     let servesAll: Bool
+    let slowThreshold: TimeAmount
     var seat = Seat()
     /// This is nil if no rate applies.
     var meter: Meter?
@@ -134,6 +137,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var isReadWithheld = false
     var unblockAsTimeout = false
     var lastActivity = NIODeadline.uptimeNanoseconds(0)
+    /// A wait, a rate limit or the client's slow reading last ended then. Commands behind it are timed from here.
+    var resumedAt = NIODeadline.uptimeNanoseconds(0)
     var partialSince: NIODeadline?
     /// There is one part for each `partialUnit` of a command that has not arrived whole.
     var partialInput: [Allowance.Part] = []
@@ -146,6 +151,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         self.services = services
         self.caller = caller
         let served = services.configuration.filter.served
+        slowThreshold = services.configuration.slowLog.threshold
         servesAll = served == .all
         cache = served.contains(.cache) ? caller.cache : nil
         isPlainRead = cache != nil
@@ -194,6 +200,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     package func channelWritabilityChanged(context: ChannelHandlerContext) {
         if context.channel.isWritable {
             unwritableSince = nil
+            resumedAt = context.eventLoop.now
             flush()
             advance()
             resume()

@@ -39,6 +39,7 @@ package struct RESPServerConfiguration: Sendable {
     package var trackedKeys: Int
     package var backlog: Int32
     package var filter = ServiceFilter()
+    package var slowLog = SlowLog.disabled
     /// Connections above `maximumClients` that may be open for a moment, to be told why they are refused.
     package static let surplus = 32
 

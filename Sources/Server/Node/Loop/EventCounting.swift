@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import LockCore
+import Primitives
+import Replica
 import Telemetry
 
 extension SynclineMetrics {
@@ -17,6 +19,17 @@ extension SynclineMetrics {
             case .sessionEnded(_, .closed): locks.sessionsClosed.increment()
             case .sessionEnded(_, .expired): locks.sessionsExpired.increment()
             }
+        }
+    }
+}
+
+extension LockMetrics {
+    /// Counts how a wait ended. The client's node does that, because only its clock has seen the whole wait.
+    func count(_ response: Response, ofWaitSince began: Instant) {
+        switch response {
+        case .lock(.granted), .lock(.converted): waitTime.observe(NodeClock.now().since(began))
+        case .lock(.notAcquired): waitTimeouts.increment()
+        default: break
         }
     }
 }

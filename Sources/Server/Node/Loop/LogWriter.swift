@@ -16,7 +16,7 @@ final class LogWriter: Sendable {
     private let hasOneLoop: Bool
     private let thread: LogWriterThread
     /// Batches with the thread: whose has which of its numbers.
-    private let outstanding = Outstanding<(batch: UInt64, loop: ShardLoop)>()
+    private let outstanding = Outstanding<(batch: UInt64, records: Int, loop: ShardLoop)>()
 
     /// - Parameter hasOneLoop: several share the log's syncs, which only its thread can do for them.
     init(
@@ -33,14 +33,19 @@ final class LogWriter: Sendable {
             switch result {
             case .failure(.short), .failure(.closed): return  // Only while stopping: what is left was never confirmed.
             case .failure(let error): onFailure(error)
-            case .success: for (batch, loop) in outstanding.take(through: number) { loop.post(.durable(batch: batch)) }
+            case .success:
+                for (batch, records, loop) in outstanding.take(through: number) {
+                    metrics.queued.add(-records)
+                    loop.post(.durable(batch: batch))
+                }
             }
         }
     }
 
     /// Writes the batch and tells the loop when it is durable: before this returns, or later by its mailbox.
     func write(_ operations: [ShardPersist], batch: UInt64, for loop: ShardLoop) {
-        metrics.records.increment(by: operations.reduce(0) { $0 + $1.operations.count })
+        let records = operations.reduce(0) { $0 + $1.operations.count }
+        metrics.records.increment(by: records)
         if hasOneLoop, isFast, SyncPlan.isSmall(operations) {
             switch thread.writeHere(operations) {
             case .success: return loop.batchIsDurable(batch)
@@ -48,7 +53,8 @@ final class LogWriter: Sendable {
             case nil: break
             }
         }
-        outstanding.add((batch, loop)) { thread.submit(operations) }
+        metrics.queued.add(records)
+        outstanding.add((batch, records, loop)) { thread.submit(operations) }
     }
 
     /// Whether the last sync was so short that waiting for one costs less than working round it.

@@ -23,6 +23,7 @@ struct LoopGauges {
         next = now + Self.interval
         let metrics = loop.context.metrics
         publish(loop.hosted.compactMap { $0 }, to: metrics)
+        loop.publishQueueAge(now: now)
         loop.cache?.shareFigures(now)
         guard loop.index == 0 else { return }
         let segments = loop.context.writer.board.current.segments

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
+import Gateway
 import LockCore
 import Logging
 import NIOCore
@@ -24,6 +25,7 @@ package final class NodeContext: @unchecked Sendable {
     let writer: LogWriter
     let snapshots: SnapshotDirectory
     let memoryGuard: MemoryGuard
+    let slowLog: SlowLog
     let tickInterval: Interval
     let segmentBytes: Int
     /// With more segments than this the shards that hold the oldest one are snapshotted.
@@ -34,6 +36,8 @@ package final class NodeContext: @unchecked Sendable {
     private let watchers = Atomic<Int>(0)
     /// How often a loop has found that the machine stood still: what was said of leases before is void.
     let pauses = Atomic<Int>(0)
+    /// Each loop keeps the age of its oldest ready message here, in seconds, because ages do not add up.
+    let queueAges = Mutex<[Int: Int]>([:])
     private var nextRelease = Instant.zero
     /// These are set once, before anything runs.
     var loops: [ShardLoop] = []
@@ -56,6 +60,12 @@ package final class NodeContext: @unchecked Sendable {
         writer = store.writer
         snapshots = store.snapshots
         memoryGuard = MemoryGuard(settings: settings, logger: log)
+        slowLog = SlowLog(
+            threshold: .nanoseconds(Int64(settings.slowLogThreshold.nanoseconds)),
+            capacity: settings.slowLogEntries,
+            logger: log,
+            counter: metrics.gateway.slowRequests
+        )
         tickInterval = min(.milliseconds(10), settings.heartbeat / 4)
         segmentBytes = settings.walSegmentBytes
         (pool, readers) = pools

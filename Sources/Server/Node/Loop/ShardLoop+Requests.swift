@@ -6,6 +6,7 @@ package import Primitives
 import QueueCore
 import RaftCore
 package import Replica
+import Telemetry
 
 /// The front ends' door.
 extension ShardLoop: RequestPort {
@@ -19,17 +20,19 @@ extension ShardLoop: RequestPort {
         loop.preconditionInEventLoop()
         let token = callers.insert(completion)
         let handle = RequestHandle(token)
+        let now = NodeClock.now()
+        if case .renew = request { context.metrics.locks.renewals.increment() }
         let route = router.submit(
             request,
             to: shard,
             caller: CallerToken(token),
             timeout: timeout,
-            now: NodeClock.now(),
+            now: now,
             into: &routerEffects
         )
         if let route, request.mayWait {
             let isQueue = if case .queue = request { true } else { false }
-            routes[handle] = WaitRoute(shard: route.0, request: route.1, isQueue: isQueue)
+            routes[handle] = WaitRoute(shard: route.0, request: route.1, isQueue: isQueue, began: now)
         }
         scheduleTurn()
         return handle
@@ -81,7 +84,9 @@ extension ShardLoop: RequestPort {
             routerEffects = RouterEffects()
             for (node, request) in effects.send { route(request, to: node) }
             for (caller, response) in effects.completed {
-                routes[RequestHandle(caller.rawValue)] = nil
+                if let wait = routes.removeValue(forKey: RequestHandle(caller.rawValue)), !wait.isQueue {
+                    context.metrics.locks.count(response, ofWaitSince: wait.began)
+                }
                 callers.remove(caller.rawValue)?(response)
             }
         }

@@ -49,6 +49,7 @@ extension ShardLoop {
         for hosted in work {
             hosted.isDirty = false
             hosted.replica.flush(now: now, into: &hosted.gathered)
+            hosted.commits.observe(&hosted.replica, now: now, context)
             // Carrying out may step the same shard: what comes of that is for the next round.
             swap(&hosted.gathered, &hosted.effects)
             gather(hosted, &operations, &batch)

@@ -235,6 +235,8 @@ final class HostedReplica {
     var bodiesIndex: LogIndex
     /// The queue counts at the last look.
     var queueTotals: QueueTotals
+    var queueAge = QueueAgeScan()
+    var commits = CommitTimer()
     /// A received snapshot is being checked and given its place on the helper thread. Until that is done its file
     /// must not change, so chunks are not taken: the leader asks again.
     var isInstalling = false
@@ -263,6 +265,7 @@ struct WaitRoute {
     var shard: ShardID
     var request: RequestID
     var isQueue: Bool
+    var began: Instant
 }
 
 /// What one write to the log carried for this loop.

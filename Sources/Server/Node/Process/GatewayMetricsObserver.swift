@@ -5,6 +5,13 @@ import Telemetry
 /// Counts what the front ends report.
 struct GatewayMetricsObserver: GatewayObserver {
     let metrics: GatewayMetrics
+    /// These are looked up once, so that a request does not hash the label.
+    private let routes: [Counter]
+
+    init(metrics: GatewayMetrics) {
+        self.metrics = metrics
+        routes = RouteGroup.allCases.map { metrics.httpRequests["\($0)"] }
+    }
 
     func connectionOpened(_ frontEnd: FrontEnd) {
         metrics.accepted.increment()
@@ -24,7 +31,13 @@ struct GatewayMetricsObserver: GatewayObserver {
         metrics.requestTime.observe(UInt64(max(0, seconds) * 1e9), count: count)
     }
 
-    func errorReplied(_ frontEnd: FrontEnd, code: String) { metrics.errors[code].increment() }
+    func waitFinished(_ family: CommandFamily, frontEnd: FrontEnd) { metrics.commands[family.rawValue].increment() }
+
+    func routeAnswered(_ group: RouteGroup) { routes[group.rawValue].increment() }
+
+    func errorReplied(_ frontEnd: FrontEnd, code: String) {
+        metrics.errors[frontEnd == .http ? Problem.firstWords[code] ?? code : code].increment()
+    }
 
     private func gauge(_ frontEnd: FrontEnd) -> Gauge {
         switch frontEnd {

@@ -302,6 +302,7 @@ struct Node: Sendable {
         configuration.requestTimeout = settings.requestTimeout
         configuration.sessionTTL = settings.sessionTTL.milliseconds
         configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
+        configuration.slowLog = context.slowLog
         return RESPServer(
             configuration: configuration,
             identity: ServerIdentity(nodeName: settings.nodeID, version: SynclineVersion.current),
@@ -323,6 +324,13 @@ struct Node: Sendable {
     ) -> HTTPGateway {
         var configuration = HTTPConfiguration(settings, descriptors)
         configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
+        configuration.slowLog = context.slowLog
+        let capacity = CapacityMetrics(
+            members: context.map.members.count,
+            dataDirectory: settings.dataDirectory,
+            memoryLimit: context.memoryGuard.limit,
+            usesRedis: settings.redis.isBackingStore
+        )
         return HTTPGateway(
             configuration: configuration,
             identity: ServerIdentity(nodeName: settings.nodeID, version: SynclineVersion.current),
@@ -334,7 +342,7 @@ struct Node: Sendable {
             administration: administrator,
             observer: GatewayMetricsObserver(metrics: context.metrics.gateway),
             gatekeeper: gatekeeper
-        ) { [registry = MetricsRegistry(context.metrics)] in registry.prometheusText() }
+        ) { [registry = MetricsRegistry((context.metrics, capacity))] in registry.prometheusText() }
     }
 
     /// Opens the ports for peers and clients.

@@ -69,7 +69,8 @@ struct NodeStore {
     ) throws -> NodeStore {
         var options = LogSettings()
         options.segmentBytes = settings.walSegmentBytes
-        options.onSync = { nanoseconds, bytes in
+        options.onSync = { nanoseconds, bytes, records in
+            metrics.wal.batchRecords.observe(records)
             metrics.wal.sync.observe(nanoseconds)
             metrics.wal.bytes.increment(by: bytes)
             metrics.wal.batches.increment()

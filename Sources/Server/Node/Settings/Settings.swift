@@ -41,6 +41,8 @@ package struct Settings: Sendable {
     package var insecure: Bool { values.boolean("insecure") }
     package var loops: Int { values.integer("loops") == 0 ? Self.cores : values.integer("loops") }
     package var requestTimeout: Interval { values.interval("request-timeout-ms") }
+    var slowLogThreshold: Interval { values.interval("slow-log-ms") }
+    var slowLogEntries: Int { values.integer("slow-log-entries") }
 
     package var tls: Protection { values.text("tls").flatMap(Protection.init) ?? .off }
     package var tlsCertificate: String? { values.text("tls-cert") }

@@ -189,5 +189,9 @@ extension SettingDefinition {
         .common("The node logs messages of this level and above, and with `auth` or `tls` all audit lines."),
         Self("log-format", .choice(["auto", "text", "json"]), default: "auto")
             .common("The node logs to standard output in this format. `auto` is text on a terminal, otherwise JSON."),
+        Self("slow-log-ms", .integer(0...3_600_000), default: "100")
+            .advanced("An operation that takes at least this long enters the slow log."),
+        Self("slow-log-entries", .integer(0...SlowLog.maxCapacity), default: "128")
+            .advanced("The slow log keeps this many operations. With 0, they are only counted."),
     ]
 }

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+import AccessCore
+import NIOCore
+import Telemetry
+
+/// This is an entry of the slow log. Its texts are made when it is read, because under overload everything is slow.
+struct SlowOperation: Sendable {
+    /// No grant is longer, so what is cut off cannot decide who may see the name.
+    static let nameBytes = Grant.maxBytes
+
+    var id = 0
+    let unixMilliseconds: Int64
+    let microseconds: Int64
+    let command: String
+    private(set) var principal: String?
+    let trace: TraceContext?
+    private var client: ClientAddress?
+    private var object: Demand?
+
+    init(
+        _ request: ServiceRequest,
+        _ command: String,
+        _ clearance: Clearance,
+        _ took: TimeAmount,
+        _ trace: TraceContext?
+    ) {
+        object = request.demands(of: clearance.login).first { $0.extent == .exact }
+            .map { Demand(.read, $0.service, Array($0.name.prefix(Self.nameBytes + 1))) }
+        microseconds = took.nanoseconds / 1_000
+        unixMilliseconds = WallClock.milliseconds - microseconds / 1_000
+        self.command = command
+        self.trace = trace
+        client = clearance.address
+        principal = clearance.login.kind == .principal ? clearance.login.name : nil
+    }
+
+    var address: String? { client?.text }
+
+    var name: String? {
+        guard let bytes = object?.name else { return nil }
+        return String(decoding: bytes.prefix(Self.nameBytes), as: UTF8.self) + (bytes.count > Self.nameBytes ? "…" : "")
+    }
+
+    /// Who asked is shown by the rule of `CLIENT LIST`.
+    func shown(to reader: Login) -> SlowOperation {
+        var shown = self
+        if let object, !reader.may(object) { shown.object = Demand(.read, object.service, Array("(hidden)".utf8)) }
+        if principal != reader.name, !reader.may(.node(.admin)) { (shown.client, shown.principal) = (nil, nil) }
+        return shown
+    }
+}
+
+extension SlowOperation: Viewable {
+    static let view = View.record(members, named: "SlowOperation")
+    private static let members: [Member<Self>] = [
+        Member("id", \.id, "It rises by one with each entry until the node restarts."),
+        Member("start_unix_ms", \.unixMilliseconds),
+        Member("duration_us", \.microseconds),
+        Member("command", \.command, "This is the name of the command, or the method and pattern of the route."),
+        Member("name", \.name, "This is the first key, queue or lock, or `(hidden)` if the caller may not read it."),
+        Member("address", \.address, "Without `admin node:*`, it is null for the clients of other principals."),
+        Member("principal", \.principal, "It is null where `address` is, and for a client without a token."),
+        Member("trace_id", { $0.trace?.traceID }),
+        Member("span_id", { $0.trace?.spanID }),
+    ]
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+import AccessCore
+import QueueCore
+import Telemetry
+
+enum MonitoringOperations {
+    private static let entries = Field("limit", .count(0...SlowLog.maxCapacity)).or(128)
+        .means("The answer has at most this many operations.")
+    private static let prefix = Field("prefix", .text(0...QueueLimits.nameBytes)).or("")
+        .means("Only queues whose names begin with this are shown.")
+    private static let queues = Field("limit", .count(1...QueueSeries.maxQueues)).or(QueueSeries.maxQueues)
+        .means("At most this many queues are shown, in the order of their names.")
+
+    static let all: [NodeDefinition] = [
+        NodeDefinition("getSlowLog", "Lists this node's slow operations, the newest first.")
+            .route(.get, "/v1/slowlog").takes([entries]).demands(.node(.read))
+            .serves(.single(.named("operations", SlowOperation.view.list))) { given, call in
+                try call.services.configuration.slowLog.entries(for: call.clearance.login, limit: given[entries])
+            },
+        NodeDefinition("resetSlowLog", "Empties this node's slow log.")
+            .route(.delete, "/v1/slowlog").demands(.node(.admin))
+            .serves(.single(.named("removed", Int.view))) {
+                $1.services.configuration.slowLog.reset(as: "DELETE /v1/slowlog", by: $1.clearance)
+            },
+        NodeDefinition("queueMetrics", "Returns the depth and age of each readable queue for Prometheus.")
+            .route(.get, "/metrics/queues").takes([prefix, queues]).demands(Demand(.read, .queue, [], .some))
+            .servesRaw("text/plain") { given, call in
+                let text = try await QueueSeries.text(prefix: given[prefix], limit: given[queues], call.cluster)
+                return .text(200, contentType: MetricsRegistry.contentType, text)
+            },
+    ]
+}
