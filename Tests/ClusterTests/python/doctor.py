@@ -9,22 +9,13 @@ import platform
 import re
 import signal
 import socket
-import struct
-import sys
 from pathlib import Path
 
 from certificates import Authority, client_env, flags, linked
 from harness import HOST, Cluster, eventually, run, same
+from machine_faults import faults
 
-CHECKS = "nodes ports links quorum services clocks sync certificates versions".split()
-
-
-def faults(name, clock_seconds=0, sync_ms=0, free_mib=9000):
-    path = Path(cluster.path(f"{name}.faults"))
-    path.touch()
-    with path.open("r+b") as file:
-        file.write(struct.pack("3q", clock_seconds, sync_ms, free_mib))
-    return {"LD_PRELOAD": cluster.path("faults.so"), "FAULTS_FILE": path}
+CHECKS = "nodes ports links quorum services clocks sync space certificates versions".split()
 
 
 def doctor(*words, env=None, status=None):
@@ -71,43 +62,43 @@ def warnings():
     older.chmod(0o755)
     third.binary, third.flags = older, flags(authority.issue(third.name, "--days", 3), authority.path)
     third.stop()
-    faults(third.name, clock_seconds=10, sync_ms=40, free_mib=1024)
+    faults(cluster, third.name, clock_seconds=10, sync_ms=40, free_mib=1024)
     third.start()
     expected = [r"warning clocks: .*node-2 is (9|10)\.\d+ s ahead", "warning clocks: .*this machine .* behind",
-                "warning sync: .*node-2",
+                "warning sync: .*node-2", "warning space: .*node-2 has only 1.0 GiB of 10.0 GiB",
                 "warning certificates: .*node-2 expires in 3 days"]
     # Some processors' code holds the version in pieces, where it cannot be replaced.
     if third.http("GET", "/version").json["version"] != version:
         expected.append(f"warning versions: .* on node-2; {version} on node-0 and node-1")
     else:
         assert platform.machine() != "x86_64"
-    report = finds(0, *expected, env=faults("doctor", clock_seconds=-5))
+    report = finds(0, *expected, env=faults(cluster, "doctor", clock_seconds=-5))
     same([each["nodes"] for each in report["findings"] if each["check"] == "clocks"], [["node-2"], []])
-    assert "→ Synchronise the clocks" in doctor("--strict", status=1).stdout
+    assert "→ Enlarge the disk" in doctor("--strict", status=1).stdout
 
 
 def failures():
     third.stop()
     third.flags += ["--max-clients", 1]
-    faults(third.name, clock_seconds=600, sync_ms=110, free_mib=200)
+    faults(cluster, third.name, clock_seconds=600, sync_ms=110, free_mib=200)
     third.start()
     client = eventually("the only place is taken", third.resp)
-    finds(1, "failure clocks: .*node-2", "failure sync: .*node-2",
+    finds(1, "failure clocks: .*node-2", "failure sync: .*node-2", "failure space: .*node-2",
           "failure ports: .*node-2 .*max number of clients")
     client("QUIT")
-    faults(third.name, sync_ms=110)
+    faults(cluster, third.name, sync_ms=110)
     # For a doctor in the future the short certificate has expired, while the peers still accept it.
     report = finds(1, "failure certificates: TLS fails with node-2", "warning nodes: node-2 is linked", "ok quorum",
-                   env=faults("doctor", clock_seconds=4 * 86_400))
+                   env=faults(cluster, "doctor", clock_seconds=4 * 86_400))
     same(margins(report), [1, 1])
 
 
 def stuck_disk():
     """The disk is slow already, so the node syncs on another thread and keeps answering."""
-    faults(third.name, sync_ms=600_000)
+    faults(cluster, third.name, sync_ms=600_000)
     eventually("a write is confirmed by the others", lambda: first.resp()("SET", "k", "late") == "OK")
     finds(1, "warning quorum: .*node-2 is behind")
-    faults(third.name)
+    faults(cluster, third.name)
 
 
 def broken_link():
@@ -129,19 +120,18 @@ def outages():
     third.kill()
     second.kill()
     report = finds(1, "failure nodes: node-1 .*Start the node", "failure quorum: All 2 shards have no majority",
-                   "failure services: No running node serves 'queues'")
+                   "failure services: No running node serves 'queues'", "ok space")
     same(margins(report), [-1, -1])
     first.kill()
     finds(123, f"failure nodes: .*{first.http_port}")
 
 
 with Cluster(3, flags=["--shards", 2]) as cluster:
-    run(sys.argv[2], "-shared", "-fPIC", "-o", cluster.path("faults.so"), Path(__file__).with_name("machine_faults.c"))
     (first, second, third), authority = cluster, Authority(cluster)
     cluster.ca = authority.path
     cluster.use_admin_token()
     for node in cluster:
-        node.env, node.flags = faults(node.name), flags(authority.issue(node.name), authority.path)
+        node.env, node.flags = faults(cluster, node.name), flags(authority.issue(node.name), authority.path)
     first.flags += ["--serve", "locks,cache"]
     cluster.start()
     linked(cluster)
