@@ -117,7 +117,7 @@ client-test: $(if $(PROGRAM),,build) ## Build and run a program that depends on 
 
 clean: ## Remove everything that was built.
 	@rm -rf .build .build-core .build-test .build-planted .build-venv .build-docker
-	@rm -rf .build-package .build-helm .build-kubernetes
+	@rm -rf .build-package .build-helm .build-kubernetes .build-prometheus
 
 tools:
 	@scripts/setup.sh build

@@ -71,6 +71,16 @@ from_conda_forge() {
 
 helm_program() { command -v helm >/dev/null || from_conda_forge .build-helm kubernetes-helm; }
 
+# Debian's package is only unpacked, because installing it would start a server.
+prometheus_programs() (
+    command -v prometheus >/dev/null && command -v promtool >/dev/null && return
+    mkdir -p .build-prometheus && cd .build-prometheus || return
+    [ -x usr/bin/promtool ] && return
+    say "unpacking prometheus into .build-prometheus"
+    { apt-get download prometheus || { apt-get update && apt-get download prometheus; }; } >/dev/null 2>&1 || return
+    dpkg-deb --extract prometheus_*.deb . && rm prometheus_*.deb
+)
+
 check_swift
 ensure git:git make:make
 case ${1:-build} in
@@ -85,6 +95,7 @@ case ${1:-build} in
             objcopy:binutils curl:curl jq:jq
         ensure zsh:zsh fish:fish mandoc:mandoc
         helm_program || say "helm is missing, so the tests of the chart are skipped"
+        prometheus_programs || say "prometheus and promtool are missing, so the test of the alerts is skipped"
         python_packages
         ;;
     package) ensure strip:binutils dpkg-shlibdeps:dpkg-dev ;;
