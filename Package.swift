@@ -137,7 +137,11 @@ let outer: [Target] = [
         nio + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "TLS", logging]
     ),
     module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", "Secrets", nioSSL, logging]),
-    module("Sources/Server/Gateway", cores + nio + ["RESP", "Secrets", "Telemetry", "TLS", nioHTTP, logging]),
+    .target(name: "CDashboard", path: "Sources/Server/CDashboard", exclude: ["Page"]),
+    module(
+        "Sources/Server/Gateway",
+        cores + nio + ["CDashboard", "RESP", "Secrets", "Telemetry", "TLS", nioHTTP, logging]
+    ),
     module(
         "Sources/Server/Node",
         cores + nio + [

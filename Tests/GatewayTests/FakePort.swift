@@ -77,6 +77,10 @@ struct FakeAdministration: NodeAdministration {
     var checks: [ReadinessCheck] = []
 
     func backup(_ id: String, _ step: BackupStep) -> BackupProgress { BackupProgress() }
+    func overview() -> ClusterOverview { ClusterOverview() }
+    func findLocks(_ search: LockSearch) -> FoundLocks { .vacant }
+    func drain(_ node: String, _ isDrained: Bool) -> [ShardID] { [] }
+    func assignLeader(of shard: ShardID, to target: String) {}
 
     func status() async -> NodeStatus {
         NodeStatus(

@@ -55,7 +55,10 @@ struct HTTPAdmissionTests {
                     )
                 )
             }
-            #expect(try await http.exchange(port, "GET", "/").body == "")
+            for path in ["/", "/routes"] {
+                let page = try await http.exchange(port, "GET", path)
+                #expect(page.status == 200 && !page.body.contains("node-0"))
+            }
         }
     }
 

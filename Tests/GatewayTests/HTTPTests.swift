@@ -299,7 +299,7 @@ struct HTTPTests {
             #expect(try await exchange(port, "GET", "/v1/cluster").json?["nodes"]?.array?.count == 1)
             #expect(try await exchange(port, "GET", "/v1/cluster/shards").json?["shards"]?.array?.count == 1)
             #expect(try await exchange(port, "POST", "/v1/cluster/transfer").status == 202)
-            #expect(try await exchange(port, "GET", "/").body.contains("/v1/locks/{name}/acquire"))
+            #expect(try await exchange(port, "GET", "/routes").body.contains("/v1/locks/{name}/acquire"))
             let head = try await exchange(port, "HEAD", "/version")
             #expect(head.status == 200 && head.body.isEmpty)
         }

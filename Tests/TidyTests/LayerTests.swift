@@ -29,7 +29,7 @@ struct LayerTests {
         "TLS": process + ["Primitives", "Secrets", "Telemetry", "NIOSSL", "NIOTLS", "CNIOBoringSSL"],
         "BackingStore": network + ["Primitives", "CacheCore", "RESP", "Secrets", "NIOSSL", "Logging"],
         "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "TLS", "Logging"],
-        "Gateway": network + replicated + ["RESP", "Secrets", "Telemetry", "TLS", "NIOHTTP1", "Logging"],
+        "Gateway": network + replicated + ["CDashboard", "RESP", "Secrets", "Telemetry", "TLS", "NIOHTTP1", "Logging"],
         "Node": process + cores + [
             "Wire", "Storage", "Secrets", "Telemetry", "TLS", "BackingStore", "Transport", "Gateway",
         ],

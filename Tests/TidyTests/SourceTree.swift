@@ -35,7 +35,9 @@ struct SourceTree {
 
     static let shared = SourceTree()
 
-    private static let suffixes = ["swift", "md", "sh", "py", "yml", "yaml", "json", "c", "h", "txt", "toml"]
+    private static let suffixes = [
+        "swift", "md", "sh", "py", "yml", "yaml", "json", "c", "h", "txt", "toml", "html", "css", "js",
+    ]
     private static let names = ["Makefile", "Dockerfile", "run", ".env.example"]
     private static let skipped = [".git", "node_modules"]
 

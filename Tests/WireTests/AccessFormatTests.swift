@@ -45,6 +45,8 @@ struct AccessFormatTests {
         #expect(pins == ["f6523b2 27e8c28", "231b02af a071520e", "986c5814 f516971a", "231b02af a6193778"])
     }
 
-    @Test("a later rule set does not take the peer version that brought tokens")
-    func version() { #expect(RuleSet.newest.peerVersion != AccessState.peerVersion) }
+    @Test("a later rule set does not take the peer version that brought tokens or questions")
+    func version() {
+        #expect(![AccessState.peerVersion, PeerMessage.questionVersion].contains(RuleSet.newest.peerVersion))
+    }
 }

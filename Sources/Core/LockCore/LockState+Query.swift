@@ -73,7 +73,7 @@ extension LockState {
     private static func pageLimit(_ limit: Int) -> Int { min(max(limit, 1), LockLimits.pageEntries) }
 
     /// Visits slots from `cursor` until `body` is false, the page's bound or the end; returns where to go on, or 0.
-    private func page(_ cursor: UInt64, end: Slot, _ body: (Slot) -> Bool) -> UInt64 {
+    func page(_ cursor: UInt64, end: Slot, _ body: (Slot) -> Bool) -> UInt64 {
         guard cursor < UInt64(end) else { return 0 }
         var slot = Slot(cursor)
         let last = min(Int(end), Int(slot) + LockLimits.pageVisits)

@@ -63,6 +63,7 @@ package struct Replica: Sendable {
     /// Messages in the newest snapshot: when most of them are gone, another lets their bodies go.
     var messagesAtSnapshot: Int
     var shortage: Shortage?
+    private var isAskedToDecline = false
     var digests = DigestHistory()
     /// Messages in the snapshot that is being written.
     var messagesInJob = 0
@@ -143,7 +144,10 @@ package struct Replica: Sendable {
         case .transferLeadership(let target): drive(.transferLeadership(to: target), now, &effects)
         case .storageShort(let shortage):
             self.shortage = shortage
-            drive(.declineLeadership(shortage != nil), now, &effects)
+            drive(.declineLeadership(shortage != nil || isAskedToDecline), now, &effects)
+        case .declineLeadership(let declines):
+            isAskedToDecline = declines
+            drive(.declineLeadership(shortage != nil || declines), now, &effects)
         case .snapshotWanted: takeSnapshot(now, &effects)
         case .snapshotFailed:
             snapshotInProgress = false

@@ -19,6 +19,8 @@ package enum ReplicaInput: Sendable {
     case peerConnected(NodeID, version: UInt16)
     case peerDisconnected(NodeID)
     case transferLeadership(to: NodeID?)
+    /// An operator wants this replica to leave leadership to the others, or no longer does.
+    case declineLeadership(Bool)
     /// The snapshot of an earlier `SnapshotJob` is durable.
     case snapshotTaken(SnapshotMetadata)
     /// It could not be written; another may be asked for.

@@ -262,4 +262,10 @@ package enum PeerMessage: Sendable, Equatable {
     /// Write back what you have written without the log, in so many milliseconds, and the answer.
     case flushLines(ticket: UInt64, within: UInt64)
     case linesFlushed(ticket: UInt64, CacheFlushReport)
+    /// A node asks another for an operator, and gets this answer. Only the server knows what the bytes mean.
+    case question(ticket: UInt64, [UInt8])
+    case answer(ticket: UInt64, [UInt8])
+
+    /// This is the first version of the peer protocol that has questions.
+    package static let questionVersion: UInt16 = 4
 }

@@ -7,7 +7,7 @@ extension Problem {
         case methodNotAllowed, held, sessionExists, notHeld, reentry, deadlock, wrongKind, cancelled, staleSeq
         case exists, full, paused, fenced, consumerExists, inFlight, stale, notLeader, notReplica, leadsAlready
         case sessionEnded, ended, conditionFailed, tooLarge, limit, noCredit, unavailable, busy, backendDown
-        case partlyDone, notReady, unknown, oom, keyMissing, badSeal, notServed
+        case partlyDone, notReady, unknown, oom, keyMissing, badSeal, notServed, drained
 
         /// Programs branch on the status and the code, so released ones never change.
         var names: (status: Int, code: String, title: String) {
@@ -48,6 +48,7 @@ extension Problem {
             case .notLeader: (409, "not_leader", "Not the leader")
             case .notReplica: (409, "not_replica", "Not a replica")
             case .leadsAlready: (409, "leads_already", "Leads already")
+            case .drained: (409, "drained", "Node drained")
             case .sessionEnded: (410, "session_ended", "Session ended")
             case .ended: (410, "ended", "Ended")
             case .conditionFailed: (412, "condition_failed", "Condition failed")

@@ -44,6 +44,11 @@ extension RequestPort {
     }
 }
 
+extension Name {
+    /// A watch of this covers all namespaces. No client can name it, because it has a slash.
+    package static let everyNamespace: Name = "/"
+}
+
 package struct RequestHandle: Hashable, Sendable {
     package let rawValue: UInt64
 
@@ -57,7 +62,7 @@ package struct WatchHandle: Hashable, Sendable {
 }
 
 /// The front ends may ask this of the node itself, from any thread.
-package protocol NodeAdministration: Sendable {
+package protocol NodeAdministration: ClusterAdministration {
     func backup(_ id: String, _ step: BackupStep) async throws(BackupRefusal) -> BackupProgress
     func status() async -> NodeStatus
     /// Hands the leadership of one shard (or of all that this node leads) to `target`, or to the best other node.
@@ -73,6 +78,11 @@ package enum AdministrationError: Error, Equatable, Sendable {
     case notReplica(ShardID?, target: String)
     /// The target is this node, which leads already.
     case leadsAlready(target: String)
+    case drained(String)
+    /// The node could not be asked, so nothing was done.
+    case unreachable(String)
+    /// The node was asked for a change and did not confirm it in time.
+    case unconfirmed(String)
 }
 
 /// These figures count the cache's keys in one shard.

@@ -147,6 +147,8 @@ package final class LabelledCounters: Sendable {
     }
 
     package subscript(value: String) -> Counter { counters[positions[value] ?? positions.count] }
+
+    package var total: UInt64 { counters.reduce(0) { $0 &+ $1.value } }
 }
 
 /// A metric that follows one field of the statistics that a core keeps.
@@ -163,6 +165,8 @@ package struct Figure<Source>: Metric {
     }
 
     package func samples() -> String { published.samples() }
+
+    package var value: UInt64 { UInt64(clamping: published.value) }
 
     /// A counter rises by the difference, so that it never falls and several sources add up.
     package func publish(_ new: Source, after old: Source) {

@@ -30,6 +30,12 @@ extension PeerMessage: ByteCodable {
         case .flushLines(let ticket, let within): writer.put(Byte(16), ticket, within)
         case .linesFlushed(let ticket, let report):
             writer.put(Byte(17), ticket, UInt64(report.lines), UInt64(report.left))
+        case .question(let ticket, let payload):
+            writer.put(Byte(18), ticket)
+            writer.blob(payload)
+        case .answer(let ticket, let payload):
+            writer.put(Byte(19), ticket)
+            writer.blob(payload)
         }
     }
 
@@ -60,6 +66,8 @@ extension PeerMessage: ByteCodable {
             let (lines, left) = (try reader.varint(), try reader.varint())
             guard left <= lines, lines <= UInt64(Int32.max) else { throw .invalidValue(what: "flushed lines") }
             self = .linesFlushed(ticket: ticket, CacheFlushReport(lines: Int(lines), left: Int(left)))
+        case 18: self = try .question(ticket: reader.read(), reader.blob())
+        case 19: self = try .answer(ticket: reader.read(), reader.blob())
         case let tag: throw .unknownTag(what: "peer message", value: UInt64(tag))
         }
     }

@@ -93,7 +93,7 @@ def consumer(node):
 
 
 def pages(node):
-    page = node.http("GET", "/")
+    page = node.http("GET", "/routes")
     style = base64.b64encode(hashlib.sha256(re.search("<style>(.*)</style>", page.text)[1].encode()).digest())
     policy = page.headers["Content-Security-Policy"]
     assert policy.startswith(f"default-src 'none'; style-src 'sha256-{style.decode()}'")

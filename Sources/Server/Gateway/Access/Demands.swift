@@ -9,6 +9,8 @@ import Replica
 // Every request states here what it demands. No switch has a default, so a request without a rule does not compile.
 
 extension Demand {
+    static let someLock = Demand(.read, .lock, [], .some)
+
     static func node(_ verb: Verb) -> Demand { Demand(verb, .node, [], .every) }
     static func cache(_ verb: Verb, _ key: CacheKey) -> Demand { Demand(verb, .cache, key.bytes) }
     static func queue(_ verb: Verb, _ name: Name) -> Demand { Demand(verb, .queue, Array(name.text.utf8)) }

@@ -44,13 +44,43 @@ struct NodeCaller: Sendable {
         )
     }
 
+    func overview() async -> ClusterOverview { mayRead ? await administration.overview() : ClusterOverview() }
+
+    func findLocks(containing text: String, limit: Int) async -> FoundLocks {
+        await administration.findLocks(LockSearch(text: text, limit: limit, grants: clearance.login.grants))
+    }
+
     func transferLeadership(shard: ShardID?, to target: String?) async throws(Problem) -> [ShardID] {
-        let name = "POST /v1/cluster/transfer"
-        try clearance.require([.node(.admin)], for: name)
+        try await administer("POST /v1/cluster/transfer") { () async throws(AdministrationError) in
+            try await administration.transferLeadership(shard: shard, to: target)
+        }
+    }
+
+    func drain(_ node: String, _ isDrained: Bool) async throws(Problem) -> [ShardID] {
+        let name = "POST /v1/cluster/nodes/{node}/\(isDrained ? "drain" : "resume")"
+        return try await administer(name, node: node) { () async throws(AdministrationError) in
+            try await administration.drain(node, isDrained)
+        }
+    }
+
+    func assignLeader(of shard: ShardID, to target: String) async throws(Problem) {
+        try await administer("POST /v1/cluster/leaders", node: target) { () async throws(AdministrationError) in
+            try await administration.assignLeader(of: shard, to: target)
+        }
+    }
+
+    /// Checks the grant, and notes the outcome in the audit trail with the node that is concerned.
+    private func administer<Result>(
+        _ name: String,
+        node: String? = nil,
+        _ change: () async throws(AdministrationError) -> Result
+    ) async throws(Problem) -> Result {
+        let demand = node.map { Demand(.admin, .node, Array($0.utf8)) } ?? .node(.admin)
+        try clearance.require([demand], for: name)
         var problem: Problem?
-        defer { clearance.record(name, [.node(.admin)], problem) }
+        defer { clearance.record(name, [demand], problem) }
         do {
-            return try await administration.transferLeadership(shard: shard, to: target)
+            return try await change()
         } catch {
             problem = Problem(error)
             throw Problem(error)

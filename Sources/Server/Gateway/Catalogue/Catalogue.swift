@@ -28,7 +28,7 @@ enum Catalogue {
         Section("cache", .cache, CacheOperations.values + CacheOperations.administration),
         Section("backups", .cluster, BackupOperations.all),
         Section("tokens", .cluster, TokenOperations.all),
-        Section("cluster", .cluster, NodeOperations.cluster),
+        Section("cluster", .cluster, NodeOperations.cluster + ClusterOperations.all),
         Section("node", .cluster, NodeOperations.node),
         Section("monitoring", .cluster, MonitoringOperations.all),
     ]

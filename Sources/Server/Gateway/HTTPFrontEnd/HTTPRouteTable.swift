@@ -60,7 +60,7 @@ struct HTTPRouteTable: Sendable {
             allowed.append(route.method.rawValue)
         }
         guard !allowed.isEmpty else {
-            return .problem(.notFound("there is no '\(path.prefix(256))'; GET / lists what there is"))
+            return .problem(.notFound("there is no '\(path.prefix(256))'; GET /routes lists what there is"))
         }
         if allowed.contains("GET") { allowed.append("HEAD") }
         let others = allowed.joined(separator: " or ")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import AccessCore
 import Primitives
+import Secrets
 import Telemetry
 
 /// The node answers these operations itself.
@@ -10,6 +11,8 @@ enum NodeOperations {
     private static let target = Field("target", .text()).optional
         .means("This node is to lead. Without it, the best other replica is chosen.")
     private static let lock = LockOperations.name.optional.means("Events of other locks are left out.")
+    private static let everywhere = Field("all_namespaces", .flag()).or(false)
+        .means("The stream covers every namespace, whatever `namespace` says.")
     private static let isVerbose = Field("verbose", .text()).optional
         .means("With any value or none, the answer has a line for each check.")
 
@@ -30,7 +33,7 @@ enum NodeOperations {
             },
         NodeDefinition("watchEvents", "Streams events of locks, sessions, leadership, membership and the cache.")
             .note("An event of a lock needs `read` for that lock, and the other events need `read node:*`.")
-            .route(.get, "/v1/events").takes([CommonFields.namespace, lock]).demands()
+            .route(.get, "/v1/events").takes([CommonFields.namespace, lock, everywhere]).demands()
             .servesRaw("text/event-stream", events),
     ]
 
@@ -67,9 +70,11 @@ enum NodeOperations {
         NodeDefinition("openapi", "Returns the OpenAPI document of all routes.").route(.get, "/openapi.json").open
             .servesRaw("application/json") { _, _ in .text(200, contentType: "application/json", OpenAPIDocument.text)
             },
-        NodeDefinition("index", "Returns a page that lists the routes.").route(.get, "/").open
+        NodeDefinition("index", "Returns the dashboard.").route(.get, "/").open
+            .servesRaw("text/html") { DashboardPage.answer(auth: $1.services.gatekeeper.mode.rawValue) },
+        NodeDefinition("routes", "Returns a page that lists the routes.").route(.get, "/routes").open
             .servesRaw("text/html") {
-                IndexPage.answer($1.clearance.login.kind == .nobody ? "" : IndexPage.html($1.services.identity))
+                IndexPage.answer(IndexPage.html($1.clearance.login.kind == .nobody ? nil : $1.services.identity))
             },
     ]
 
@@ -89,10 +94,12 @@ enum NodeOperations {
 
     /// A stream that could never show anything is refused.
     private static func events(_ given: Arguments, _ call: HTTPCall) throws -> HTTPAnswer {
-        let (namespace, name) = try (given[CommonFields.namespace], given[lock])
+        let (namespace, name) = try (
+            given[everywhere] ? Name.everyNamespace : given[CommonFields.namespace], given[lock]
+        )
         if name != nil || !call.node.mayRead {
             let demand = Demand.lock(.read, namespace, name ?? "", name == nil ? .some : .exact)
-            try call.clearance.require([demand], for: "GET /v1/events")
+            try call.clearance.require([namespace == .everyNamespace ? .someLock : demand], for: "GET /v1/events")
         }
         return .events(namespace: namespace, names: name.map { [$0] } ?? [])
     }
@@ -114,6 +121,11 @@ extension Problem {
             self.init(.notReplica, "node '\(target)' keeps no copy of \(what), so it cannot lead it; \(hint)")
         case .leadsAlready(let target):
             self.init(.leadsAlready, "node '\(target)' is already the leader; name another node")
+        case .drained(let node): self.init(.drained, "node '\(node)' is drained; resume it or name another node")
+        case .unreachable(let node):
+            self.init(.unavailable, "node '\(node)' does not answer or runs an older version; nothing was done")
+        case .unconfirmed(let node):
+            self.init(.unknown, "node '\(node)' did not confirm the change in time; see GET /v1/cluster/overview")
         }
     }
 }

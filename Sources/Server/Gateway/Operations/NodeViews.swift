@@ -3,7 +3,7 @@ import Primitives
 
 extension MemberStatus: Viewable {
     static let view = View.record(members, named: "Member")
-    private static let members: [Member<Self>] = [
+    static let members: [Member<Self>] = [
         Member("name", \.name),
         Member("address", \.address, "Peers reach the node here."),
         Member("client_address", \.clientAddress, "It is null until the node has been met."),

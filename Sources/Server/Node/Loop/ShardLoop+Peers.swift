@@ -50,6 +50,8 @@ extension ShardLoop {
         case .lineInspected(let ticket, let inspection): cache?.inspections.note(inspection, ticket, from: node)?.end()
         case .flushLines(let ticket, let milliseconds): flushLines(ticket, milliseconds, for: node)
         case .linesFlushed(let ticket, let report): cache?.flushes.note(report, ticket, from: node)?.end()
+        case .question(let ticket, let payload): answerQuestion(ticket, payload, from: node)
+        case .answer(let ticket, let payload): questions.finish(ticket, with: payload)
         case .watch(let shard, let isOn): subscribe(node, to: shard, isOn)
         case .events(let shard, let events):
             for loop in context.loops {

@@ -57,7 +57,8 @@ extension ShardLoop: RequestPort {
 
     package func watch(namespace: Name, names: [Name], sink: @escaping (LockEvent) -> Void) -> WatchHandle {
         loop.preconditionInEventLoop()
-        return watches.add(namespace: namespace, names: names, shard: router.shard(for: namespace), sink: sink, self)
+        let shard = namespace == .everyNamespace ? nil : router.shard(for: namespace)
+        return watches.add(namespace: namespace, names: names, shard: shard, sink: sink, self)
     }
 
     package func unwatch(_ handle: WatchHandle) {

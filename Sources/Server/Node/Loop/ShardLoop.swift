@@ -38,6 +38,7 @@ package final class ShardLoop: @unchecked Sendable {
     /// For cancellation: where a caller's request went.
     var routes: [RequestHandle: WaitRoute] = [:]
     var watches = WatchTable()
+    var questions = OpenQuestions()
     var outboxes: [NodeID: [PeerMessage]] = [:]
     /// Batches handed to the log and not yet durable, oldest first.
     var inFlight = CircularBuffer<LogBatch>()

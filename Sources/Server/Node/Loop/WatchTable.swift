@@ -8,7 +8,8 @@ import Replica
 /// for others a node that does is asked, again and again, since it forgets after a while.
 struct WatchTable {
     fileprivate struct Watch {
-        var shard: ShardID
+        /// This is nil in a watch of every namespace.
+        var shard: ShardID?
         var namespace: Name
         /// Empty: every name.
         var names: Set<Name>
@@ -25,24 +26,32 @@ struct WatchTable {
     mutating func add(
         namespace: Name,
         names: [Name],
-        shard: ShardID,
+        shard: ShardID?,
         sink: @escaping (LockEvent) -> Void,
         _ loop: ShardLoop
     ) -> WatchHandle {
         let handle = WatchHandle(nextHandle)
         nextHandle += 1
         watches[handle] = Watch(shard: shard, namespace: namespace, names: Set(names), sink: sink)
-        shards[shard, default: 0] += 1
         loop.context.watchersChanged(by: 1)
-        subscribe(shard, loop)
+        for shard in Self.covered(by: shard, loop) {
+            shards[shard, default: 0] += 1
+            subscribe(shard, loop)
+        }
         return handle
     }
 
     mutating func remove(_ handle: WatchHandle, _ loop: ShardLoop) {
         guard let watch = watches.removeValue(forKey: handle) else { return }
         loop.context.watchersChanged(by: -1)
-        shards[watch.shard, default: 1] -= 1
-        if shards[watch.shard] == 0 { shards[watch.shard] = nil }
+        for shard in Self.covered(by: watch.shard, loop) {
+            shards[shard, default: 1] -= 1
+            if shards[shard] == 0 { shards[shard] = nil }
+        }
+    }
+
+    private static func covered(by shard: ShardID?, _ loop: ShardLoop) -> [ShardID] {
+        shard.map { [$0] } ?? loop.context.map.placement.indices.map { ShardID(UInt16($0)) }
     }
 
     mutating func tick(_ loop: ShardLoop) {
@@ -55,7 +64,7 @@ struct WatchTable {
 
     func deliver(_ events: [LockEvent], of shard: ShardID) {
         guard shards[shard] != nil else { return }
-        for watch in watches.values where watch.shard == shard {
+        for watch in watches.values where watch.shard ?? shard == shard {
             for event in events where watch.wants(event) { watch.sink(event) }
         }
     }
@@ -70,15 +79,17 @@ struct WatchTable {
 }
 
 extension WatchTable.Watch {
+    private func covers(_ other: Name) -> Bool { shard == nil || other == namespace }
+
     fileprivate func wants(_ event: LockEvent) -> Bool {
         switch event {
         case .granted(let namespace, let name, _, _, _), .released(let namespace, let name, _),
             .queued(let namespace, let name, _, _), .broken(let namespace, let name, _):
-            namespace == self.namespace && (names.isEmpty || names.contains(name))
+            covers(namespace) && (names.isEmpty || names.contains(name))
         case .deadlock(let namespace, let cycle, _):
-            namespace == self.namespace && (names.isEmpty || cycle.contains { names.contains($0.name) })
+            covers(namespace) && (names.isEmpty || cycle.contains { names.contains($0.name) })
         case .sessionOpened(let session), .sessionEnded(let session, _):
-            names.isEmpty && session.namespace == self.namespace
+            names.isEmpty && covers(session.namespace)
         }
     }
 }

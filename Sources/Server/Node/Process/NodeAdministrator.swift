@@ -15,7 +15,8 @@ import Transport
 /// What the front ends may ask of the node: gathered from the loops, each on its own thread.
 final class NodeAdministrator: NodeAdministration {
 
-    private let context: NodeContext
+    let context: NodeContext
+    let isDrained = Atomic(false)
     private let directory: DataDirectory
     private let startedAt = NodeClock.now()
     private let addresses: MemberAddresses
@@ -26,6 +27,7 @@ final class NodeAdministrator: NodeAdministration {
         self.directory = directory
         self.addresses = addresses
         backups = BackupService(context, directory.identity)
+        context.loops[0].post(.perform { $0.questions.administrator = self })
     }
 
     func backup(_ id: String, _ step: BackupStep) async throws(BackupRefusal) -> BackupProgress {
@@ -125,7 +127,7 @@ final class NodeAdministrator: NodeAdministration {
         return able
     }
 
-    private func begin(_ shard: ShardID, _ target: NodeID?) {
+    func begin(_ shard: ShardID, _ target: NodeID?) {
         guard let loop = context.loop(ofShard: shard) else { return }
         context.metrics.raft.transfers.increment()
         loop.post(.perform { $0.step(shard, .transferLeadership(to: target)) })

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+// The cluster view shows nodes and shards, and moves leadership.
+
+function nodeState({ connected, report }) {
+  if (!connected) return badge("bad", "unreachable");
+  if (!report) return [badge("warn", "no figures"), hint("It is slow or runs an older version.")];
+  const [problem, ...others] = report.problems;
+  return [
+    report.drained ? badge("warn", "drained") : problem ? badge("bad", "not ready") : badge("good", "ready"),
+    problem && hint(sentence(problem + (others.length ? ` (and ${others.length} more)` : ""))),
+  ];
+}
+
+const drainButton = name => actionButton("Drain", name, ["node", "*"], {
+  consequence: `It hands over ${plural(shardsLedBy(name), "shard")} and declines leadership until it is resumed or `
+    + "restarted. It keeps its copies, votes and serves its clients.",
+  async run() {
+    const { leads } = await post(`v1/cluster/nodes/${segment(name)}/drain`);
+    if (!leads.length) return `${name} is drained and leads no shard.`;
+    throw new Error(`${name} is drained, but still leads ${plural(leads.length, "shard")} that no other node took.`);
+  },
+});
+
+const resumeButton = name => actionButton("Resume", name, ["node", "*"], {
+  consequence: "The shards that prefer this node return to it by themselves.",
+  tone: "tone-0",
+  run: () => post(`v1/cluster/nodes/${segment(name)}/resume`).then(() => `${name} accepts leadership again.`),
+});
+
+function transferButton({ shard, leader, replicas }) {
+  const targets = replicas.filter(name => name !== leader && findNode(name).report?.drained === false);
+  return leader && targets.length > 0 && actionButton("Transfer", `shard ${shard}`, ["node", "*"], {
+    consequence: `${leader} hands over the leadership of this shard, whose requests wait for a moment.`,
+    fields: field("Next leader", h("select", { name: "target" }, targets.map(name => h("option", {}, name)))),
+    tone: "tone-0",
+    run: ({ target }) => post("v1/cluster/leaders", { shard, target }).then(() => `${target} leads shard ${shard}.`),
+  });
+}
+
+const nodeTable = new Table("Nodes", { key: node => node.name }, [
+  textColumn("Node", node => node.name, node => [nodeLabel(node.name), node.self && badge("plain", "this node")]),
+  { label: "State", show: nodeState },
+  { label: "Address", show: node => node.client_address ?? "–" },
+  { label: "Serves", show: node => node.serve?.join(", ") ?? "–" },
+  { label: "Version", show: node => node.report?.version ?? "–" },
+  numberColumn("Leads", node => shardsLedBy(node.name)),
+  figureColumn("Clients", "connections"),
+  numberColumn("CPU", node => node.timeline.rate("cpu_ms") / 1000, percent),
+  figureColumn("Memory", "resident_bytes", bytes),
+  figureColumn("Uptime", "uptime_ms", duration),
+  actionColumn(({ name, report }) => report && (report.drained ? resumeButton(name) : drainButton(name))),
+]);
+
+/** Returns one figure of each replica that has reported. */
+const replicaFigures = ({ shard, replicas }, figure) =>
+  replicas.flatMap(name => findNode(name).report?.replicas.find(replica => replica.shard === shard)?.[figure] ?? []);
+const newestEntry = shard => Math.max(...replicaFigures(shard, "applied_index"));
+
+const shardTable = new Table("Shards", { key: shard => shard.shard, pageSize: 8 }, [
+  { label: "Shard", value: shard => shard.shard, show: shard => shard.shard },
+  textColumn("Leader", shard => shard.leader ?? "",
+    ({ leader }) => (leader ? nodeLabel(leader) : badge("bad", "none"))),
+  { label: "Replicas", show: shard => shard.replicas.join(", ") },
+  numberColumn("Term", shard => Math.max(...replicaFigures(shard, "term"))),
+  numberColumn("Applied", newestEntry),
+  numberColumn("Lag", shard => newestEntry(shard) - Math.min(...replicaFigures(shard, "applied_index"))),
+  actionColumn(transferButton),
+]);
+
+function clusterSummary({ nodes, shards }) {
+  const reachable = nodes.filter(node => node.connected).length;
+  return [
+    definitions("tiles", [
+      ["Nodes reachable", `${reachable} of ${nodes.length}`, reachable === nodes.length ? "good" : "bad"],
+      ["Sessions", count(leadersTotal("sessions"))],
+      ["Locks", count(leadersTotal("locks"))],
+      ["Waiting for locks", count(leadersTotal("waiters"))],
+      ["Messages", count(leadersTotal("messages"))],
+      ["Cache hit ratio", percent(hitRatio(clusterTotal))],
+    ]),
+    card("Nodes", nodeTable.render(nodes)),
+    box("split", card("Ring", ring({ nodes, shards })), card("Shards", shardTable.render(shards))),
+    box("columns",
+      chart("Requests per second", seriesByNode(timeline => timeline.rates("requests_total"))),
+      chart("Work per second", [clusterRates("Grants", "grants_total"), clusterRates("Published", "published_total"),
+        clusterRates("Acked", "acked_total")]),
+      chart("Errors per second", seriesByNode(timeline => timeline.rates("errors_total")))),
+  ];
+}
+
+const clusterView = {
+  title: "Cluster",
+  service: "node",
+  sources: () => [],
+  render: () => (may("read", "node") ? overview.show(clusterSummary) : lacksGrant("the nodes", "read node:*")),
+};

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+import Gateway
+import Logging
+import Primitives
+import Replica
+import Synchronization
+import Transport
+
+/// Leadership returns to a shard's preferred leader within seconds unless that replica declines it. A drain and a
+/// lasting transfer therefore both make replicas decline, which they remember only in memory.
+extension NodeAdministrator {
+    private static let attempts = 12
+    private static let attemptPause = Duration.milliseconds(250)
+
+    func drain(_ node: String, _ isDrained: Bool) async throws(AdministrationError) -> [ShardID] {
+        guard let id = context.map.member(named: node)?.id else { throw .unknownNode(node) }
+        _ = try await report(of: id, named: node)
+        let answers: [NodeID: [ShardID]] = await ask([(id, .drain(isDrained))])
+        guard let led = answers[id] else { throw .unconfirmed(node) }
+        return led
+    }
+
+    func assignLeader(of shard: ShardID, to target: String) async throws(AdministrationError) {
+        guard let id = context.map.member(named: target)?.id else { throw .unknownNode(target) }
+        guard Int(shard.rawValue) < context.map.placement.count else { throw .unknownShard(shard) }
+        let holders = context.map.placement[Int(shard.rawValue)]
+        guard holders.contains(id) else { throw .notReplica(shard, target: target) }
+        guard try await !report(of: id, named: target).isDrained else { throw .drained(target) }
+        let answers: [NodeID: Bool] = await ask(holders.map { ($0, .assignLeader(shard, id)) })
+        guard answers[id] == true else { throw .unconfirmed(target) }
+    }
+
+    private func report(of node: NodeID, named name: String) async throws(AdministrationError) -> NodeReport {
+        let reports: [NodeID: NodeReport] = await ask([(node, .report)])
+        guard let report = reports[node] else { throw .unreachable(name) }
+        return report
+    }
+
+    func drainSelf(_ drains: Bool) async -> [ShardID] {
+        isDrained.store(drains, ordering: .relaxed)
+        context.log.notice(drains ? "this node is drained and declines leadership" : "this node accepts leadership")
+        for index in context.map.placement.indices { decline(ShardID(UInt16(index)), false) }
+        for attempt in 0..<Self.attempts where isDrained.load(ordering: .relaxed) && !context.board.led.isEmpty {
+            let connected = zip(members(), context.map.members).filter { $0.0.isConnected && !$0.0.isSelf }.map(\.1.id)
+            for (index, shard) in context.board.led.enumerated() {
+                // The first attempt spreads the shards evenly, and later ones let Raft choose.
+                let others = connected.filter { context.map.placement[Int(shard.rawValue)].contains($0) }
+                if !others.isEmpty { begin(shard, attempt == 0 ? others[index % others.count] : nil) }
+            }
+            try? await Task.sleep(for: Self.attemptPause)
+        }
+        return context.board.led
+    }
+
+    /// Every replica of the shard runs this, so whichever leads hands over.
+    func yieldLeadership(of shard: ShardID, to target: NodeID) async -> Bool {
+        guard context.loop(ofShard: shard) != nil else { return false }
+        decline(shard, target != context.node && context.map.placement[Int(shard.rawValue)].first == context.node)
+        for _ in 0..<Self.attempts {
+            let leader = context.board.leader(of: shard)
+            if leader == target { return true }
+            if leader == context.node { begin(shard, target) }
+            try? await Task.sleep(for: Self.attemptPause)
+        }
+        decline(shard, false)
+        return false
+    }
+
+    /// The replicas of a drained node always decline.
+    private func decline(_ shard: ShardID, _ declines: Bool) {
+        context.loop(ofShard: shard)?.post(
+            .perform { $0.step(shard, .declineLeadership(declines || self.isDrained.load(ordering: .relaxed))) }
+        )
+    }
+}
