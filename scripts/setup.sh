@@ -96,6 +96,8 @@ case ${1:-build} in
         ensure zsh:zsh fish:fish mandoc:mandoc
         helm_program || say "helm is missing, so the tests of the chart are skipped"
         prometheus_programs || say "prometheus and promtool are missing, so the test of the alerts is skipped"
+        # Ubuntu has Chromium only as a snap, so the dashboard's test is skipped there unless you install it.
+        if grep -qsx ID=debian /etc/os-release; then ensure chromium:chromium; fi
         python_packages
         ;;
     package) ensure strip:binutils dpkg-shlibdeps:dpkg-dev ;;

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests the routes by which one node answers for all. There are four nodes, so none has a copy of every shard."""
+
+import json
+import os
+import signal
+
+from harness import Cluster, eventually, same
+
+SPACES = [f"space-{number}" for number in range(40)]
+
+
+def overview(node):
+    return node.http("GET", "/v1/cluster/overview").json
+
+
+def leaders(node):
+    return [shard["leader"] for shard in overview(node)["shards"]]
+
+
+def balanced(node):
+    return all(shard["leader"] == shard["replicas"][0] for shard in overview(node)["shards"])
+
+
+def find(node, query="", **access):
+    found = node.http("GET", f"/v1/cluster/locks?{query}", **access).json
+    return [f"{lock['namespace']}/{lock['name']}" for lock in found["locks"]], found["truncated"]
+
+
+def stream(node, **access):
+    """Returns the namespaces of the coming grants, once the stream has shown that it listens."""
+    connection = node.request("GET", "/v1/events?all_namespaces=true", **access)
+    response = connection.getresponse()
+    response.readline()
+    return (json.loads(line[5:])["namespace"] for line in response if b'"granted"' in line and connection)
+
+
+def locks_and_events(cluster):
+    node, client = cluster[0], cluster[1].resp()
+    assert len(node.http("GET", "/v1/cluster/shards").json["shards"]) < len(leaders(node))
+    narrow = node.create_token("narrow", "read lock:space-39/*")
+    everything, little = stream(node), stream(node, token=narrow)
+    for space in SPACES:
+        client.must("SESSION.OPEN", "ID", f"{space}/s", "TTL", 600_000)
+    for space in SPACES:
+        client.must("LOCK.ACQUIRE", "job", "SESSION", f"{space}/s")
+    same({next(everything) for _ in SPACES}, set(SPACES))
+    same(next(little), "space-39")
+    same(find(node), (sorted(f"{space}/job" for space in SPACES), False))
+    same(find(node, "contains=17/j"), (["space-17/job"], False))
+    same(find(node, "limit=1", token=narrow), (["space-39/job"], False))
+    client.must("SESSION.OPEN", "ID", "space-9/t", "TTL", 600_000)
+    client.send("LOCK.ACQUIRE", "job", "SESSION", "space-9/t", "WAIT", "FOREVER")
+    eventually("the contended lock comes first", lambda: find(node, "limit=1") == (["space-9/job"], True))
+
+
+def leadership(cluster):
+    node = cluster[0]
+    shards = [shard for shard in overview(node)["shards"] if shard["leader"] != "node-1"]
+    kept, control = shards[-1], shards[-2]
+    target, other = (next(name for name in shard["replicas"][1:] if name != "node-1") for shard in (kept, control))
+    same(node.http("POST", "/v1/cluster/nodes/node-1/drain").json, {"leads": []})
+    assert '"node:node-1"' in eventually("the drain is audited", lambda: "/drain" in node.log() and node.log())
+    same(node.http("POST", "/v1/cluster/leaders", {"shard": kept["shard"], "target": target}).json, {"leader": target})
+
+    # A plain transfer that began later is undone by the preferred leader, so the others had time to be undone too.
+    owner = next(each for each in cluster if each.name == control["leader"])
+    owner.http("POST", "/v1/cluster/transfer", {"shard": control["shard"], "target": other})
+    for name in (other, owner.name):
+        eventually(f"{name} leads", lambda name=name: leaders(node)[control["shard"]] == name)
+    assert "node-1" not in leaders(node)
+    same(leaders(node)[kept["shard"]], target)
+
+    shard = next(shard for shard in shards if "node-1" in shard["replicas"])
+    stranger = next(each.name for each in cluster if each.name not in shard["replicas"])
+    for number, name, code in [(shard["shard"], "node-1", "drained"), (shard["shard"], stranger, "not_replica"),
+                               (999, "node-0", "not_found"), (0, "node-9", "not_found")]:
+        same(node.http("POST", "/v1/cluster/leaders", {"shard": number, "target": name}).json["code"], code)
+    same(node.http("POST", "/v1/cluster/leaders", {"shard": kept["shard"], "target": kept["leader"]}).status, 200)
+    same(node.http("POST", "/v1/cluster/nodes/node-1/resume").status, 200)
+    eventually("the resumed node leads again", lambda: "node-1" in leaders(node))
+
+
+def last_node_does_not_answer(node):
+    same([each["report"] is None for each in overview(node)["nodes"]], [False, False, False, True])
+    refusal = node.http("POST", "/v1/cluster/nodes/node-3/drain").json
+    same((refusal["status"], refusal["outcome"]), (503, "not_done"))
+    eventually("all locks are found", lambda: len(find(node)[0]) == len(SPACES))
+
+
+with Cluster(4) as nodes:
+    nodes.use_admin_token()
+    nodes.start()
+    eventually("the preferred nodes lead", lambda: balanced(nodes[0]))
+    locks_and_events(nodes)
+    leadership(nodes)
+    nodes[3].process.send_signal(signal.SIGSTOP)
+    last_node_does_not_answer(nodes[0])
+    if old := os.environ.get("SYNCLINE_PREVIOUS_BINARY"):
+        nodes[3].kill()
+        nodes[3].binary = old
+        nodes[3].start()
+        eventually("the older node leads", lambda: "node-3" in leaders(nodes[0]))
+        last_node_does_not_answer(nodes[0])
+        assert "syncline_transport_rejected_links_total 0" in nodes[3].http("GET", "/metrics").text
