@@ -8,7 +8,7 @@ enum CommandsPage {
 
         <!-- This page is generated from Sources/Server/Gateway/Operations. Change the text there. -->
 
-        Any node answers any request, by the Redis protocol (RESP2 or RESP3, port 7700) or by HTTP (port 7701).
+        By default any node answers any request, by the Redis protocol (RESP2 or RESP3, port 7700) or HTTP (port 7701).
         [LOCKS.md](LOCKS.md), [QUEUES.md](QUEUES.md) and [CACHE.md](CACHE.md) explain what the operations promise.
         A running node gives the same reference as `COMMAND DOCS` and at `/openapi.json`.
 
