@@ -17,9 +17,14 @@ refused() {
 export_free_ports() {
     local assignments
     read -ra assignments < <(python3 -c '
-import socket, sys
-servers = {name: socket.create_server(("127.0.0.1", 0)) for name in sys.argv[1:]}
-print(*(f"{name}={server.getsockname()[1]}" for name, server in servers.items()))' "$@")
+import contextlib, random, socket, sys
+def free_ports():
+    # These lie below the ports of outgoing connections, so none is taken while its container is down.
+    for port in random.sample(range(8_100, 10_000), 500):
+        with contextlib.suppress(OSError):
+            socket.create_server(("127.0.0.1", port)).close()
+            yield port
+print(*(f"{name}={port}" for name, port in zip(sys.argv[1:], free_ports())))' "$@")
     export "${assignments[@]}"
 }
 
