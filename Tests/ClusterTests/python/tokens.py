@@ -98,7 +98,7 @@ def nobody(node):
             answer = node.http(method, re.sub(r"{\w+}", "1", path), token=None)
             if answer.status != 401 or not answer.headers["WWW-Authenticate"].startswith("Bearer"):
                 served.add(f"{method} {path}")
-    same(served, {"GET /", "GET /livez", "GET /readyz", "GET /openapi.json"})
+    same(served, {"GET /", "GET /routes", "GET /livez", "GET /readyz", "GET /openapi.json"})
     for route in served:
         assert node.name not in node.http(*route.split(), token=None).text, route
 
