@@ -11,8 +11,8 @@ import Testing
 struct SoloReplica {
     static let node = NodeID(1)
 
-    var replica: Replica
-    private(set) var now = Instant.zero
+    private(set) var replica: Replica
+    private var now = Instant.zero
     private var number: UInt64 = 0
 
     init(configure: (inout ReplicaConfiguration) -> Void = { _ in }) throws {
