@@ -100,11 +100,11 @@ let inner: [Target] = [
     module("Sources/Core/QueueCore", ["Primitives"], server + planted),
     module("Sources/Core/CacheCore", ["Primitives"], server + removable),
     module("Sources/Core/AccessCore", ["Primitives"]),
-    module("Sources/Core/PlacementCore", ["Primitives"]),
+    module("Sources/Core/PlacementCore", ["Primitives"], server + planted),
     module("Sources/Core/Replica", machines + ["PlacementCore"], server + planted),
     .target(name: "CChecksum", path: "Sources/Server/CChecksum", cSettings: [.unsafeFlags(["-O2"])]),
     module("Sources/Server/Wire", cores + ["CChecksum"]),
-    module("Sources/Server/Storage", ["Primitives", "RaftCore", "Wire", "CChecksum"]),
+    module("Sources/Server/Storage", ["Primitives", "RaftCore", "PlacementCore", "Wire", "CChecksum"]),
     module("Sources/Proof/Simulator", cores + ["Wire"], server + planted),
 
     module("Tests/Support/TestSupport", [], common),
@@ -115,7 +115,7 @@ let inner: [Target] = [
     tests("QueueCoreTests", ["QueueCore", "Primitives", "ScriptTesting"], data: "Scripts"),
     tests("CacheCoreTests", ["CacheCore", "Primitives", "ScriptTesting"], common + removable),
     tests("AccessCoreTests", ["AccessCore", "Primitives"]),
-    tests("PlacementCoreTests", ["PlacementCore", "Primitives", "Replica"]),
+    tests("PlacementCoreTests", ["PlacementCore", "Primitives", "Replica"], common + planted),
     tests("ReplicaTests", cores),
     tests("CChecksumTests", ["CChecksum"]),
     tests("WireTests", cores + ["Wire", "ScriptTesting"]),
@@ -134,7 +134,7 @@ let outer: [Target] = [
     module("Sources/Server/TLS", nio + ["Primitives", "Secrets", "Telemetry", nioSSL, logging]),
     module(
         "Sources/Server/Transport",
-        nio + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "TLS", logging]
+        nio + ["Primitives", "RaftCore", "PlacementCore", "Replica", "Wire", "Telemetry", "TLS", logging]
     ),
     module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", "Secrets", nioSSL, logging]),
     .target(name: "CDashboard", path: "Sources/Server/CDashboard", exclude: ["Page"]),

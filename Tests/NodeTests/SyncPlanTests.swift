@@ -34,7 +34,13 @@ import Testing
 
     @Test("a snapshot's record, which may remove segments, is the thread's")
     func snapshots() {
-        let metadata = SnapshotMetadata(index: LogIndex(1), term: Term(1), voters: [NodeID(1)], size: 0, checksum: 0)
+        let metadata = SnapshotMetadata(
+            index: LogIndex(1),
+            term: Term(1),
+            membership: Membership(founders: [NodeID(1)]),
+            size: 0,
+            checksum: 0
+        )
         #expect(!isSmall(.snapshot(metadata)))
         #expect(!isSmall(.reset(metadata), entries(1)))
     }

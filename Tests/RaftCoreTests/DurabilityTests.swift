@@ -11,7 +11,7 @@ struct DurabilityTests {
         var queue = PersistenceQueue(lastIndex: LogIndex(2))
         func log(_ terms: UInt64...) -> RaftLog {
             let entries = terms.enumerated().map { Entry($1, UInt64($0 + 1)) }
-            return RaftLog(baseIndex: .zero, baseTerm: .zero, entries: entries)
+            return RaftLog(baseIndex: .zero, baseTerm: .zero, membership: Membership(1, 2, 3), entries: entries)
         }
         queue.handedEntries(through: LogIndex(5))
         let first = queue.seal(log(1, 1, 2, 2, 2))!

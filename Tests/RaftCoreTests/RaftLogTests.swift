@@ -8,6 +8,7 @@ struct RaftLogTests {
     private let log = RaftLog(
         baseIndex: LogIndex(10),
         baseTerm: Term(2),
+        membership: Membership(1, 2, 3),
         entries: [Entry(2, 11), Entry(4, 12, [1, 2]), Entry(4, 13), Entry(7, 14)]
     )
 
@@ -44,18 +45,20 @@ struct RaftLogTests {
         log.checkInvariants()
         #expect(log.baseIndex == LogIndex(12) && log.baseTerm == Term(4) && log.bytes == 33)
         log.compact(through: LogIndex(12))
-        log.reset(to: LogIndex(50), term: Term(9))
+        log.reset(
+            to: SnapshotMetadata(index: LogIndex(50), term: Term(9), membership: Membership(1), size: 0, checksum: 0)
+        )
         #expect(log.firstIndex == LogIndex(51) && log.lastIndex == LogIndex(50) && log.bytes == 0)
     }
 
     @Test("A quorum agrees on the highest value that a majority has reached")
     func quorum() {
-        let three = Quorum(voters: [1, 2, 3].map { NodeID($0) })
-        let five = Quorum(voters: [1, 2, 3, 4, 5].map { NodeID($0) })
+        let three = Quorum(Membership(1, 2, 3), own: ReplicaID(NodeID(1)))
+        let five = Quorum(Membership(1, 2, 3, 4, 5), own: ReplicaID(NodeID(1)))
         let values: [UInt64] = [9, 4, 7, 1, 7]
         #expect(three.agreed { values[Int($0.rawValue) - 1] } == 7)
         #expect(five.agreed { values[Int($0.rawValue) - 1] } == 7)
-        #expect(Quorum(voters: [NodeID(1), NodeID(2)]).agreed { $0.rawValue } == 1)
+        #expect(Quorum(Membership(1, 2), own: ReplicaID(NodeID(1))).agreed { $0.rawValue } == 1)
         #expect(three.result { $0 == NodeID(1) ? true : nil } == .pending)
         #expect(three.result { $0 == NodeID(1) } == .lost)
         #expect(three.result { $0 != NodeID(3) } == .won)

@@ -10,7 +10,7 @@ struct SnapshotTests {
         SnapshotMetadata(
             index: LogIndex(index),
             term: Term(term),
-            voters: [1, 2, 3].map { NodeID($0) },
+            membership: Membership(founders: [1, 2, 3].map { NodeID($0) }),
             size: size,
             checksum: 0
         )

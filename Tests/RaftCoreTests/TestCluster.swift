@@ -46,7 +46,7 @@ final class TestCluster {
         random = SeededRandom(seed: seed)
         let voters = (1...size).map { NodeID($0) }
         for voter in voters {
-            var configuration = RaftConfiguration(id: voter, voters: voters)
+            var configuration = RaftConfiguration(id: voter, founders: voters)
             configuration.snapshotChunkBytes = 16
             configure(&configuration)
             nodes.append(TestNode(configuration: configuration))
@@ -138,7 +138,7 @@ final class TestCluster {
         let taken = SnapshotMetadata(
             index: node.machine.index,
             term: term,
-            voters: raft.configuration.voters,
+            membership: raft.membership(at: node.machine.index),
             size: UInt64(bytes.count),
             checksum: checksum(bytes)
         )

@@ -56,6 +56,7 @@ struct TestDisk {
         case .snapshot(let snapshot):
             durable.snapshot = snapshot
             durable.entries.removeAll { $0.index <= snapshot.index }
+        case .copy: durable = RecoveredLog()
         case .reset(let snapshot):
             durable.snapshot = snapshot
             durable.entries.removeAll()
@@ -123,7 +124,7 @@ struct Solo {
         seed: UInt64 = 7,
         configure: (inout RaftConfiguration) -> Void = { _ in }
     ) {
-        var configuration = RaftConfiguration(id: NodeID(id), voters: voters.map { NodeID($0) })
+        var configuration = RaftConfiguration(id: NodeID(id), founders: voters.map { NodeID($0) })
         configure(&configuration)
         raft = Raft(configuration: configuration, recovered: recovered, seed: seed, now: .zero)
     }
@@ -182,6 +183,10 @@ struct Solo {
     mutating func propose(_ payload: [UInt8] = [1], flush: Bool = true) -> RaftEffects {
         step(.propose(payload: payload), flush: flush)
     }
+}
+
+extension Membership {
+    init(_ founders: UInt64...) { self.init(founders: founders.map { NodeID($0) }) }
 }
 
 extension Entry {

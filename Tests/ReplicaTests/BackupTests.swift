@@ -18,7 +18,7 @@ private struct Trio {
     init() throws {
         let nodes = (1...3).map { NodeID($0) }
         replicas = try nodes.map {
-            let configuration = ReplicaConfiguration(shard: .system, raft: RaftConfiguration(id: $0, voters: nodes))
+            let configuration = ReplicaConfiguration(shard: .system, raft: RaftConfiguration(id: $0, founders: nodes))
             return try Replica(
                 configuration: configuration,
                 recovered: RecoveredLog(),

@@ -17,7 +17,7 @@ struct HaltTests {
         let recovered = RecoveredLog(hardState: HardState(term: Term(1)), snapshot: nil, entries: [entry])
         let configuration = ReplicaConfiguration(
             shard: .system,
-            raft: RaftConfiguration(id: node, voters: [node]),
+            raft: RaftConfiguration(id: node, founders: [node]),
             limits: ShardLimits()
         )
         var now = Instant.zero

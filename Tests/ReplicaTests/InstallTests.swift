@@ -24,7 +24,7 @@ struct InstallTests {
         let metadata = SnapshotMetadata(
             index: LogIndex(count),
             term: Term(1),
-            voters: voters,
+            membership: Membership(founders: voters),
             size: UInt64(bytes.count),
             checksum: 0
         )
@@ -35,7 +35,7 @@ struct InstallTests {
         try Replica(
             configuration: ReplicaConfiguration(
                 shard: .system,
-                raft: RaftConfiguration(id: own, voters: voters),
+                raft: RaftConfiguration(id: own, founders: voters),
                 limits: ShardLimits()
             ),
             recovered: RecoveredLog(hardState: HardState(term: Term(1))),

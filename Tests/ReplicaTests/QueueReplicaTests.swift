@@ -44,7 +44,7 @@ struct QueueReplicaTests {
         let metadata = SnapshotMetadata(
             index: job.index,
             term: job.term,
-            voters: job.voters,
+            membership: job.membership,
             size: UInt64(state.count),
             checksum: 0
         )
@@ -220,7 +220,7 @@ struct QueueReplicaTests {
         let metadata = SnapshotMetadata(
             index: job.index,
             term: job.term,
-            voters: job.voters,
+            membership: job.membership,
             size: UInt64(job.encode().count),
             checksum: 0
         )

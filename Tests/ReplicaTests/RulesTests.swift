@@ -48,7 +48,7 @@ struct ReplicaPair {
                 try Replica(
                     configuration: ReplicaConfiguration(
                         shard: .system,
-                        raft: RaftConfiguration(id: node, voters: nodes)
+                        raft: RaftConfiguration(id: node, founders: nodes)
                     ),
                     recovered: RecoveredLog(),
                     snapshot: nil,

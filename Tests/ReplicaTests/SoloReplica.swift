@@ -16,7 +16,7 @@ struct SoloReplica {
     private var number: UInt64 = 0
 
     init(configure: (inout ReplicaConfiguration) -> Void = { _ in }) throws {
-        var raft = RaftConfiguration(id: Self.node, voters: [Self.node])
+        var raft = RaftConfiguration(id: Self.node, founders: [Self.node])
         raft.compactionTailEntries = 0
         var configuration = ReplicaConfiguration(shard: .system, raft: raft)
         configure(&configuration)

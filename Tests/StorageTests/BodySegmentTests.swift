@@ -219,7 +219,7 @@ import Wire
                     shard,
                     index: LogIndex(model.index),
                     term: Term(1),
-                    voters: first.voters,
+                    membership: first.membership,
                     previous: bodies,
                     contents
                 )
@@ -270,7 +270,7 @@ import Wire
             shard,
             index: LogIndex(model.index),
             term: Term(1),
-            voters: first.metadata.voters,
+            membership: first.metadata.membership,
             previous: first.bodies,
             contents
         )

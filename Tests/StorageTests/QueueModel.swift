@@ -123,7 +123,7 @@ extension SnapshotDirectory {
             shard,
             index: LogIndex(model.index),
             term: Term(1),
-            voters: metadata(1).voters,
+            membership: metadata(1).membership,
             previous: previous,
             model.contents
         )

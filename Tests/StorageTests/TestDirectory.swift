@@ -141,7 +141,7 @@ func metadata(_ index: UInt64, term: UInt64 = 1, bytes: [UInt8] = []) -> Snapsho
     SnapshotMetadata(
         index: LogIndex(index),
         term: Term(term),
-        voters: [NodeID(1), NodeID(2), NodeID(3)],
+        membership: Membership(founders: [NodeID(1), NodeID(2), NodeID(3)]),
         size: UInt64(bytes.count),
         checksum: Checksum.crc32c(bytes)
     )
@@ -159,7 +159,7 @@ extension SnapshotDirectory {
             shard,
             index: LogIndex(index),
             term: Term(term),
-            voters: metadata(index).voters,
+            membership: metadata(index).membership,
             previous: .empty,
             SnapshotContents(state: state)
         ).metadata

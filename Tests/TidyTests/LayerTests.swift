@@ -22,26 +22,27 @@ struct LayerTests {
         "RESP": system + ["NIOCore"],
         "SynclineClient": network + ["RESP", "NIOSSL"],
 
-        "Wire": replicated + ["CChecksum"],
-        "Storage": system + ["Primitives", "RaftCore", "Wire", "CChecksum"],
+        "Wire": cores + ["CChecksum"],
+        "Storage": system + ["Primitives", "RaftCore", "PlacementCore", "Wire", "CChecksum"],
         "Secrets": system + ["Primitives", "FoundationEssentials", "CProcess", "CNIOBoringSSL"],
         "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Secrets", "Logging"],
         "TLS": process + ["Primitives", "Secrets", "Telemetry", "NIOSSL", "NIOTLS", "CNIOBoringSSL"],
         "BackingStore": network + ["Primitives", "CacheCore", "RESP", "Secrets", "NIOSSL", "Logging"],
-        "Transport": network + ["Primitives", "RaftCore", "Replica", "Wire", "Telemetry", "TLS", "Logging"],
-        "Gateway": network + replicated + ["CDashboard", "RESP", "Secrets", "Telemetry", "TLS", "NIOHTTP1", "Logging"],
+        "Transport": network + [
+            "Primitives", "RaftCore", "PlacementCore", "Replica", "Wire", "Telemetry", "TLS", "Logging",
+        ],
+        "Gateway": network + cores + ["CDashboard", "RESP", "Secrets", "Telemetry", "TLS", "NIOHTTP1", "Logging"],
         "Node": process + cores + [
             "Wire", "Storage", "Secrets", "Telemetry", "TLS", "BackingStore", "Transport", "Gateway",
         ],
 
-        "SynclineCommands": process + replicated + commandLine + ["Storage"],
+        "SynclineCommands": process + cores + commandLine + ["Storage"],
         "syncline": ["SynclineCommands"],
 
-        "Simulator": replicated + ["Wire"],
+        "Simulator": cores + ["Wire"],
         "syncline-sim": system + ["Primitives", "Simulator", "ArgumentParser"],
-        "stage-bench": replicated + ["Wire", "CStageCounts"],
+        "stage-bench": cores + ["Wire", "CStageCounts"],
     ]
-    private static let replicated = cores.filter { $0 != "PlacementCore" }
     private static let commandLine = [
         "RESP", "SynclineClient", "Secrets", "Telemetry", "TLS", "Gateway", "Node", "ArgumentParser", "Histogram",
     ]

@@ -11,7 +11,7 @@ enum Samples {
     static let metadata = SnapshotMetadata(
         index: LogIndex(70),
         term: Term(3),
-        voters: [NodeID(1), NodeID(.max)],
+        membership: Membership(founders: [NodeID(1), NodeID(.max)]),
         size: 900,
         checksum: 0xdead_beef
     )

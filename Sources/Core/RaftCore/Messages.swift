@@ -7,7 +7,7 @@ package enum EntryKind: UInt8, ByteCodable, Sendable {
     case noop = 0
     /// A command of the shard's state machine.
     case command = 1
-    /// A membership change; refused by this version, its place is kept in the format.
+    /// The whole `Membership` that counts from this entry on.
     case configuration = 2
 }
 
@@ -44,7 +44,8 @@ package struct HardState: Sendable, Equatable {
 package struct SnapshotMetadata: Sendable, Equatable {
     package var index: LogIndex
     package var term: Term
-    package var voters: [NodeID]
+    /// This is the membership at the snapshot's index, and not the latest of its writer.
+    package var membership: Membership
     /// Length of the stream that a follower fetches: the state, then the message bodies that the state refers to.
     package var size: UInt64
     /// Length of the state, with which the stream begins; at most `size`.
@@ -56,14 +57,14 @@ package struct SnapshotMetadata: Sendable, Equatable {
     package init(
         index: LogIndex,
         term: Term,
-        voters: [NodeID],
+        membership: Membership,
         size: UInt64,
         stateBytes: UInt64? = nil,
         checksum: UInt32
     ) {
         self.index = index
         self.term = term
-        self.voters = voters
+        self.membership = membership
         self.size = size
         self.stateBytes = stateBytes ?? size
         self.checksum = checksum
@@ -95,6 +96,15 @@ package enum RaftMessage: Sendable, Equatable {
         case .snapshotChunk(let chunk): chunk.term
         case .snapshotReply(let reply): reply.term
         case .timeoutNow(let term): term
+        }
+    }
+
+    /// Only a leader sends it, to bring a follower up to date.
+    package var feeds: Bool {
+        switch self {
+        case .append, .heartbeat, .snapshotChunk: true
+        case .preVote, .preVoteReply, .vote, .voteReply, .appendReply, .heartbeatReply, .snapshotReply, .timeoutNow:
+            false
         }
     }
 }

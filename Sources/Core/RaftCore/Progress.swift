@@ -20,6 +20,8 @@ package struct ProgressView: Sendable, Equatable {
     package var connected: Bool
     /// The time since its last reply.
     package var silentFor: Interval
+    /// The follower has stored this share of the snapshot that it is being sent.
+    package var snapshotPercent: Int?
 }
 
 /// A leader's view of one follower (dissertation §3.5, §10.2.1). Always `match < next`.
@@ -29,7 +31,8 @@ struct Progress: Sendable {
         var bytes: Int
     }
 
-    let id: NodeID
+    let replica: ReplicaID
+    var id: NodeID { replica.node }
     private(set) var state = ReplicationState.probe
     /// Everything up to here is known to equal the leader's log and to be on the follower's disk.
     private(set) var match = LogIndex.zero
@@ -44,6 +47,8 @@ struct Progress: Sendable {
     var confirmedRound: UInt64 = 0
     /// When `match` last rose, something was first put in flight, or a lost message was last suspected.
     var lastAdvance: Instant
+    /// It last stored something that it lacked at this moment.
+    var lastProgress: Instant
     /// In probe: an append is in flight.
     private(set) var probeSent = false
     /// In replicate: an empty append is due, to find out whether appends were lost.
@@ -53,12 +58,13 @@ struct Progress: Sendable {
     private var inFlight: BoundedQueue<Append>
     private(set) var inFlightBytes = 0
 
-    init(id: NodeID, next: LogIndex, connected: Bool, now: Instant, window: Int) {
-        self.id = id
+    init(_ replica: ReplicaID, next: LogIndex, connected: Bool, now: Instant, window: Int) {
+        self.replica = replica
         self.next = next
         self.connected = connected
         self.lastHeard = now
         self.lastAdvance = now
+        self.lastProgress = now
         self.inFlight = BoundedQueue(limit: window)
     }
 
@@ -144,6 +150,7 @@ struct Progress: Sendable {
         match = index
         next = max(next, index.next)
         lastAdvance = now
+        lastProgress = now
     }
 
     /// The follower lost what it had once acknowledged (an older disk was put back): count it no longer.

@@ -18,19 +18,19 @@ extension Raft {
     /// A leader is alive as far as this replica knows, so nobody needs another.
     func hearsLeader(_ now: Instant) -> Bool { role == .leader || now < max(votePromise, trustedUntil) }
 
-    private var isVoter: Bool { quorum.contains(configuration.id) }
-
     // MARK: Timeouts
 
     /// Drawn anew each time, so that split votes are rare and resolved quickly (Raft §5.2).
     mutating func drawElectionDeadline(_ now: Instant, patience: UInt64 = 1) -> Instant {
         let low = configuration.electionMin
         let high = configuration.electionMax
+        // A replica that is no voter stands too, because it may have the only log that can win. The voters come first.
+        guard isVoter else { return now + random.interval(from: low * max(4, patience), to: high * max(4, patience)) }
         if let suspicion, suspicion.attempts < 8 {
             let factor = UInt64(1) << UInt64(suspicion.attempts)
             let shortHigh = low * factor * 2 / 5
             if shortHigh < high { return now + random.interval(from: low * factor / 8, to: shortHigh) }
-        } else if !metLeader && configuration.preferredLeader == configuration.id && !configuration.leaseReads {
+        } else if !metLeader && preferredLeader == configuration.id && !configuration.leaseReads {
             // Until there is a leader, the preferred one is ahead of the others.
             return now + random.interval(from: low / 4, to: low / 2)
         }
@@ -43,6 +43,7 @@ extension Raft {
         endTrust(now)
         guard role == .follower, !configuration.leaseReads else { return }
         votePromise = .zero
+        guard isVoter else { return }
         if suspicion?.leader != peer { suspicion = Suspicion(leader: peer) }
         let jitter = random.interval(from: configuration.electionMin / 150, to: configuration.electionMin / 10)
         electionDeadline = min(electionDeadline, now + jitter)
@@ -58,8 +59,8 @@ extension Raft {
     // MARK: Candidates
 
     mutating func startElection(_ now: Instant, _ effects: inout RaftEffects) {
-        guard isVoter, now >= votePromise || !configuration.leaseReads else {
-            electionDeadline = isVoter ? votePromise : .distantFuture
+        guard now >= votePromise || !configuration.leaseReads else {
+            electionDeadline = votePromise
             return
         }
         electionDeadline = drawElectionDeadline(now)
@@ -67,10 +68,10 @@ extension Raft {
         role = .preCandidate
         leader = nil
         tally.reset()
-        tally.record(configuration.id, granted: true)
-        guard quorum.result(tally.answer(of:)) == .pending else { return campaign(transfer: false, now, &effects) }
+        tally.record(configuration.id, granted: isVoter)
+        guard quorum.result(tally.answer(of:)) != .won else { return campaign(transfer: false, now, &effects) }
         let request = voteRequest(term: term.next, transfer: false)
-        for voter in quorum.voters where voter != configuration.id {
+        for voter in log.membership.counted where voter.node != configuration.id {
             effects.sendNow.append(Envelope(to: voter, message: .preVote(request)))
         }
     }
@@ -81,16 +82,16 @@ extension Raft {
         role = .candidate
         leader = nil
         term = term.next
-        vote = configuration.id
+        vote = own.ballot
         trustedUntil = .zero
         matchedIndex = commitIndex
         persistence.markHardStateDirty()
         electionDeadline = drawElectionDeadline(now)
         tally.reset()
-        tally.record(configuration.id, granted: true)
-        guard quorum.result(tally.answer(of:)) == .pending else { return becomeLeader(now, &effects) }
+        tally.record(configuration.id, granted: isVoter)
+        guard quorum.result(tally.answer(of:)) != .won else { return becomeLeader(now, &effects) }
         let request = voteRequest(term: term, transfer: transfer)
-        for voter in quorum.voters where voter != configuration.id {
+        for voter in log.membership.counted where voter.node != configuration.id {
             effects.sendAfterPersist.append(Envelope(to: voter, message: .vote(request)))
         }
     }
@@ -101,12 +102,13 @@ extension Raft {
 
     mutating func handlePreVoteReply(
         _ reply: VoteReply,
-        from voter: NodeID,
+        from voter: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
-        guard role == .preCandidate, !reply.granted || reply.term == term.next else { return }
-        tally.record(voter, granted: reply.granted)
+        guard role == .preCandidate, !reply.granted || reply.term == term.next, log.membership.counts(voter)
+        else { return }
+        tally.record(voter.node, granted: reply.granted)
         switch quorum.result(tally.answer(of:)) {
         case .won: campaign(transfer: false, now, &effects)
         case .lost: becomeFollower(term: term, leader: nil, now, &effects)
@@ -116,12 +118,12 @@ extension Raft {
 
     mutating func handleVoteReply(
         _ reply: VoteReply,
-        from voter: NodeID,
+        from voter: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
-        guard role == .candidate else { return }
-        tally.record(voter, granted: reply.granted)
+        guard role == .candidate, log.membership.counts(voter) else { return }
+        tally.record(voter.node, granted: reply.granted)
         switch quorum.result(tally.answer(of:)) {
         case .won: becomeLeader(now, &effects)
         case .lost: becomeFollower(term: term, leader: nil, now, &effects)
@@ -139,7 +141,7 @@ extension Raft {
     /// Changes nothing but, while the leader is suspected, when this replica tries itself.
     mutating func handlePreVote(
         _ request: VoteRequest,
-        from candidate: NodeID,
+        from candidate: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
@@ -157,14 +159,14 @@ extension Raft {
 
     mutating func handleVote(
         _ request: VoteRequest,
-        from candidate: NodeID,
+        from candidate: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
         // The promise that a leader's lease rests on holds for every term.
-        if configuration.leaseReads, !request.transfer, vote != candidate, hearsLeader(now) { return }
+        if configuration.leaseReads, !request.transfer, vote != candidate.ballot, hearsLeader(now) { return }
         let free = vote == nil && leader == nil
-        guard free || vote == candidate, isUpToDate(request) else {
+        guard free || vote == candidate.ballot, isUpToDate(request) else {
             return reply(.voteReply(VoteReply(term: term, granted: false)), to: candidate, &effects)
         }
         let grant = Envelope(to: candidate, message: .voteReply(VoteReply(term: term, granted: true)))
@@ -173,14 +175,14 @@ extension Raft {
         electionDeadline = drawElectionDeadline(now)
         #if PLANTED_BUGS
             if configuration.plantedBug == .voteBeforePersist {
-                vote = candidate
+                vote = candidate.ballot
                 persistence.dropHardState()
                 effects.sendNow.append(grant)
                 return
             }
         #endif
-        if vote != candidate {
-            vote = candidate
+        if vote != candidate.ballot {
+            vote = candidate.ballot
             persistence.markHardStateDirty()
         }
         effects.sendAfterPersist.append(grant)
@@ -194,15 +196,7 @@ extension Raft {
         metLeader = true
         suspicion = nil
         electionDeadline = .distantFuture
-        followers = quorum.voters.filter { $0 != configuration.id }.map {
-            Progress(
-                id: $0,
-                next: log.lastIndex.next,
-                connected: !disconnected.contains($0),
-                now: now,
-                window: configuration.maxInflightAppends
-            )
-        }
+        followMembership(now)
         uncommitted = log.cost(commitIndex.next, through: log.lastIndex)
         nextHeartbeat = now
         handover.began(now)
@@ -217,6 +211,7 @@ extension Raft {
         persistLog(&batch, &effects)
         reads.loseAll(into: &effects.reads)
         followers.removeAll()
+        change = MembershipChange()
         uncommitted = 0
         handover.ended()
         electionDeadline = drawElectionDeadline(clock)
@@ -227,9 +222,9 @@ extension Raft {
     /// clients learn of it.
     mutating func checkQuorum(_ now: Instant, _ effects: inout RaftEffects) {
         let (short, long) = (configuration.electionMax, configuration.electionMax * configuration.patience)
-        let end = quorum.agreed { [followers, connected] id in
+        let end = quorum.agreed { [followers, connected, own = quorum.own] id in
             followers.position(of: id).map { followers[$0].lastHeard + (connected.contains(id) ? long : short) }
-                ?? now + short
+                ?? (id == own ? now + short : .zero)
         }
         guard now > end else { return }
         becomeFollower(term: term, leader: nil, now, &effects)

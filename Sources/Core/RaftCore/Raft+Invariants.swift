@@ -20,7 +20,7 @@ extension Raft {
             invariant(followers.isEmpty && reads.count == 0, "leader's state outlived its leadership")
             invariant(handover.transfer == nil, "a transfer outlived its leadership")
             invariant(role == .follower || leader == nil, "a candidate knows a leader")
-            invariant(role != .candidate || vote == configuration.id, "a candidate did not vote for itself")
+            invariant(role != .candidate || vote == own.ballot, "a candidate did not vote for itself")
             invariant(persistence.nextToPersist == log.lastIndex.next, "a follower kept entries from its disk")
         }
     }

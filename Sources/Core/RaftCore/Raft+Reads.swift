@@ -5,8 +5,7 @@ import Primitives
 extension Raft {
     mutating func read(_ id: UInt64, _ mode: ReadMode, _ now: Instant, _ effects: inout RaftEffects) {
         guard role == .leader else { return effects.reads.append(.lost(id: id)) }
-        let alone = followers.isEmpty
-        if isReadyLeader && (alone || (mode == .lease && holdsLease(now))) {
+        if isReadyLeader && (quorum.isAlone || (mode == .lease && holdsLease(now))) {
             return effects.reads.append(.ready(id: id, index: commitIndex))
         }
         if !reads.add(id) { effects.reads.append(.lost(id: id)) }
@@ -45,14 +44,14 @@ extension Raft {
         )
         for position in followers.indices {
             let beat = Heartbeat(term: term, commit: min(commitIndex, followers[position].match), round: round)
-            effects.sendNow.append(Envelope(to: followers[position].id, message: .heartbeat(beat)))
+            effects.sendNow.append(Envelope(to: followers[position].replica, message: .heartbeat(beat)))
         }
-        if followers.isEmpty { serveReads(&effects) }
+        if quorum.isAlone { serveReads(&effects) }
     }
 
     mutating func handleHeartbeatReply(
         _ reply: HeartbeatReply,
-        from sender: NodeID,
+        from sender: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
@@ -64,8 +63,8 @@ extension Raft {
     }
 
     private mutating func serveReads(_ effects: inout RaftEffects) {
-        let confirmed = quorum.agreed { [followers, own = reads.round] id in
-            followers.position(of: id).map { followers[$0].confirmedRound } ?? own
+        let confirmed = quorum.agreed { [followers, own = quorum.own, round = reads.round] id in
+            followers.position(of: id).map { followers[$0].confirmedRound } ?? (id == own ? round : 0)
         }
         reads.confirm(confirmed, into: &effects.reads)
     }

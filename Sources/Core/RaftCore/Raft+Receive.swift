@@ -3,18 +3,19 @@ import Primitives
 
 // The rules for every message, whatever it says: who may speak, and what its term means (Raft §5.1).
 extension Raft {
-    /// Ignored without an answer: messages from strangers and from numbers no honest replica reaches. Also ignored,
-    /// being legal races: replies to an earlier term or role, and repeated or overtaken messages.
+    /// A sender need not be in this replica's membership, which may be older or newer than its own. Ignored without an
+    /// answer: numbers that no honest replica reaches. Also ignored, being legal races: replies to an earlier term or
+    /// role, and repeated or overtaken messages.
     mutating func receive(
         _ message: RaftMessage,
-        from sender: NodeID,
+        from sender: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
-        guard quorum.contains(sender), sender != configuration.id, message.isPlausible else { return }
+        guard sender.node != configuration.id, message.isPlausible else { return }
         if message.term > term {
             // It leads no longer: waiting for it would keep everybody from the next election.
-            if sender == leader { endTrust(now) }
+            if sender.node == leader { endTrust(now) }
             guard adoptTerm(of: message, from: sender, now, &effects) else { return }
         } else if message.term < term {
             return answerOldTerm(message, to: sender, &effects)
@@ -35,7 +36,7 @@ extension Raft {
     }
 
     /// Sends an answer that speaks for the current term: at once if that term is on disk, otherwise after it is.
-    func reply(_ message: RaftMessage, to receiver: NodeID, _ effects: inout RaftEffects) {
+    func reply(_ message: RaftMessage, to receiver: ReplicaID, _ effects: inout RaftEffects) {
         if persistence.hardStateDurable {
             effects.sendNow.append(Envelope(to: receiver, message: message))
         } else {
@@ -68,7 +69,7 @@ extension Raft {
     /// further.
     private mutating func adoptTerm(
         of message: RaftMessage,
-        from sender: NodeID,
+        from sender: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) -> Bool {
@@ -79,7 +80,7 @@ extension Raft {
             if !request.transfer && hearsLeader(now) { return false }
             becomeFollower(term: message.term, leader: nil, now, &effects)
         case .append, .heartbeat, .snapshotChunk:
-            becomeFollower(term: message.term, leader: sender, now, &effects)
+            becomeFollower(term: message.term, leader: sender.node, now, &effects)
         case .preVoteReply, .voteReply, .appendReply, .heartbeatReply, .snapshotReply, .timeoutNow:
             becomeFollower(term: message.term, leader: nil, now, &effects)
         }
@@ -88,7 +89,7 @@ extension Raft {
 
     /// A sender that is behind is told the current term: a deposed leader then steps down, and a replica that is ahead
     /// of its leader's term is not left out for ever (etcd-io/etcd#8501).
-    private func answerOldTerm(_ message: RaftMessage, to sender: NodeID, _ effects: inout RaftEffects) {
+    private func answerOldTerm(_ message: RaftMessage, to sender: ReplicaID, _ effects: inout RaftEffects) {
         switch message {
         case .preVote: reply(.preVoteReply(VoteReply(term: term, granted: false)), to: sender, &effects)
         case .vote: reply(.voteReply(VoteReply(term: term, granted: false)), to: sender, &effects)
@@ -106,13 +107,14 @@ extension Raft {
 
     /// The sender of an append, heartbeat or chunk of the current term leads it. False when that cannot be: there is
     /// already another leader of this term, which only a replica that lost its vote can bring about.
-    mutating func followLeader(_ sender: NodeID, _ now: Instant, _ effects: inout RaftEffects) -> Bool {
-        guard role != .leader, leader == nil || leader == sender else { return false }
-        if role != .follower || leader == nil { becomeFollower(term: term, leader: sender, now, &effects) }
+    mutating func followLeader(_ sender: ReplicaID, _ now: Instant, _ effects: inout RaftEffects) -> Bool {
+        guard role != .leader, leader == nil || leader == sender.node else { return false }
+        if role != .follower || leader == nil { becomeFollower(term: term, leader: sender.node, now, &effects) }
+        leaderNumber = sender.number
         metLeader = true
         suspicion = nil
         votePromise = now + configuration.electionMin
-        let patience = connected.contains(sender) ? configuration.patience : 1
+        let patience = connected.contains(sender.node) ? configuration.patience : 1
         trustedUntil = patience > 1 ? now + configuration.electionMin * patience : .zero
         electionDeadline = drawElectionDeadline(now, patience: patience)
         return true
@@ -132,7 +134,8 @@ extension RaftMessage {
         case .appendReply(let reply):
             return isPlausible(reply.index, reply.hintTerm) && isPlausible(reply.hintIndex, term)
         case .heartbeat(let beat): return isPlausible(beat.commit, term)
-        case .snapshotChunk(let chunk): return isPlausible(chunk.snapshot.index, chunk.snapshot.term)
+        case .snapshotChunk(let chunk):
+            return isPlausible(chunk.snapshot.index, chunk.snapshot.term) && chunk.snapshot.membership.isValid
         case .snapshotReply(let reply): return isPlausible(reply.index, term)
         case .preVoteReply, .voteReply, .heartbeatReply, .timeoutNow: return true
         }

@@ -80,7 +80,7 @@ extension Raft {
             guard !followers[position].probeSent else { return }
             let first = followers[position].next
             let last = log.batchEnd(from: first, maximumBytes: configuration.maxBatchBytes)
-            sendAppend(first, through: last, to: followers[position].id, &batch, &effects)
+            sendAppend(first, through: last, to: followers[position].replica, &batch, &effects)
             followers[position].sentProbe(now: now)
         case .replicate: pipeline(position, now, &batch, &effects)
         case .snapshot: feedSnapshot(position, now, &effects)
@@ -98,14 +98,14 @@ extension Raft {
         {
             let first = followers[position].next
             let last = log.batchEnd(from: first, maximumBytes: configuration.maxBatchBytes)
-            sendAppend(first, through: last, to: followers[position].id, &batch, &effects)
+            sendAppend(first, through: last, to: followers[position].replica, &batch, &effects)
             let bytes = log.cost(first, through: last)
             followers[position].sentAppend(through: last, bytes: bytes, now: now)
             followers[position].sentNudge()
         }
         guard followers[position].nudgeDue else { return }
         let next = followers[position].next
-        sendAppend(next, through: next.previous, to: followers[position].id, &batch, &effects)
+        sendAppend(next, through: next.previous, to: followers[position].replica, &batch, &effects)
         followers[position].sentNudge()
     }
 
@@ -113,7 +113,7 @@ extension Raft {
     private mutating func sendAppend(
         _ first: LogIndex,
         through last: LogIndex,
-        to follower: NodeID,
+        to follower: ReplicaID,
         _ batch: inout OutgoingBatch,
         _ effects: inout RaftEffects
     ) {
@@ -152,7 +152,7 @@ extension Raft {
 
     mutating func handleAppend(
         _ request: AppendRequest,
-        from sender: NodeID,
+        from sender: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
@@ -191,6 +191,7 @@ extension Raft {
         guard let start = entries.firstIndex(where: { log.term(at: $0.index) != $0.term }) else { return }
         let fresh = entries[start...]
         let first = entries[start].index
+        let changesMembers = log.membershipIndex >= first || fresh.contains { $0.kind == .configuration }
         if first <= log.lastIndex {
             bytesSinceSnapshot -= log.cost(first, through: log.lastIndex)
             persistence.truncate(from: first, precedingTerm: log.term(at: first.previous) ?? .zero)
@@ -198,6 +199,7 @@ extension Raft {
             matchedIndex = min(matchedIndex, first.previous)
         }
         log.append(contentsOf: fresh)
+        if changesMembers { followMembership(clock) }
         bytesSinceSnapshot += fresh.reduce(0) { $0 + $1.cost }
         if persistence.hardStateDirty { persistHardState(&effects) }
         effects.persist.append(.entries(fresh.count == request.entries.count ? request.entries : Array(fresh)))
@@ -208,7 +210,7 @@ extension Raft {
     private func refuseAppend(
         _ index: LogIndex,
         _ previousTerm: Term,
-        to sender: NodeID,
+        to sender: ReplicaID,
         _ effects: inout RaftEffects
     ) {
         let bound = min(index.previous, log.lastIndex)
@@ -225,7 +227,7 @@ extension Raft {
 
     mutating func handleHeartbeat(
         _ beat: Heartbeat,
-        from sender: NodeID,
+        from sender: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
@@ -244,7 +246,7 @@ extension Raft {
 
     mutating func handleAppendReply(
         _ reply: AppendReply,
-        from sender: NodeID,
+        from sender: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
@@ -278,13 +280,15 @@ extension Raft {
         followers[position].becomeProbe(next: min(guess, reply.index.previous).next)
     }
 
-    /// Any answer of the current term shows that the follower is there. Returns its position.
-    mutating func hear(_ sender: NodeID, _ now: Instant) -> Int? {
-        guard role == .leader, let position = followerPosition(sender) else { return nil }
+    /// Any answer of the current term shows that the follower is there. Returns its position, or nil for an answer of
+    /// another copy on its node, which vouches for nothing that this one has.
+    mutating func hear(_ sender: ReplicaID, _ now: Instant) -> Int? {
+        guard role == .leader, let position = followerPosition(sender.node), followers[position].replica == sender
+        else { return nil }
         followers[position].lastHeard = now
         if !followers[position].connected {
             followers[position].connected = true
-            disconnected.removeAll { $0 == sender }
+            disconnected.removeAll { $0 == sender.node }
             restartFeed(position)
         }
         return position
@@ -294,8 +298,8 @@ extension Raft {
 
     /// "A leader commits only entries of its own term by counting replicas" (Raft §5.4.2); earlier ones follow.
     mutating func advanceCommit(_ effects: inout RaftEffects) {
-        let agreed = quorum.agreed { [followers, own = persistence.durableIndex] id in
-            followers.position(of: id).map { followers[$0].match } ?? own
+        let agreed = quorum.agreed { [followers, own = quorum.own, durable = persistence.durableIndex] id in
+            followers.position(of: id).map { followers[$0].match } ?? (id == own ? durable : .zero)
         }
         guard agreed > commitIndex, commitHeldUntil == nil else { return }
         #if PLANTED_BUGS
@@ -323,6 +327,7 @@ extension AppendRequest {
         var last = (index: previousIndex, term: previousTerm)
         for entry in entries {
             guard entry.index == last.index.next, entry.term >= last.term, entry.term <= term else { return false }
+            guard entry.isWellFormed else { return false }
             last = (entry.index, entry.term)
         }
         return true

@@ -52,7 +52,7 @@ extension Raft {
 
     /// First asks how much the follower has of it, then reads and sends from there, a few chunks at a time.
     mutating func feedSnapshot(_ position: Int, _ now: Instant, _ effects: inout RaftEffects) {
-        let follower = followers[position].id
+        let follower = followers[position].replica
         guard let transfer = followers[position].transfer else { return }
         if !transfer.probeSent {
             followers[position].transfer?.probe()
@@ -61,7 +61,7 @@ extension Raft {
         }
         while let piece = followers[position].transfer?.nextRead(chunkBytes: configuration.snapshotChunkBytes) {
             effects.snapshotReads.append(
-                SnapshotRead(to: follower, snapshot: transfer.snapshot, offset: piece.offset, limit: piece.limit)
+                SnapshotRead(to: follower.node, snapshot: transfer.snapshot, offset: piece.offset, limit: piece.limit)
             )
         }
     }
@@ -81,12 +81,12 @@ extension Raft {
             followers[position].becomeSnapshot(snapshot, now: now)
             return
         }
-        effects.sendNow.append(Envelope(to: peer, message: .snapshotChunk(chunk)))
+        effects.sendNow.append(Envelope(to: followers[position].replica, message: .snapshotChunk(chunk)))
     }
 
     mutating func handleSnapshotReply(
         _ reply: SnapshotReply,
-        from sender: NodeID,
+        from sender: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
@@ -98,6 +98,7 @@ extension Raft {
             followers[position].becomeProbe(next: reply.index.next)
             advanceCommit(&effects)
         } else if reply.nextOffset <= sent.size {
+            if reply.nextOffset > followers[position].transfer?.stored ?? 0 { followers[position].lastProgress = now }
             if followers[position].transfer?.followerStored(reply.nextOffset) == true {
                 followers[position].lastAdvance = now
             }
@@ -108,7 +109,7 @@ extension Raft {
 
     mutating func handleSnapshotChunk(
         _ chunk: SnapshotChunk,
-        from sender: NodeID,
+        from sender: ReplicaID,
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
@@ -120,7 +121,7 @@ extension Raft {
         if chunk.snapshot.index <= commitIndex {
             replyInstalled(chunk.snapshot, to: sender, &effects)
         } else {
-            effects.snapshotChunks.append(SnapshotStore(from: sender, chunk: chunk))
+            effects.snapshotChunks.append(SnapshotStore(from: sender.node, chunk: chunk))
         }
     }
 
@@ -132,7 +133,7 @@ extension Raft {
     ) {
         guard role == .follower, leader == sender else { return }
         let answer = SnapshotReply(term: term, index: stored.index, nextOffset: nextOffset, installed: false)
-        reply(.snapshotReply(answer), to: sender, &effects)
+        reply(.snapshotReply(answer), to: ReplicaID(sender, leaderNumber), &effects)
     }
 
     /// The log is kept where it agrees with the snapshot and replaced where it does not (Raft §7: "if instead the
@@ -153,7 +154,9 @@ extension Raft {
         if installed.index > snapshotIndex, log.term(at: installed.index) == installed.term {
             adoptSnapshot(installed, &effects)
         }
-        if role == .follower && leader == sender { replyInstalled(installed, to: sender, &effects) }
+        if role == .follower && leader == sender {
+            replyInstalled(installed, to: ReplicaID(sender, leaderNumber), &effects)
+        }
     }
 
     private mutating func replaceLog(
@@ -163,7 +166,8 @@ extension Raft {
     ) {
         if role == .leader { becomeFollower(term: term, leader: nil, now, &effects) }
         persistence.reset(to: installed.index, term: installed.term)
-        log.reset(to: installed.index, term: installed.term)
+        log.reset(to: installed)
+        followMembership(now)
         bytesSinceSnapshot = 0
         snapshot = installed
         commitIndex = installed.index
@@ -176,7 +180,7 @@ extension Raft {
         persistence.handedSnapshot()
     }
 
-    private func replyInstalled(_ snapshot: SnapshotMetadata, to sender: NodeID, _ effects: inout RaftEffects) {
+    private func replyInstalled(_ snapshot: SnapshotMetadata, to sender: ReplicaID, _ effects: inout RaftEffects) {
         let answer = SnapshotReply(
             term: term,
             index: snapshot.index,

@@ -43,6 +43,12 @@ struct Handover: Sendable {
         timeoutNowSent = true
     }
 
+    /// Another node is preferred, so what failed before says nothing.
+    mutating func forgetAttempts() {
+        lastAutomatic = nil
+        preferredFitSince = nil
+    }
+
     func automaticAllowed(_ now: Instant) -> Bool {
         guard let lastAutomatic else { return true }
         return now.since(lastAutomatic) >= pause
@@ -63,7 +69,7 @@ struct Handover: Sendable {
 extension Raft {
     /// Ignored unless this replica leads: whoever asked learns of it by the role.
     mutating func transferLeadership(to target: NodeID?, _ now: Instant, _ effects: inout RaftEffects) {
-        guard role == .leader, let target = target ?? mostCaughtUpFollower(),
+        guard role == .leader, let target = target ?? mostCaughtUpFollower(), log.membership.hasVoter(on: target),
             let position = followerPosition(target), !followers[position].declinesLeadership,
             handover.transfer?.target != target
         else { return }
@@ -77,12 +83,12 @@ extension Raft {
             followers[position].match == log.lastIndex
         else { return }
         handover.asked()
-        effects.sendNow.append(Envelope(to: transfer.target, message: .timeoutNow(term: term)))
+        effects.sendNow.append(Envelope(to: followers[position].replica, message: .timeoutNow(term: term)))
     }
 
     /// Stands for election without waiting for the timeout and without PreVote: the leader itself wants it.
-    mutating func handleTimeoutNow(from sender: NodeID, _ now: Instant, _ effects: inout RaftEffects) {
-        guard role == .follower, leader == sender else { return }
+    mutating func handleTimeoutNow(from sender: ReplicaID, _ now: Instant, _ effects: inout RaftEffects) {
+        guard role == .follower, leader == sender.node else { return }
         campaign(transfer: true, now, &effects)
     }
 
@@ -98,15 +104,17 @@ extension Raft {
         nextHeartbeat = now + Interval(nanoseconds: interval - now.nanoseconds % interval)
         beginRound(now, &effects)
         retryLostMessages(now)
-        considerHandover(now, &effects)
+        let commitBefore = handover.lastCommit
+        changeMembership(commitBefore: commitBefore, now, &effects)
+        guard role == .leader else { return }
+        handover.lastCommit = commitIndex
+        considerHandover(commitBefore, now, &effects)
     }
 
     /// A leader that declines hands over as soon as somebody else is fit. Otherwise leaders are spread over the nodes
     /// by handing each shard to its preferred leader, once that has kept up for a while. Attempts are far apart, so
     /// that a node which cannot hold leadership does not make it wander.
-    private mutating func considerHandover(_ now: Instant, _ effects: inout RaftEffects) {
-        let commitBefore = handover.lastCommit
-        handover.lastCommit = commitIndex
+    private mutating func considerHandover(_ commitBefore: LogIndex, _ now: Instant, _ effects: inout RaftEffects) {
         guard handover.transfer == nil, isReadyLeader, let target = betterLeader(commitBefore, now) else {
             handover.preferredFitSince = nil
             return
@@ -120,22 +128,21 @@ extension Raft {
     }
 
     private func betterLeader(_ commitBefore: LogIndex, _ now: Instant) -> NodeID? {
-        let isFit = { (follower: Progress) in
-            follower.connected && !follower.declinesLeadership && follower.state == .replicate
-                && follower.match >= commitBefore && now.since(follower.lastHeard) < configuration.electionMin
+        let mayLead = { (follower: Progress) in
+            !follower.declinesLeadership && log.membership.hasVoter(on: follower.id)
+                && isFit(follower, commitBefore, now)
         }
-        if let preferred = configuration.preferredLeader, let position = followerPosition(preferred),
-            isFit(followers[position])
-        {
-            return preferred
+        if let preferredLeader, let position = followerPosition(preferredLeader), mayLead(followers[position]) {
+            return preferredLeader
         }
-        return declinesLeadership ? followers.first(where: isFit)?.id : nil
+        return declinesLeadership ? followers.first(where: mayLead)?.id : nil
     }
 
     private func mostCaughtUpFollower() -> NodeID? {
         var best: Progress?
         for follower in followers
         where follower.connected && follower.state != .snapshot && !follower.declinesLeadership {
+            guard log.membership.hasVoter(on: follower.id) else { continue }
             if let best, best.match >= follower.match { continue }
             best = follower
         }

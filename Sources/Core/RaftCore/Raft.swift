@@ -5,7 +5,8 @@ package import Primitives
 ///
 /// Follows Ongaro's dissertation ("Consensus: Bridging Theory and Practice", 2014): elections §3.4 with PreVote and
 /// leader stickiness §4.2.3 and §9.6, replication §3.5, commitment §3.6, leadership transfer §3.10, snapshots §5,
-/// reads §6.4, parallel disk writes §10.2.1. Membership is fixed; every decision by majority goes through `Quorum`.
+/// reads §6.4, parallel disk writes §10.2.1. Members change by joint consensus §4.3, and every decision
+/// by majority goes through `Quorum`.
 ///
 ///                      timeout             a quorum would vote          a quorum voted
 ///     follower ───────────────▶ preCandidate ─────────▶ candidate ─────────▶ leader
@@ -29,7 +30,12 @@ package struct Raft: Sendable {
     /// Cost of the log entries after the newest snapshot: what a new snapshot would let go of, on disk too.
     package internal(set) var bytesSinceSnapshot: Int
 
-    let quorum: Quorum
+    var quorum: Quorum
+    var goal: MembershipGoal?
+    var preferredLeader: NodeID?
+    var change = MembershipChange()
+    /// This is the replica number of `leader`.
+    var leaderNumber = ReplicaNumber.zero
     var vote: NodeID?
     var log: RaftLog
     var snapshot: SnapshotMetadata?
@@ -68,10 +74,16 @@ package struct Raft: Sendable {
     /// `recovered` must have passed `RecoveredLog.validate()`.
     package init(configuration: RaftConfiguration, recovered: RecoveredLog, seed: UInt64, now: Instant) {
         let base = recovered.snapshot
-        let log = RaftLog(baseIndex: base?.index ?? .zero, baseTerm: base?.term ?? .zero, entries: recovered.entries)
+        let log = RaftLog(
+            baseIndex: base?.index ?? .zero,
+            baseTerm: base?.term ?? .zero,
+            membership: base?.membership ?? Membership(founders: configuration.founders),
+            entries: recovered.entries
+        )
         log.checkInvariants()
         self.configuration = configuration
-        self.quorum = Quorum(voters: configuration.voters)
+        self.quorum = Quorum(log.membership, own: ReplicaID(configuration.id, configuration.number))
+        self.preferredLeader = configuration.preferredLeader
         // Entries are written after the term they carry; a log ahead of the hard state means that the term was lost.
         let lost = log.lastTerm > recovered.hardState.term
         self.term = lost ? log.lastTerm : recovered.hardState.term
@@ -95,7 +107,9 @@ package struct Raft: Sendable {
         clock = max(clock, now)
         switch input {
         case .tick: tick(clock, &effects)
-        case .message(let sender, let message): receive(message, from: sender, clock, &effects)
+        case .message(let sender, let message, let number):
+            receive(message, from: ReplicaID(sender, number), clock, &effects)
+        case .goal(let goal): aim(at: goal)
         case .propose(let payload): propose(payload, &effects)
         case .read(let id, let mode): read(id, mode, clock, &effects)
         case .persisted(let mark): persisted(mark, &effects)
@@ -173,7 +187,8 @@ package struct Raft: Sendable {
                 match: $0.match,
                 next: $0.next,
                 connected: $0.connected,
-                silentFor: clock.since($0.lastHeard)
+                silentFor: clock.since($0.lastHeard),
+                snapshotPercent: $0.transfer.map { Int($0.stored / ($0.snapshot.size / 100 + 1)) }
             )
         }
     }
@@ -209,7 +224,7 @@ package struct Raft: Sendable {
 
     private mutating func peerConnected(_ peer: NodeID, _ now: Instant) {
         disconnected.removeAll { $0 == peer }
-        if quorum.contains(peer), !connected.contains(peer) { connected.append(peer) }
+        if !connected.contains(peer) { connected.append(peer) }
         if let suspected = suspicion, suspected.leader == peer, !suspected.awaited, role == .follower {
             // If it still leads, its next heartbeat says so; an election now would only disturb it.
             suspicion?.awaited = true
@@ -221,7 +236,7 @@ package struct Raft: Sendable {
     }
 
     private mutating func peerDisconnected(_ peer: NodeID, _ now: Instant) {
-        guard quorum.contains(peer), peer != configuration.id else { return }
+        guard peer != configuration.id else { return }
         connected.removeAll { $0 == peer }
         if !disconnected.contains(peer) { disconnected.append(peer) }
         if let position = followerPosition(peer) {
@@ -247,6 +262,9 @@ extension RecoveredLog {
             }
             guard entry.term >= last.term else {
                 throw RaftConfiguration.Problem(reason: "the term falls from \(last.term) to \(entry.term)")
+            }
+            guard entry.isWellFormed else {
+                throw RaftConfiguration.Problem(reason: "entry \(entry.index) holds no valid membership")
             }
             last = (entry.index, entry.term)
         }

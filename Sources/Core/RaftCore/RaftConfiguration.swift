@@ -4,7 +4,9 @@ package import Primitives
 /// Everything about one shard's Raft group that does not change while the process runs.
 package struct RaftConfiguration: Sendable {
     package var id: NodeID
-    package var voters: [NodeID]
+    package var number = ReplicaNumber.zero
+    /// They are the voters while the log names no membership.
+    package var founders: [NodeID]
     package var heartbeatInterval: Interval = .milliseconds(50)
     /// An election timeout is drawn anew each time from `electionMin ..< electionMax`.
     package var electionMin: Interval = .milliseconds(150)
@@ -12,8 +14,11 @@ package struct RaftConfiguration: Sendable {
     /// So many election timeouts a silent node is waited for while the connection to it stands: a process that has
     /// died is noticed by its closed connection, so the silence is most likely load.
     package var patience: UInt64 = 8
-    /// The node that should lead when it is healthy and caught up; leaders are spread over the nodes by it.
+    /// The node that should lead when it is healthy and caught up; leaders are spread over the nodes by it. A goal
+    /// replaces it.
     package var preferredLeader: NodeID?
+    /// A learner that makes no progress for this long is dropped.
+    package var learnerPatience: Interval = .milliseconds(60_000)
     /// Appends in flight to one follower.
     package var maxInflightAppends = 256
     package var maxInflightBytes = 8 << 20
@@ -36,9 +41,9 @@ package struct RaftConfiguration: Sendable {
         package var plantedBug: PlantedRaftBug?
     #endif
 
-    package init(id: NodeID, voters: [NodeID]) {
+    package init(id: NodeID, founders: [NodeID]) {
         self.id = id
-        self.voters = voters
+        self.founders = founders
     }
 
     package struct Problem: Error, Equatable, Sendable {
@@ -49,8 +54,8 @@ package struct RaftConfiguration: Sendable {
 
     /// Throws when the values cannot work together.
     package func validate() throws(Problem) {
-        guard !voters.isEmpty else { throw Problem(reason: "a Raft group needs at least one voter") }
-        let sorted = voters.sorted()
+        guard !founders.isEmpty else { throw Problem(reason: "a Raft group needs at least one voter") }
+        let sorted = founders.sorted()
         guard zip(sorted, sorted.dropFirst()).allSatisfy({ $0 != $1 }) else {
             throw Problem(reason: "a voter is listed twice")
         }

@@ -19,7 +19,10 @@ package struct RecoveredLog: Sendable {
 package enum RaftInput: Sendable {
     /// Time has passed; `now` says how far. Due at least every half heartbeat interval.
     case tick
-    case message(from: NodeID, RaftMessage)
+    /// `number` is the sender's. The owner passes on only what was addressed to this replica's own number.
+    case message(from: NodeID, RaftMessage, number: ReplicaNumber = .zero)
+    /// A leader changes the membership step by step until these are the voters.
+    case goal(MembershipGoal)
     /// Append to the log. Only a leader does; otherwise, or above the uncommitted limit, `effects.proposal` says no.
     case propose(payload: [UInt8])
     /// Confirm leadership for a read; `effects.reads` answers with this id.
@@ -64,11 +67,19 @@ package enum PersistOperation: Sendable, Equatable {
     /// A snapshot from the leader replaces the whole log: the stored entries after it are dead too, because they
     /// need not continue from it (a suffix that diverged can carry any term).
     case reset(SnapshotMetadata)
+    /// A copy begins or is deleted, and everything older of the shard is void. Raft itself never asks for this.
+    case copy(CopyRecord)
 }
 
 package struct Envelope: Sendable, Equatable {
     package var to: NodeID
+    /// This is the number of the copy that the message is meant for.
+    package var number: ReplicaNumber
     package var message: RaftMessage
+
+    package init(to receiver: ReplicaID, message: RaftMessage) {
+        (to, number, self.message) = (receiver.node, receiver.number, message)
+    }
 }
 
 package enum Role: UInt8, Sendable {

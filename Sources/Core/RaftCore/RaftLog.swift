@@ -12,7 +12,15 @@ struct RaftLog: Sendable {
     /// Sum of the costs of the entries in memory.
     private(set) var bytes: Int
 
-    init(baseIndex: LogIndex, baseTerm: Term, entries: [Entry]) {
+    /// The first counts at the base, and the others are those of the entries in memory.
+    private var memberships: [(index: LogIndex, membership: Membership)]
+
+    init(baseIndex: LogIndex, baseTerm: Term, membership: Membership, entries: [Entry]) {
+        memberships =
+            [(baseIndex, membership)]
+            + entries.compactMap { entry in
+                Membership(entry).map { (entry.index, $0) }
+            }
         self.baseIndex = baseIndex
         self.baseTerm = baseTerm
         self.entries = entries
@@ -26,6 +34,13 @@ struct RaftLog: Sendable {
     var lastTerm: Term { entries.last?.term ?? baseTerm }
 
     var count: Int { entries.count }
+    var membership: Membership { memberships[memberships.count - 1].membership }
+    /// This is the entry of the latest membership, or a position at or before the base.
+    var membershipIndex: LogIndex { memberships[memberships.count - 1].index }
+
+    func membership(at index: LogIndex) -> Membership {
+        (memberships.last { $0.index <= index } ?? memberships[0]).membership
+    }
 
     /// The term of the entry at `index`; nil outside `baseIndex ... lastIndex`.
     func term(at index: LogIndex) -> Term? {
@@ -71,6 +86,7 @@ struct RaftLog: Sendable {
     mutating func append(_ entry: Entry) {
         invariant(entry.index == lastIndex.next && entry.term >= lastTerm, "log append out of order")
         bytes += entry.cost
+        if entry.kind == .configuration, let named = Membership(entry) { memberships.append((entry.index, named)) }
         entries.append(entry)
     }
 
@@ -84,6 +100,7 @@ struct RaftLog: Sendable {
         invariant(index > baseIndex, "log truncation below its base")
         bytes -= cost(index, through: lastIndex)
         entries.removeLast(entries.count - offset(index))
+        memberships.removeAll { $0.index >= index }
     }
 
     /// Drops the entries up to and including `index` from memory.
@@ -91,13 +108,14 @@ struct RaftLog: Sendable {
         guard index > baseIndex, let term = term(at: index) else { return }
         bytes -= cost(firstIndex, through: index)
         entries.removeFirst(Int(clamping: index - baseIndex))
+        memberships.removeFirst(memberships.lastIndex { $0.index <= index } ?? 0)
         baseIndex = index
         baseTerm = term
     }
 
     /// Replaces the whole log by a snapshot's position.
-    mutating func reset(to index: LogIndex, term: Term) {
-        self = RaftLog(baseIndex: index, baseTerm: term, entries: [])
+    mutating func reset(to snapshot: SnapshotMetadata) {
+        self = RaftLog(baseIndex: snapshot.index, baseTerm: snapshot.term, membership: snapshot.membership, entries: [])
     }
 
     func checkInvariants() {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import AccessCore
+import PlacementCore
 import Primitives
 import RaftCore
 
@@ -12,10 +13,7 @@ extension Replica {
         guard state.access.isUnused else { return nil }
         var trial = AccessState()
         if case .refused(let refusal) = trial.apply(command) { return refusal }
-        for node in configuration.raft.voters where node != configuration.raft.id {
-            guard peerVersions[node] ?? 0 >= AccessState.peerVersion else { return .olderNode }
-        }
-        return nil
+        return allSpeak(AccessState.peerVersion) ? nil : .olderNode
     }
 }
 
@@ -29,6 +27,8 @@ extension Request {
         switch self {
         case .access: answer = .refused(.olderNode)
         case .accessTable(let known): answer = AccessState().table(newerThan: known)
+        case .cluster where isLeader(): return .answer(.cluster(ClusterState.notBegun))
+        case .cluster: return .notLeader(hint: nil)
         default:
             return .answer(.busy(reason: "the shard's leader runs an older version, which does not know the request"))
         }

@@ -78,7 +78,7 @@ extension Replica {
         return SnapshotJob(
             index: state.applied,
             term: term,
-            voters: configuration.raft.voters,
+            membership: raft.membership(at: state.applied),
             state: state.encodable,
             entries: raft.entries(after: raft.snapshotIndex, through: state.applied)
         )
@@ -122,13 +122,13 @@ extension Replica {
     }
 
     mutating func compareDigest(from: NodeID, index: LogIndex, hash: UInt64, _ effects: inout ReplicaEffects) {
-        guard configuration.raft.voters.contains(from) else { return }
+        guard raft.membership.hasVoter(on: from) else { return }
         digests.note(index: index, hash: hash, from: from)
         judge(index, &effects)
     }
 
     private mutating func judge(_ index: LogIndex, _ effects: inout ReplicaEffects) {
-        guard digests.isOdd(at: index, voters: configuration.raft.voters.count) else { return }
+        guard digests.isOdd(at: index, voters: raft.membership.voters.count) else { return }
         halt("the state of \(shard) at index \(index) differs from that of the other replicas", &effects)
     }
 }

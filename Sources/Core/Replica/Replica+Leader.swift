@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import LockCore
+import PlacementCore
 import Primitives
 import QueueCore
 import RaftCore
@@ -22,6 +23,7 @@ extension Replica {
         proposePlacement(now, &effects)
         raiseRules(now, &effects)
         noteDate(now, &effects)
+        driveCluster(now, &effects)
         reportWaits(now, &effects)
         emitDetection(now, &effects)
     }
@@ -32,10 +34,16 @@ extension Replica {
     /// Before anything else that this leader appends, if it can be: what the new rules allow is then allowed at once.
     mutating func raiseRules(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard raft.role == .leader, nextRules < .newest else { return }
-        guard configuration.raft.voters.allSatisfy({ speaks($0, .newest) }),
-            proposeInternal(.rules(.newest), now, &effects)
-        else { return }
+        guard allSpeak(RuleSet.newest.peerVersion), proposeInternal(.rules(.newest), now, &effects) else { return }
         proposedRules = .newest
+    }
+
+    /// Whether every replica's node knows this version of the peer protocol. At level 2 even those do that are away.
+    func allSpeak(_ version: UInt16) -> Bool {
+        (office.goal != nil && version <= ClusterMap.peerVersion)
+            || raft.membership.members.allSatisfy {
+                $0.node == configuration.raft.id || peerVersions[$0.node] ?? 0 >= version
+            }
     }
 
     /// Whether the node knows these rules, and all that came with them.

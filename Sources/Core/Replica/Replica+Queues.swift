@@ -24,6 +24,7 @@ extension Replica {
             }
             reply(found, id, to: node, &effects)
         case .access(let response): reply(.answer(.access(response)), id, to: node, &effects)
+        case .cluster(let answer): reply(.answer(.cluster(answer)), id, to: node, &effects)
         case .cache: break
         }
     }

@@ -62,6 +62,11 @@ extension Replica {
         guard callers.count < configuration.maxCallers || routed.request.isAboutAccess else {
             return refuse(routed, to: from, Self.full, &effects)
         }
+        var command = command
+        if case .cluster(var change) = command {
+            if let refusal = vet(&change, now) { return reply(refusal, routed.id, to: from, &effects) }
+            command = .cluster(change)
+        }
         if let refusal = state.validate(command, by: nextRules) {
             reply(refusal, routed.id, to: from, &effects)
             return
@@ -123,7 +128,7 @@ extension Replica {
         case .renew, .renewConsumer, .accessTable:
             read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
         case .cache(let inquiry): inquire(inquiry, routed.id, from: from, now, &effects)
-        case .command, .queue, .access: break
+        case .command, .queue, .access, .cluster: break
         }
     }
 
@@ -219,7 +224,8 @@ extension Replica {
             // If the reason has gone meanwhile, the router sends the command again.
             let refusal = refusalAsFirst(command).map { RoutedReply.answer(.access(.refused($0))) }
             reply(refusal ?? .notLeader(hint: nil), id, to: from, &effects)
-        case .request(.command, _, _), .request(.queue, _, _): invariantFailure("a change was taken for a read")
+        case .request(.command, _, _), .request(.queue, _, _), .request(.cluster, _, _):
+            invariantFailure("a change was taken for a read")
         case .confirmCopy(let ticket): confirmedTicket = max(confirmedTicket, ticket)
         case .confirmHome(let ticket): homeIsConfirmed(ticket, now, &effects)
         case .confirmWaits(let query, let requests, let from):

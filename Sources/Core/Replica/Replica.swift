@@ -58,6 +58,7 @@ package struct Replica: Sendable {
 
     /// The newest peer protocol version of each node that this one has met since its start.
     var peerVersions = LookupTable<NodeID, UInt16>()
+    var office = ClusterOffice()
     var snapshotInProgress = false
     var snapshotPause = SnapshotPause()
     /// Messages in the newest snapshot: when most of them are gone, another lets their bodies go.
@@ -128,17 +129,20 @@ package struct Replica: Sendable {
             drive(.tick, now, &effects)
             keepTime(now, &effects)
         case .date(let milliseconds): wallClock = (milliseconds, now)
-        case .message(let from, let message): drive(.message(from: from, message), now, &effects)
+        case .message(let from, let message, let number):
+            drive(.message(from: from, message, number: number), now, &effects)
         case .digest(let from, let index, let hash): compareDigest(from: from, index: index, hash: hash, &effects)
         case .request(let from, let request): accept(request, from: from, now, &effects)
         case .persisted(let mark): drive(.persisted(mark: mark), now, &effects)
         case .peerConnected(let node, let version):
             peerVersions[node] = version
+            noteLink(to: node, version: version, now)
             home.connectionChanged(node, isUp: true)
             drive(.peerConnected(node), now, &effects)
             raiseRules(now, &effects)
         case .peerDisconnected(let node):
             forgetReports(of: node)
+            noteLink(to: node, version: nil, now)
             home.connectionChanged(node, isUp: false)
             drive(.peerDisconnected(node), now, &effects)
         case .transferLeadership(let target): drive(.transferLeadership(to: target), now, &effects)
@@ -170,6 +174,7 @@ package struct Replica: Sendable {
         case .bodiesDamaged(let reason): halt("\(reason); the other replicas still have the data", &effects)
         case .ownerWaits, .waitsConfirmed, .confirmWaits, .abortWait: detect(input, now, &effects)
         case .cache(let input): cache(input, now, &effects)
+        case .cluster(let input): cluster(input, now, &effects)
         case .stoodStill:
             home.membership(CacheView(), own: nil, leaseEnd: .zero, now: now, into: &homeEffects)
             drive(.stoodStill, now, &effects)
@@ -250,6 +255,7 @@ package struct Replica: Sendable {
     /// same id finds out.
     private mutating func stopLeading(_ effects: inout ReplicaEffects) {
         isLeading = false
+        (office.driver, office.awaited) = (nil, .zero)
         proposed.removeAll()
         proposedRules = nil
         if !keepsOldTime { timekeeper.stopLeading() }

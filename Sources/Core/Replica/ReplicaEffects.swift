@@ -10,7 +10,8 @@ package enum ReplicaInput: Sendable {
     case tick
     /// What the node's wall clock says now, in milliseconds since 1970. Due with every tick, before it.
     case date(UInt64)
-    case message(from: NodeID, RaftMessage)
+    /// `number` is the sender's.
+    case message(from: NodeID, RaftMessage, number: ReplicaNumber = .zero)
     case digest(from: NodeID, index: LogIndex, hash: UInt64)
     /// A request of this node's own clients (`from` is this node) or forwarded by a peer.
     case request(from: NodeID, RoutedRequest)
@@ -43,6 +44,7 @@ package enum ReplicaInput: Sendable {
     case confirmWaits(from: NodeID, query: UInt64, [RequestID])
     case abortWait(RequestID, cycle: [CycleEdge])
     case cache(CacheInput)
+    indirect case cluster(ClusterInput)
     /// The machine has, and the clock with it: what a lease allowed may be over.
     case stoodStill
 }
@@ -70,15 +72,15 @@ package enum DetectorMessage: Sendable, Equatable {
 package final class SnapshotJob: Sendable {
     package let index: LogIndex
     package let term: Term
-    package let voters: [NodeID]
+    package let membership: Membership
     package let state: ShardState
     /// The log since the snapshot before: the bodies of its messages are nowhere else yet.
     package let entries: [Entry]
 
-    package init(index: LogIndex, term: Term, voters: [NodeID], state: ShardState, entries: [Entry]) {
+    package init(index: LogIndex, term: Term, membership: Membership, state: ShardState, entries: [Entry]) {
         self.index = index
         self.term = term
-        self.voters = voters
+        self.membership = membership
         self.state = state
         self.entries = entries
     }
@@ -168,6 +170,8 @@ package struct ReplicaEffects: Sendable {
     package var suspects: [CacheMember] = []
     /// From the system shard's leader to all nodes: who may hold lines.
     package var cacheView: CacheView?
+    /// The system shard's leader wants these nodes to be sent the map.
+    package var uninformed: [NodeID] = []
     /// From the system shard's leader to the leaders of other shards.
     package var detector: [DetectorMessage] = []
     /// This replica differs from its peers, or met an entry it does not know: it must stop. The text says why.
@@ -199,6 +203,7 @@ package struct ReplicaEffects: Sendable {
         backingStoreWalks.clear()
         suspects.clear()
         cacheView = nil
+        uninformed.clear()
         halted = nil
     }
 }

@@ -2,6 +2,7 @@
 import AccessCore
 import CacheCore
 import LockCore
+import PlacementCore
 package import Primitives
 import QueueCore
 import RaftCore
@@ -20,6 +21,7 @@ extension Request: ByteCodable {
         case .cache(let inquiry): writer.put(Byte(7), inquiry)
         case .access(let command): writer.put(Byte(8), command)
         case .accessTable(let known): writer.put(Byte(9), known)
+        case .cluster(let command): writer.put(Byte(10), command)
         }
     }
 
@@ -38,6 +40,7 @@ extension Request: ByteCodable {
         case 7: self = try .cache(reader.read())
         case 8: self = try .access(reader.read())
         case 9: self = try .accessTable(known: reader.read())
+        case 10: self = try .cluster(reader.read())
         case let tag: throw .unknownTag(what: "request", value: UInt64(tag))
         }
     }
@@ -53,6 +56,7 @@ extension Response: ByteCodable {
         case .cache(let information): writer.put(Byte(5), information)
         case .queue(let answer): writer.put(Byte(6), answer.response, answer.contents, answer.calendar)
         case .access(let response): writer.put(Byte(7), response)
+        case .cluster(let answer): writer.put(Byte(8), answer)
         }
     }
 
@@ -68,6 +72,7 @@ extension Response: ByteCodable {
             answer.calendar = try reader.read()
             self = .queue(answer)
         case 7: self = try .access(reader.read())
+        case 8: self = try .cluster(reader.read())
         case let tag: throw .unknownTag(what: "response", value: UInt64(tag))
         }
     }

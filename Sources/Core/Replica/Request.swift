@@ -2,6 +2,7 @@
 package import AccessCore
 package import CacheCore
 package import LockCore
+package import PlacementCore
 package import Primitives
 package import QueueCore
 package import RaftCore
@@ -25,6 +26,8 @@ package enum Request: Sendable, Equatable {
     indirect case access(AccessCommand)
     /// This is a linearizable read of the principals, which leaves them out unless their version is above `known`.
     indirect case accessTable(known: UInt64?)
+    /// This changes the cluster map. Whoever asks addresses it to the system shard.
+    indirect case cluster(ClusterCommand)
 
     /// What decides the shard; nil when the request does not say.
     package var placementKey: Name? {
@@ -35,7 +38,7 @@ package enum Request: Sendable, Equatable {
         case .queue(let command): command.lane.map(LaneMap.placementKey(of:))
         case .queueQuery(let query, _): query.lane.map(LaneMap.placementKey(of:))
         case .renewConsumer: nil
-        case .cache, .access, .accessTable: nil
+        case .cache, .access, .accessTable, .cluster: nil
         }
     }
 
@@ -45,6 +48,7 @@ package enum Request: Sendable, Equatable {
         case .command(let command): .lock(command)
         case .queue(let command): .queue(command)
         case .access(let command): .access(command)
+        case .cluster(let command): .cluster(command)
         case .query, .renew, .queueQuery, .renewConsumer, .cache, .accessTable: nil
         }
     }
@@ -53,6 +57,7 @@ package enum Request: Sendable, Equatable {
     var peerVersion: UInt16 {
         switch self {
         case .access, .accessTable: AccessState.peerVersion
+        case .cluster: ClusterMap.peerVersion
         case .queueQuery(.page, _), .cache(.leave): RuleSet.second.peerVersion
         default: RuleSet.first.peerVersion
         }
@@ -63,7 +68,7 @@ package enum Request: Sendable, Equatable {
         switch self {
         case .command(let command): command.mayWait
         case .queue(let command): command.mayWait
-        case .query, .renew, .queueQuery, .renewConsumer, .cache, .access, .accessTable: false
+        case .query, .renew, .queueQuery, .renewConsumer, .cache, .access, .accessTable, .cluster: false
         }
     }
 
@@ -72,7 +77,7 @@ package enum Request: Sendable, Equatable {
     package var isRenewal: Bool {
         switch self {
         case .renew, .renewConsumer, .cache(.lease): true
-        case .command, .query, .queue, .queueQuery, .cache, .access, .accessTable: false
+        case .command, .query, .queue, .queueQuery, .cache, .access, .accessTable, .cluster: false
         }
     }
 
@@ -81,14 +86,14 @@ package enum Request: Sendable, Equatable {
     var isAboutAccess: Bool {
         switch self {
         case .access, .accessTable: true
-        case .command, .query, .renew, .queue, .queueQuery, .renewConsumer, .cache: false
+        case .command, .query, .renew, .queue, .queueQuery, .renewConsumer, .cache, .cluster: false
         }
     }
 
     /// Whether an unanswered request may have changed something.
     package var isMutation: Bool {
         switch self {
-        case .command, .queue, .access: true
+        case .command, .queue, .access, .cluster: true
         case .query, .renew, .queueQuery, .renewConsumer, .cache, .accessTable: false
         }
     }
@@ -127,6 +132,7 @@ package enum Response: Sendable, Equatable {
     case queue(QueueAnswer)
     case cache(CacheInformation)
     indirect case access(AccessResponse)
+    indirect case cluster(ClusterAnswer)
     /// No answer from a leader with a quorum in time.
     case unavailable(Outcome, reason: String)
     /// A bound was reached; nothing was done; try again shortly.
@@ -203,7 +209,7 @@ package enum RoutedReply: Sendable, Equatable {
         switch response {
         case .lock(.renewed), .cache(.lease): return true
         case .queue(let answer): if case .renewed = answer.response { return true } else { return false }
-        case .lock, .cache, .access, .unavailable, .busy: return false
+        case .lock, .cache, .access, .cluster, .unavailable, .busy: return false
         }
     }
 }
@@ -265,6 +271,10 @@ package enum PeerMessage: Sendable, Equatable {
     /// A node asks another for an operator, and gets this answer. Only the server knows what the bytes mean.
     case question(ticket: UInt64, [UInt8])
     case answer(ticket: UInt64, [UInt8])
+    /// This takes the place of `raft` when one of the two replicas is no founder. It and the next two need level 2.
+    case member(ShardID, from: ReplicaNumber, to: ReplicaNumber, RaftMessage)
+    indirect case map(ClusterMap)
+    indirect case report(MemberReport)
 
     /// This is the first version of the peer protocol that has questions.
     package static let questionVersion: UInt16 = 4

@@ -14,7 +14,7 @@ package struct RouterConfiguration: Sendable {
     package var node: NodeID
     /// Different for every start of every node: the origin of its request ids.
     package var origin: UInt64
-    /// The nodes that hold each shard; the position is the shard's number.
+    /// The nodes that hold each shard at the start; the position is the shard's number.
     package var placement: [[NodeID]]
     /// How long a request without an answer is tried.
     package var requestTimeout = Interval.milliseconds(5_000)
@@ -229,7 +229,8 @@ package struct Router: Sendable {
             // Sent elsewhere in the meantime: what the old target says of leaders is old too.
             guard pending.target == from else { return }
             if shards[index].leader == from { shards[index].leader = nil }
-            if let hint, hint != from, shards[index].replicas.contains(hint) {
+            // The hint may name a holder that only a newer map has.
+            if let hint, hint != from {
                 shards[index].leader = hint
                 parkAll(index, now) { $0.target == from }
                 shards[index].retryAt = pending.hops <= 3 ? now : now + configuration.retryInterval
@@ -261,6 +262,18 @@ package struct Router: Sendable {
         parkAll(index, now) { $0.target != leader }
         shards[index].retryAt = now
         resume(index, now, &effects)
+    }
+
+    /// A newer map says who may hold each shard. What was sent to another node is sent again, since that node may
+    /// have deleted its copy or left.
+    package mutating func place(_ placement: [[NodeID]], now: Instant) {
+        for (index, replicas) in zip(shards.indices, placement) where replicas != shards[index].replicas {
+            let gone = shards[index].replicas.filter { !replicas.contains($0) }
+            shards[index].replicas = replicas
+            shards[index].nextReplica = replicas.firstIndex(of: configuration.node) ?? 0
+            if let leader = shards[index].leader, gone.contains(leader) { shards[index].leader = nil }
+            parkAll(index, now) { $0.target.map(gone.contains) ?? false }
+        }
     }
 
     package mutating func peerDisconnected(_ node: NodeID, now: Instant, into effects: inout RouterEffects) {

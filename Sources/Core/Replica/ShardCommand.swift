@@ -19,6 +19,7 @@ package enum ShardCommand: Sendable, Equatable {
     /// The leader's wall clock, in milliseconds since 1970.
     case date(UInt64)
     indirect case access(AccessCommand)
+    indirect case cluster(ClusterCommand)
 
     private static let lockTag: UInt8 = 1
     private static let queueTag: UInt8 = 2
@@ -32,6 +33,7 @@ package enum ShardCommand: Sendable, Equatable {
         case .rules(let rules): writer.put(Byte(5), rules)
         case .date(let milliseconds): writer.put(Byte(6), milliseconds)
         case .access(let command): writer.put(Byte(7), command)
+        case .cluster(let command): writer.put(Byte(8), command)
         }
     }
 
@@ -54,6 +56,7 @@ package enum ShardCommand: Sendable, Equatable {
         case 5: self = .rules(try reader.read())
         case 6: self = .date(try reader.varint())
         case 7: self = .access(try reader.read())
+        case 8: self = .cluster(try reader.read())
         case let tag: throw .unknownTag(what: "shard command", value: UInt64(tag))
         }
     }
@@ -66,7 +69,7 @@ package enum ShardCommand: Sendable, Equatable {
         switch self {
         case .lock(let command): command.mayWait
         case .queue(let command): command.mayWait
-        case .cache, .placement, .rules, .date, .access: false
+        case .cache, .placement, .rules, .date, .access, .cluster: false
         }
     }
 
@@ -77,7 +80,7 @@ package enum ShardCommand: Sendable, Equatable {
         case .queue(let command): command.needsRoom
         case .cache(let command): command.needsRoom
         case .access(let command): command.needsRoom
-        case .placement, .rules, .date: false
+        case .placement, .rules, .date, .cluster: false
         }
     }
 
@@ -100,6 +103,7 @@ package enum ShardAnswer: Sendable, Equatable {
     case queue(QueueResponse)
     case cache(CacheResponse)
     indirect case access(AccessResponse)
+    indirect case cluster(ClusterAnswer)
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
@@ -107,6 +111,7 @@ package enum ShardAnswer: Sendable, Equatable {
         case .queue(let response): writer.put(Byte(2), response)
         case .cache(let response): writer.put(Byte(3), response)
         case .access(let response): writer.put(Byte(7), response)
+        case .cluster(let answer): writer.put(Byte(8), answer)
         }
     }
 
@@ -116,6 +121,7 @@ package enum ShardAnswer: Sendable, Equatable {
         case 2: self = .queue(try QueueResponse(decoding: &reader))
         case 3: self = .cache(try CacheResponse(decoding: &reader))
         case 7: self = .access(try reader.read())
+        case 8: self = .cluster(try reader.read())
         case let tag: throw .unknownTag(what: "shard answer", value: UInt64(tag))
         }
     }

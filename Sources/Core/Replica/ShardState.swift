@@ -16,6 +16,8 @@ package struct ShardState: Sendable {
     package private(set) var access = AccessState()
     /// Which nodes hold each shard: in the system shard once its first leader has proposed a table, nil in all others.
     package private(set) var placement: PlacementTable?
+    /// Only the system shard has a map, from level 2 on.
+    package private(set) var cluster = ClusterState()
     package private(set) var requests = RequestTable()
     /// By which the next entry is applied.
     package private(set) var rules = RuleSet.first { didSet { queues.rules = rules } }
@@ -38,7 +40,8 @@ package struct ShardState: Sendable {
             StableHash.combine(history, cache.digest),
             StableHash.combine(locks.digest, queues.digest)
         )
-        return access.isUnused ? common : StableHash.combine(common, access.digest)
+        let withAccess = access.isUnused ? common : StableHash.combine(common, access.digest)
+        return cluster.version == 0 ? withAccess : StableHash.combine(withAccess, cluster.version)
     }
 
     /// Applies a committed entry. Throws, having changed nothing, when the payload is of an unknown version or kind:
@@ -48,11 +51,9 @@ package struct ShardState: Sendable {
         into effects: inout ShardEffects
     ) throws(DecodingError) -> CommandEnvelope? {
         switch entry.kind {
-        case .noop:
+        case .noop, .configuration:
             advance(to: entry)
             return nil
-        case .configuration:
-            throw .unknownTag(what: "entry kind", value: UInt64(entry.kind.rawValue))
         case .command:
             let envelope = try CommandEnvelope(decoding: entry.payload)
             apply(envelope, entry, into: &effects)
@@ -103,11 +104,17 @@ package struct ShardState: Sendable {
             for (request, response) in effects.queues.responses[first...] {
                 finish(request, .queue(response), into: &effects)
             }
+        case .cache(.join(let member)) where !cluster.admits(member.node):
+            // The node was removed while it asked for a lease.
+            effects.cache.responses.append((entry.index.rawValue, .done))
         case .cache(let command):
             let response = cache.apply(command, index: entry.index, stamp: stamp, into: &effects.cache)
             effects.cache.responses.append((entry.index.rawValue, response))
             finish(id, .cache(response), into: &effects)
         case .access(let command): finish(id, .access(access.apply(command)), into: &effects)
+        case .cluster(let command):
+            let answer = cluster.apply(command, stamp: stamp) { [view = cache.view] in view.member($0) != nil }
+            finish(id, .cluster(answer), into: &effects)
         case .placement(let table):
             if table.version == (placement?.version ?? 0) &+ 1 { placement = table }
         case .rules(let newer):
@@ -133,7 +140,7 @@ package struct ShardState: Sendable {
         case .queue(let command):
             (queues.validate(command, by: rules) ?? QueuePlacement.refusal(of: command)).map { .queue(.refused($0)) }
         case .access(let command): AccessState.validate(command).map { .access(.refused($0)) }
-        case .cache, .placement, .rules, .date: nil
+        case .cache, .placement, .rules, .date, .cluster: nil
         }
     }
 
@@ -147,6 +154,7 @@ package struct ShardState: Sendable {
         cache.restore(at: point.index)
         requests = RequestTable()
         placement = nil
+        cluster = ClusterState()
     }
 
     /// A copy for nothing but `encoded`, while this state goes on.
@@ -158,7 +166,9 @@ package struct ShardState: Sendable {
 }
 
 extension ShardState {
-    private static let version: UInt8 = 4
+    private static let version: UInt8 = 5
+    /// A shard without a cluster map writes at most this version, which nodes of level 1 read.
+    private static let accessVersion: UInt8 = 4
     /// A shard that never had a principal writes this version, which nodes without tokens read.
     private static let rulesVersion: UInt8 = 3
     /// Without the rules, which are the first ones, and the calendar: what nodes that know no others read.
@@ -166,7 +176,8 @@ extension ShardState {
 
     package func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 4096)
-        let version = !access.isUnused ? Self.version : rules == .first ? Self.plainVersion : Self.rulesVersion
+        let older = !access.isUnused ? Self.accessVersion : rules == .first ? Self.plainVersion : Self.rulesVersion
+        let version = cluster.map == nil ? older : Self.version
         writer.u8(version)
         writer.put(stamp, applied, Fixed(history))
         requests.encode(into: &writer)
@@ -175,7 +186,8 @@ extension ShardState {
         cache.encode(into: &writer)
         writer.put(placement)
         if version >= Self.rulesVersion { writer.put(rules, calendar) }
-        if version == Self.version { writer.put(access) }
+        if version == Self.accessVersion { writer.put(access) }
+        if version == Self.version { writer.put(access.isUnused ? nil : access, cluster.map) }
         return writer.bytes
     }
 
@@ -206,7 +218,11 @@ extension ShardState {
             rules = try reader.read()
             calendar = try ClusterCalendar(decoding: &reader)
         }
-        if version == Self.version { access = try reader.read() }
+        if version == Self.accessVersion { access = try reader.read() }
+        if version == Self.version {
+            access = try reader.read() as AccessState? ?? AccessState()
+            cluster = try ClusterState(map: reader.read())
+        }
         queues.rules = rules
         try reader.expectEnd()
     }

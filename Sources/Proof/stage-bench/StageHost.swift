@@ -27,7 +27,7 @@ final class StageHost {
     init(_ index: Int, _ voters: [NodeID], _ shard: ShardID) throws {
         self.index = index
         id = voters[index]
-        var raft = RaftConfiguration(id: id, voters: voters)
+        var raft = RaftConfiguration(id: id, founders: voters)
         raft.preferredLeader = voters[0]
         var configuration = ReplicaConfiguration(shard: shard, raft: raft)
         configuration.snapshotLogBytes = .max
@@ -50,13 +50,7 @@ final class StageHost {
     /// As the log does, but for the disk.
     func write(_ operations: [PersistOperation], _ shard: ShardID) {
         for (place, operation) in operations.enumerated() {
-            let record: LogRecord =
-                switch operation {
-                case .hardState(let state): .hardState(shard, state)
-                case .entries(let entries): .entries(shard, entries)
-                case .snapshot(let metadata): .snapshot(shard, metadata)
-                case .reset(let metadata): .reset(shard, metadata)
-                }
+            let record = LogRecord(operation, of: shard)
             do {
                 try framer.append(record, sequence: sequence, placeInBatch: UInt32(place), to: &log)
             } catch {

@@ -21,7 +21,7 @@ struct LogTracker: Sendable {
 
     /// Upper bound of the checkpoint's size in the log, in bytes.
     var checkpointBytes: Int {
-        shards.reduce(16) { $0 + 64 + 8 * ($1.value.snapshot?.voters.count ?? 0) }
+        shards.reduce(16) { $0 + 96 + ($1.value.snapshot?.membership.maxBytes ?? 0) }
     }
 
     /// The segment being written; zero before the first.
@@ -46,10 +46,14 @@ struct LogTracker: Sendable {
             guard let first = entries.first, let last = entries.last else { return }
             touch(shard)
             noteEntries(shard, first.index, last.index)
+        case .copy(let shard, let record):
+            shards[shard] = ShardCheckpoint(shard: shard, hardState: HardState(), snapshot: nil, copy: record)
+            for position in segments.indices { segments[position].highest[shard] = nil }
+            lastIndex[shard] = nil
         case .checkpoint(let checkpoints):
             for checkpoint in checkpoints {
                 touch(checkpoint.shard)
-                shards.modify(checkpoint.shard) { $0.hardState = checkpoint.hardState }
+                shards.modify(checkpoint.shard) { ($0.hardState, $0.copy) = (checkpoint.hardState, checkpoint.copy) }
                 if let snapshot = checkpoint.snapshot { noteSnapshot(checkpoint.shard, snapshot) }
             }
         case .closed:
@@ -108,4 +112,9 @@ struct LogTracker: Sendable {
         guard !segments.isEmpty else { return }
         segments[segments.count - 1].highest[shard] = last
     }
+}
+
+extension Membership {
+    /// The membership takes at most this many bytes in the log.
+    var maxBytes: Int { isOfFounders ? 8 * voters.count : 16 + 28 * (voters.count + outgoing.count + learners.count) }
 }

@@ -55,7 +55,8 @@ package struct NodeStorage: ~Copyable {
             let newest = recorded.first { $0.shard == shard }?.log.snapshot
             guard chosen.first(where: { $0.shard == shard })?.log.snapshot == newest else { continue }
             // They take room and do no harm; the next start tries again.
-            try? snapshots.removeOrphans(shard, keeping: newest)
+            let isDeleted = recorded.first { $0.shard == shard }?.copy?.isHeld == false
+            try? isDeleted ? snapshots.removeAll(shard) : snapshots.removeOrphans(shard, keeping: newest)
         }
     }
 

@@ -13,6 +13,18 @@ extension SnapshotDirectory {
         try remove(shard, keeping: metadata, isStart: false)
     }
 
+    /// Removes every file of a copy. Call it once the log's record of the deletion is durable, and before another copy
+    /// of the shard begins.
+    package func removeAll(_ shard: ShardID) throws(StorageError) {
+        readers.release()
+        let folder = folder(shard)
+        try activity(shard).state.withLock { (state) throws(StorageError) in
+            state.reception = nil
+            try io { () throws(FileFailure) in try folder.remove(folder.names().filter { $0 == "receiving.partial" }) }
+        }
+        try remove(shard, keeping: nil, isStart: true)
+    }
+
     /// At a start, before anything runs: removes all that the recorded snapshot, nil for none, does not name.
     func removeOrphans(_ shard: ShardID, keeping metadata: SnapshotMetadata?) throws(StorageError) {
         try remove(shard, keeping: metadata, isStart: true)

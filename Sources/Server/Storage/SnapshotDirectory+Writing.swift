@@ -46,15 +46,15 @@ extension SnapshotDirectory {
         _ shard: ShardID,
         index: LogIndex,
         term: Term,
-        voters: [NodeID],
+        membership: Membership,
         previous: BodyManifest,
         _ contents: SnapshotContents
     ) throws(StorageError) -> (metadata: SnapshotMetadata, bodies: BodyManifest) {
         defer { reserve.refill() }
         do throws(StorageError) {
-            return try store(shard, index, term, voters, previous, contents)
+            return try store(shard, index, term, membership, previous, contents)
         } catch .io(let failure) where failure.shortage == .space && reserve.release() {
-            return try store(shard, index, term, voters, previous, contents)
+            return try store(shard, index, term, membership, previous, contents)
         }
     }
 
@@ -62,7 +62,7 @@ extension SnapshotDirectory {
         _ shard: ShardID,
         _ index: LogIndex,
         _ term: Term,
-        _ voters: [NodeID],
+        _ membership: Membership,
         _ previous: BodyManifest,
         _ contents: SnapshotContents
     ) throws(StorageError) -> (metadata: SnapshotMetadata, bodies: BodyManifest) {
@@ -86,7 +86,7 @@ extension SnapshotDirectory {
         do throws(StorageError) {
             try io { () throws(FileFailure) in try folder.files.makeDirectories(folder.path) }
             let segments = try BodyCompactor(shard, previous: previous, contents, settings, writer).run()
-            let metadata = try writeState(folder, index, term, voters, segments, contents.state)
+            let metadata = try writeState(folder, index, term, membership, segments, contents.state)
             isNamed = true
             // One sync for all the names: none of them counts before the log's record.
             try io { () throws(FileFailure) in try folder.files.syncDirectory(folder.path) }
@@ -105,7 +105,7 @@ extension SnapshotDirectory {
         _ folder: ShardFolder,
         _ index: LogIndex,
         _ term: Term,
-        _ voters: [NodeID],
+        _ membership: Membership,
         _ segments: [BodySegment],
         _ state: [UInt8]
     ) throws(StorageError) -> SnapshotMetadata {
@@ -114,7 +114,7 @@ extension SnapshotDirectory {
         let metadata = SnapshotMetadata(
             index: index,
             term: term,
-            voters: voters,
+            membership: membership,
             size: segments.reduce(stateBytes) { $0 + $1.info.fileBytes },
             stateBytes: stateBytes,
             checksum: SnapshotFile.checksum(manifest, state)

@@ -75,11 +75,8 @@ package final class WriteAheadLog {
         for operation in operations {
             switch operation {
             case .hardState(let state): try append(.hardState(shard, state))
-            case .snapshot(let metadata):
-                try append(.snapshot(shard, metadata))
-                mayRelease = true
-            case .reset(let metadata):
-                try append(.reset(shard, metadata))
+            case .snapshot, .reset, .copy:
+                try append(LogRecord(operation, of: shard))
                 mayRelease = true
             case .entries(let entries): try appendEntries(shard, entries)
             }
@@ -159,8 +156,8 @@ package final class WriteAheadLog {
         var bytes = 0
         for operation in operations {
             switch operation {
-            case .hardState: bytes += 64
-            case .snapshot(let metadata), .reset(let metadata): bytes += 96 + 8 * metadata.voters.count
+            case .hardState, .copy: bytes += 64
+            case .snapshot(let metadata), .reset(let metadata): bytes += 96 + metadata.membership.maxBytes
             case .entries(let entries): bytes += entries.reduce(64) { $0 + $1.cost }
             }
         }

@@ -13,6 +13,11 @@ extension ByteReader {
 
     mutating func nodeID() throws(DecodingError) -> NodeID { NodeID(try u64()) }
 
+    fileprivate mutating func membership() throws(DecodingError) -> Membership {
+        let founders: [NodeID] = try list(limit: maxVoters, "voters")
+        return try founders.isEmpty ? read() : Membership(founders: founders)
+    }
+
     mutating func requestID() throws(DecodingError) -> RequestID { try PeerRequestID(decoding: &self).id }
 
     mutating func requestIDs() throws(DecodingError) -> [RequestID] { try (elements() as [PeerRequestID]).map(\.id) }
@@ -45,7 +50,11 @@ extension HardState: ByteCodable {
 
 extension SnapshotMetadata: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
-        writer.put(index, term, voters, size, stateBytes)
+        writer.put(index, term)
+        // A list of founders is the form that every version reads, and an empty one announces the other.
+        writer.put(membership.isOfFounders ? membership.voters.map(\.node) : [])
+        if !membership.isOfFounders { writer.put(membership) }
+        writer.put(size, stateBytes)
         writer.u32(checksum)
     }
 
@@ -53,7 +62,7 @@ extension SnapshotMetadata: ByteCodable {
         try self.init(
             index: reader.logIndex(),
             term: reader.term(),
-            voters: reader.list(limit: maxVoters, "voters"),
+            membership: reader.membership(),
             size: reader.position("snapshot size"),
             stateBytes: reader.position("snapshot state size"),
             checksum: 0

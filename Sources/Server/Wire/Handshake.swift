@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import PlacementCore
 package import Primitives
 
 /// Each side of a peer connection says this about itself before anything else.
@@ -22,6 +23,10 @@ package struct Hello: Equatable, Sendable {
     package var shardCount: UInt32
     /// These bits are the services that the node's ports take. Older nodes send none, and they take all.
     package var served: UInt8
+    /// Peers reach the node at this `host:port`. Older nodes send none.
+    package var peerAddress: String = ""
+    /// The node has this version of the cluster map, which is zero at level 1.
+    package var mapVersion: UInt64 = 0
 
     package init(
         minVersion: UInt16 = HandshakePolicy.minVersion,
@@ -73,6 +78,8 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
     case tlsRequired(name: String)
     /// A restored cluster gives this answer to a node that has no cluster id yet.
     case restored(cluster: [UInt8], restoreID: UInt64)
+    /// The refusing side's map lists the node as removed.
+    case removed
 
     package var description: String {
         switch self {
@@ -86,10 +93,12 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
                 + "--max-locks, --max-waiters and --max-message-bytes must be the same on all nodes, and so must the "
                 + "backup and --time of a restore"
         case .restored: "its cluster was restored from a backup"
+        case .removed: "this node was removed from its cluster: empty the data directory to join it anew"
         case .staleData(let last):
-            "it has met this node with newer data (incarnation \(last)): put that data directory back. If it is lost "
-                + "for good, start this node once with --accept-data-loss, which loses whatever was confirmed only by "
-                + "this node and by one that is down now"
+            "it has met this node with newer data (incarnation \(last)): put that data directory back, or empty "
+                + "this one so that the node joins anew. While an upgrade is unfinished or a majority is lost, start "
+                + "this node once with --accept-data-loss, which loses whatever was confirmed only by this node and by "
+                + "one that is down now"
         case .notCertified(let name): "this node's certificate does not name \(name)"
         case .tlsRequired: "its setting tls is required: give this node tls-cert, tls-key and tls-ca"
         }
@@ -178,6 +187,7 @@ extension Hello {
         writer.text(httpAddress)
         writer.u32(shardCount)
         writer.u8(served)
+        writer.put(peerAddress, mapVersion)
     }
 
     fileprivate init(decoding reader: inout ByteReader) throws(DecodingError) {
@@ -188,7 +198,7 @@ extension Hello {
         clusterID = try reader.raw(Handshake.clusterIDBytes)
         node = try reader.nodeID()
         nodeName = try reader.text(limit: Handshake.maxNameBytes, "node name")
-        guard !nodeName.isEmpty, node == NodeID(name: nodeName) else { throw .invalidValue(what: "node id") }
+        guard !nodeName.isEmpty else { throw .invalidValue(what: "node name") }
         incarnation = try reader.u64()
         nonce = try reader.u64()
         configuration = try reader.u64()
@@ -196,6 +206,12 @@ extension Hello {
         httpAddress = try reader.text(limit: Handshake.maxNameBytes, "http address")
         shardCount = try reader.u32()
         served = (try? reader.u8()) ?? .max
+        if maxVersion >= ClusterMap.peerVersion {
+            peerAddress = try reader.text(limit: Registration.maxAddressBytes, "peer address")
+            mapVersion = try reader.position("map version")
+        }
+        // Only the map knows which other ids belong to a name.
+        guard mapVersion > 0 || node == NodeID(name: nodeName) else { throw .invalidValue(what: "node id") }
     }
 }
 
@@ -232,6 +248,7 @@ extension HandshakeRefusal {
             writer.u8(10)
             writer.raw(cluster)
             writer.u64(restoreID)
+        case .removed: writer.u8(11)
         }
     }
 
@@ -247,6 +264,7 @@ extension HandshakeRefusal {
         case 8: self = .notCertified(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
         case 9: self = .tlsRequired(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
         case 10: self = try .restored(cluster: reader.raw(Handshake.clusterIDBytes), restoreID: reader.u64())
+        case 11: self = .removed
         default: throw .unknownTag(what: "refusal", value: UInt64(tag))
         }
     }

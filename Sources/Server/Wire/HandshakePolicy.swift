@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+package import PlacementCore
 package import Primitives
-import Replica
 
 /// Decides from a peer's hello whether to talk to it. Both sides check: the one that accepted before its reply,
 /// the one that dialled when the reply comes.
 package struct HandshakePolicy: Sendable {
     /// Peer protocol versions that this build speaks, both inclusive.
     package static let minVersion: UInt16 = 1
-    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, PeerMessage.questionVersion)
+    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, ClusterMap.peerVersion)
 
     package var own: Hello
     /// The nodes of the cluster, this one included or not.
     package var knownNodes: [NodeID]
+    /// This is the newest map, from level 2 on.
+    private var map: ClusterMap?
     /// The newest incarnation of each peer that this node has ever met.
     package private(set) var met: [PeerIncarnation]
 
@@ -19,6 +21,14 @@ package struct HandshakePolicy: Sendable {
         self.own = own
         self.knownNodes = knownNodes
         self.met = met
+    }
+
+    /// From level 2 on the map says who is a member, and older programs are turned away.
+    package mutating func follow(_ map: ClusterMap) {
+        self.map = map
+        knownNodes = map.nodes.map(\.id)
+        met.removeAll { map.removed.contains($0.node) }
+        (own.minVersion, own.mapVersion) = (ClusterMap.peerVersion, map.version)
     }
 
     /// Remembers a peer whose hello has passed. True when that is news, to be kept on disk.
@@ -39,14 +49,26 @@ package struct HandshakePolicy: Sendable {
         guard version >= max(hello.minVersion, own.minVersion) else {
             throw .wrongVersion(min: own.minVersion, max: own.maxVersion)
         }
+        let isRemoved = map?.removed.contains(hello.node) == true
         guard hello.node != own.node else { throw .sameNode(name: own.nodeName) }
-        guard knownNodes.contains(hello.node) else { throw .unknownNode(name: hello.nodeName) }
+        // A node with a newer map may have joined since this one's.
+        guard knownNodes.contains(hello.node) || hello.mapVersion > own.mapVersion || isRemoved else {
+            throw .unknownNode(name: hello.nodeName)
+        }
         guard hello.shardCount == own.shardCount else { throw .shardCountDiffers(own.shardCount) }
         guard hello.configuration == own.configuration else { throw .configurationDiffers }
+        guard !isRemoved else { throw .removed }
         let peer = PeerIncarnation(hello)
-        if let last = met.first(where: { $0.node == hello.node }), peer.isOlder(than: last) {
-            throw .staleData(lastMet: last.incarnation)
+        var known = met.filter { $0.node == hello.node }
+        if let member = map?.node(hello.node) {
+            // A certificate vouches only for the name.
+            guard member.name == hello.nodeName else { throw .unknownNode(name: hello.nodeName) }
+            let last = member.registration
+            if last.incarnation > 0 {
+                known.append(PeerIncarnation(node: member.id, incarnation: last.incarnation, nonce: last.nonce))
+            }
         }
+        if let last = known.first(where: peer.isOlder) { throw .staleData(lastMet: last.incarnation) }
         return version
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import LockCore
+import PlacementCore
 package import Primitives
 import RaftCore
 package import Replica
@@ -36,6 +37,9 @@ extension PeerMessage: ByteCodable {
         case .answer(let ticket, let payload):
             writer.put(Byte(19), ticket)
             writer.blob(payload)
+        case .member(let shard, let from, let to, let message): writer.put(Byte(20), shard, from, to, message)
+        case .map(let map): writer.put(Byte(21), map)
+        case .report(let report): writer.put(Byte(22), report)
         }
     }
 
@@ -68,6 +72,9 @@ extension PeerMessage: ByteCodable {
             self = .linesFlushed(ticket: ticket, CacheFlushReport(lines: Int(lines), left: Int(left)))
         case 18: self = try .question(ticket: reader.read(), reader.blob())
         case 19: self = try .answer(ticket: reader.read(), reader.blob())
+        case 20: self = try .member(reader.read(), from: reader.read(), to: reader.read(), reader.read())
+        case 21: self = try .map(reader.read())
+        case 22: self = try .report(reader.read())
         case let tag: throw .unknownTag(what: "peer message", value: UInt64(tag))
         }
     }

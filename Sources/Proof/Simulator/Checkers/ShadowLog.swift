@@ -37,6 +37,7 @@ struct ShadowLog {
     mutating func apply(_ operation: PersistOperation) {
         switch operation {
         case .hardState(let state): hardState = state
+        case .copy: self = ShadowLog()
         case .entries(let new):
             guard let first = new.first else { return }
             if first.index <= base {
@@ -58,7 +59,7 @@ struct ShadowLog {
     /// The first index that this operation would remove from the log, if any.
     func removal(by operation: PersistOperation) -> LogIndex? {
         switch operation {
-        case .hardState: return nil
+        case .hardState, .copy: return nil
         case .entries(let new): return new.first.flatMap { $0.index <= last ? $0.index : nil }
         case .snapshot(let metadata):
             guard metadata.index > snapshot, entry(at: metadata.index)?.term != metadata.term else { return nil }

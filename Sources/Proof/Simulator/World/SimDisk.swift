@@ -71,7 +71,7 @@ struct SimDisk {
             switch operation {
             case .snapshot(let recorded), .reset(let recorded):
                 files[shard].removeAll { $0.metadata.index < recorded.index }
-            case .hardState, .entries: break
+            case .hardState, .entries, .copy: break
             }
         }
         written.removeAll(keepingCapacity: true)
@@ -164,7 +164,7 @@ struct SimDisk {
             shadows[shard].apply(operation)
             switch operation {
             case .snapshot(let metadata), .reset(let metadata): bases[shard] = metadata
-            case .hardState, .entries: break
+            case .hardState, .entries, .copy: break
             }
         }
         recovered.shards = shadows.indices.map { shard in

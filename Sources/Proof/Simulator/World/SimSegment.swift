@@ -33,17 +33,7 @@ struct SimSegment {
     var bytes: [UInt8] { writer.bytes }
 
     mutating func append(_ batch: [(shard: Int, operation: PersistOperation)]) {
-        append(
-            batch.map { shard, operation in
-                let id = ShardID(UInt16(shard))
-                return switch operation {
-                case .hardState(let state): .hardState(id, state)
-                case .entries(let entries): .entries(id, entries)
-                case .snapshot(let metadata): .snapshot(id, metadata)
-                case .reset(let metadata): .reset(id, metadata)
-                }
-            }
-        )
+        append(batch.map { LogRecord($0.operation, of: ShardID(UInt16($0.shard))) })
     }
 
     private mutating func append(_ records: [LogRecord]) {
@@ -104,6 +94,7 @@ struct SimSegment {
                 operations.append((Int(shard.shard.rawValue), .hardState(shard.hardState)))
                 if let snapshot = shard.snapshot { operations.append((Int(shard.shard.rawValue), .snapshot(snapshot))) }
             }
+        case .copy(let shard, let record): operations.append((Int(shard.rawValue), .copy(record)))
         case .closed: break
         }
     }

@@ -86,7 +86,7 @@ extension Simulation {
     }
 
     private func replicaConfiguration(_ node: SimNode, _ shard: Int) -> ReplicaConfiguration {
-        var raft = RaftConfiguration(id: node.id, voters: nodes.map(\.id))
+        var raft = RaftConfiguration(id: node.id, founders: nodes.map(\.id))
         raft.heartbeatInterval = swarm.heartbeat
         raft.electionMin = swarm.electionMin
         raft.electionMax = swarm.electionMax

@@ -72,7 +72,7 @@ extension Simulation {
                         &violations
                     )
                 }
-            case .snapshot, .reset: host.shadow.log.apply(operation)
+            case .snapshot, .reset, .copy: host.shadow.log.apply(operation)
             }
         }
     }

@@ -14,7 +14,7 @@ extension Simulation {
             let metadata = SnapshotMetadata(
                 index: job.index,
                 term: job.term,
-                voters: job.voters,
+                membership: job.membership,
                 size: UInt64(bytes.count),
                 checksum: Checksum.crc32c(bytes)
             )

@@ -93,6 +93,7 @@ extension Simulation {
         case .cacheNotice(let shard, let envelope): receive(envelope, shard, from: from, node, local)
         case .cacheView(let view): learn(view, node, local)
         case .watch, .events, .inspectLine, .lineInspected, .flushLines, .linesFlushed, .question, .answer: break
+        case .member, .map, .report: break
         }
     }
 

@@ -116,7 +116,7 @@ package final class Restore: Sendable {
                 shard,
                 index: job.index,
                 term: job.term,
-                voters: job.voters,
+                membership: job.membership,
                 previous: .empty,
                 contents
             ).metadata

@@ -20,7 +20,7 @@ extension ShardLoop {
                     shard,
                     index: job.index,
                     term: job.term,
-                    voters: job.voters,
+                    membership: job.membership,
                     previous: previous,
                     SnapshotContents(job)
                 )

@@ -216,7 +216,7 @@ struct Node: Sendable {
         _ shard: ShardID,
         _ holders: [NodeID]
     ) throws -> RaftConfiguration {
-        var raft = RaftConfiguration(id: context.node, voters: holders)
+        var raft = RaftConfiguration(id: context.node, founders: holders)
         raft.heartbeatInterval = settings.heartbeat
         raft.electionMin = settings.electionMin
         raft.electionMax = settings.electionMax

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Primitives
+
+/// Says who the members are and which of them hold each shard.
+///
+/// At level 1 every node computes it from its settings, and it has version 0. From level 2 on it is a value in the
+/// system shard, which only `ClusterCommand`s change.
+package struct ClusterMap: FieldList, Sendable, Equatable {
+    package static let vacant = ClusterMap(nodes: [], placement: [], replicas: 1)
+    /// From this level on the members can change.
+    package static let growingLevel: UInt64 = 2
+    package static let newestLevel: UInt64 = 2
+    /// This is the first version of the peer protocol whose nodes understand level 2.
+    package static let peerVersion: UInt16 = 5
+
+    /// This rises with each change.
+    package var version: UInt64 = 0
+    /// Every member understands what belongs to this level.
+    package var level: UInt64 = 1
+    /// They are sorted by name and then by generation.
+    package var nodes: [ClusterNode]
+    /// The position is the shard's number.
+    package var shards: [ShardPlacement]
+    /// These ids never come back.
+    package internal(set) var removed: [NodeID] = []
+    package private(set) var virtualNodes: Int
+    private var options: [UInt64] = ClusterOption.allCases.map(\.initial)
+
+    /// Makes the map of level 1.
+    package init(
+        nodes: [ClusterNode],
+        placement: [[NodeID]],
+        replicas: Int,
+        virtualNodes: Int = HashRing.defaultVirtualNodes
+    ) {
+        self.nodes = nodes
+        self.virtualNodes = virtualNodes
+        shards = placement.map { ShardPlacement(founders: $0) }
+        self[.replicas] = UInt64(replicas)
+        sortNodes()
+    }
+
+    /// Returns the first map of level 2 for a map of level 1.
+    package func begun() -> ClusterMap {
+        var map = self
+        (map.version, map.level) = (1, Self.growingLevel)
+        return map
+    }
+
+    package var canGrow: Bool { level >= Self.growingLevel }
+
+    package subscript(option: ClusterOption) -> UInt64 {
+        get { options[Int(option.rawValue)] }
+        set { options[Int(option.rawValue)] = newValue }
+    }
+
+    package var replicas: Int { Int(self[.replicas]) }
+
+    package subscript(shard: ShardID) -> ShardPlacement { shards[Int(shard.rawValue)] }
+
+    package var shardIDs: [ShardID] { shards.indices.map { ShardID(UInt16($0)) } }
+
+    /// This lists for each shard who may lead it: the holders, and then those who are leaving.
+    package var placement: [[NodeID]] { shards.map { $0.holders + $0.leaving } }
+
+    package func node(_ id: NodeID) -> ClusterNode? { position(of: id).map { nodes[$0] } }
+
+    /// A name belongs to its newest node. An older one is found as `name/generation`.
+    package func node(named name: String) -> ClusterNode? {
+        nodes.last { $0.name == name } ?? nodes.first { "\($0.name)/\($0.generation)" == name }
+    }
+
+    /// Returns the name by which `node(named:)` finds the node.
+    package func name(of id: NodeID) -> String? {
+        guard let place = position(of: id) else { return nil }
+        let name = nodes[place].name
+        return place + 1 < nodes.count && nodes[place + 1].name == name ? "\(name)/\(nodes[place].generation)" : name
+    }
+
+    package var activeCount: Int { nodes.count { $0.state == .active } }
+
+    /// Whether no shard needs anything of the node.
+    package func holdsNothing(_ node: NodeID) -> Bool { !shards.contains { $0.lists(node) } }
+
+    /// Counts the copies that the shard should have and does not have on a node that is up.
+    package func missingCopies(of shard: ShardID) -> Int {
+        let placed = self[shard]
+        let wanted = min(replicas, max(placed.holders.count, activeCount))
+        return max(0, wanted - placed.voters.count { node($0)?.state != .down })
+    }
+
+    func position(of id: NodeID) -> Int? {
+        for place in nodes.indices where nodes[place].id == id { return place }
+        return nil
+    }
+
+    mutating func sortNodes() {
+        nodes.sort { (Name($0.name), $0.generation) < (Name($1.name), $1.generation) }
+    }
+
+    /// A node acts on a map without further checks, so one from a peer, a disk or a log must pass this.
+    var isValid: Bool {
+        let ids = nodes.map(\.id).sorted()
+        func isMember(_ id: NodeID) -> Bool {
+            let place = partitionPoint(to: ids.count) { ids[$0] < id }
+            return place < ids.count && ids[place] == id
+        }
+        return (1...PlacementLimits.members).contains(ids.count) && ids.areDistinct && nodes.allSatisfy(\.isValid)
+            && (1...PlacementLimits.shards).contains(shards.count)
+            && (1...PlacementLimits.virtualNodes).contains(virtualNodes)
+            && options.count >= ClusterOption.allCases.count
+            && ClusterOption.allCases.allSatisfy { $0.range.contains(self[$0]) }
+            && shards.allSatisfy { shard in
+                [shard.founders, shard.holders, shard.voters].allSatisfy(\.canHoldShard)
+                    && (shard.holders + shard.leaving).allSatisfy(isMember)
+            }
+    }
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.amount(&version)
+        try coder.amount(&level)
+        try coder.field(&nodes)
+        try coder.field(&shards)
+        try coder.field(&removed)
+        try coder.field(&virtualNodes)
+        try coder.field(&options)
+        try coder.require(isValid, "cluster map")
+    }
+}
+
+extension [NodeID] {
+    fileprivate var areDistinct: Bool {
+        let sorted = sorted()
+        return zip(sorted, sorted.dropFirst()).allSatisfy { $0 != $1 }
+    }
+
+    var canHoldShard: Bool { ClusterOption.replicas.range.contains(UInt64(count)) && areDistinct }
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Primitives
+
+/// Every node sends this to the system shard's leader each second, and at once when a move has ended. It is not logged.
+package struct MemberReport: FieldList, Sendable, Equatable {
+    package static let vacant = MemberReport()
+    package static let interval: Interval = .milliseconds(1_000)
+
+    package var mapVersion: UInt64 = 0
+    package var registration: Registration = Registration()
+    /// The node's disk and memory can take another copy.
+    package var hasRoom: Bool = true
+    /// The node has left: it holds nothing, its journal is written back, and it takes no more requests.
+    package var isDone: Bool = false
+    /// These are the shards that the node leads and that its map does not show as settled.
+    package var moves: [MoveReport] = []
+
+    package init() {}
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&mapVersion)
+        try coder.field(&registration)
+        try coder.field(&hasRoom)
+        try coder.field(&isDone)
+        try coder.field(&moves)
+    }
+}
+
+/// A shard's leader says here how far its Raft group has come towards the holders.
+package struct MoveReport: FieldList, Sendable, Equatable {
+    package static let vacant = MoveReport(shard: .system, version: 0)
+
+    package var shard: ShardID
+    /// This is the `ShardPlacement.version` that the leader works towards.
+    package var version: UInt64
+    /// A final membership of exactly those holders is committed.
+    package var isComplete: Bool = false
+    package var isJoint: Bool = false
+    package var learner: NodeID?
+    /// The learner has this share of the shard.
+    package var percent: Int = 0
+    /// This learner was dropped because it made no progress.
+    package var stalled: NodeID?
+
+    package init(shard: ShardID, version: UInt64) { (self.shard, self.version) = (shard, version) }
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&shard)
+        try coder.field(&version)
+        try coder.field(&isComplete)
+        try coder.field(&isJoint)
+        try coder.field(&learner)
+        try coder.number(&percent, limit: 100)
+        try coder.field(&stalled)
+    }
+}

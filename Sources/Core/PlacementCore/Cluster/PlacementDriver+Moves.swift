@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+import Primitives
+
+// Turns the planner's result into a few `place` commands at a time.
+extension PlacementDriver {
+    struct Plan: Sendable {
+        /// The holders were planned from these facts.
+        struct Grounds: Sendable, Equatable {
+            var nodes: [NodeID]
+            var states: [ClusterNode.State]
+            var weights: [Int]
+            var avoided: [NodeID]
+            var replicas: Int
+            var pins: [UInt64]
+        }
+
+        var grounds: Grounds
+        var holders: [[NodeID]]
+        /// Nothing was left to place in this version of the map.
+        var restsAt: UInt64?
+    }
+
+    private enum Urgency: Comparable {
+        case repair, drain, balance
+    }
+
+    mutating func placements(_ map: ClusterMap, stamp: UInt64, _ now: Instant) -> [ClusterCommand] {
+        let avoided = map.nodes.map(\.id).filter { unfitness(of: $0, now) != nil }
+        let grounds = Plan.Grounds(
+            nodes: map.nodes.map(\.id),
+            states: map.nodes.map(\.state),
+            weights: map.nodes.map(\.registration.weight),
+            avoided: avoided,
+            replicas: map.replicas,
+            pins: map.shards.filter(\.isPinned).map(\.version)
+        )
+        if plan?.grounds != grounds {
+            plan = Plan(grounds: grounds, holders: PlacementPlanner.adapt(map, avoiding: avoided))
+        }
+        guard let wanted = plan?.holders, plan?.restsAt != map.version else { return [] }
+        let changed = map.shards.indices.filter { !map.shards[$0].isHeld(by: wanted[$0]) }
+        guard changed.isEmpty else { return moves(changed, to: wanted, map, stamp: stamp, now) }
+        // Leaders are spread once, after the copies have arrived.
+        guard map[.moves] > 0, map.shards.allSatisfy(\.isSettled) else { return [] }
+        let reordered = map.shards.indices.filter { map.shards[$0].holders != wanted[$0] }
+        if reordered.isEmpty { plan?.restsAt = map.version }
+        return reordered.map { .place(ShardID(UInt16($0)), after: map.shards[$0].version, holders: wanted[$0]) }
+    }
+
+    private func moves(
+        _ changed: [Int],
+        to wanted: [[NodeID]],
+        _ map: ClusterMap,
+        stamp: UInt64,
+        _ now: Instant
+    ) -> [ClusterCommand] {
+        var incoming = map.shards.flatMap(\.arriving)
+        var outgoing = map.shards.flatMap(\.leaving)
+        var commands: [ClusterCommand] = []
+        let ranked = changed.map { (urgency: urgency(map.shards[$0], wanted[$0], map, now), shard: $0) }
+        for (urgency, index) in ranked.sorted(by: { ($0.urgency, $0.shard) < ($1.urgency, $1.shard) }) {
+            let shard = map.shards[index]
+            let added = wanted[index].filter { !shard.holders.contains($0) && !shard.voters.contains($0) }
+            let dropped = shard.holders.filter { !wanted[index].contains($0) && shard.voters.contains($0) }
+            if urgency != .repair {
+                guard map[.moves] > 0, shard.isSettled, map.shards[0].isSettled,
+                    dropped.allSatisfy({ node in outgoing.count { $0 == node } < map[.movesOut] })
+                else { continue }
+                if index == 0 {
+                    let tried = added.allSatisfy { stamp >= (map.node($0)?.since ?? 0) + timing.probation.milliseconds }
+                    guard changed == [0], map.shards.allSatisfy(\.isSettled), tried || urgency == .drain else {
+                        continue
+                    }
+                }
+            }
+            guard added.allSatisfy({ node in answers(node, now) && incoming.count { $0 == node } < map[.movesIn] })
+            else { continue }
+            incoming += added
+            outgoing += dropped
+            commands.append(.place(ShardID(UInt16(index)), after: shard.version, holders: wanted[index]))
+        }
+        return commands
+    }
+
+    /// A repair restores a missing copy, or calls off a move that cannot end.
+    private func urgency(_ shard: ShardPlacement, _ wanted: [NodeID], _ map: ClusterMap, _ now: Instant) -> Urgency {
+        let dropped = shard.holders.filter { !wanted.contains($0) }
+        let isBroken = dropped.contains { node in
+            let state = map.node(node)?.state
+            return state == .down
+                || (!shard.voters.contains(node) && (state != .active || unfitness(of: node, now) != nil))
+        }
+        if isBroken || wanted.count > shard.holders.count { return .repair }
+        return dropped.contains { map.node($0)?.state == .draining } ? .drain : .balance
+    }
+}

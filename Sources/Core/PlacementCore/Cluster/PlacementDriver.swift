@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Primitives
+
+/// Decides at the system shard's leader which nodes are up and where the shards go.
+///
+/// It only logs goals, and each shard's leader walks there by itself, so a successor has nothing to resume. All that it
+/// remembers are the nodes' reports. It counts silence from the moment it first knew of a node, so no clocks are
+/// compared, and nobody is called down because the leader changed.
+package struct PlacementDriver: Sendable {
+    package struct Timing: Sendable {
+        /// A new leader places nothing for this long, unless every node has reported.
+        package var warmUp: Interval = .milliseconds(5_000)
+        /// A node that was heard within this time answers.
+        package var answering: Interval = .milliseconds(3_000)
+        /// After this much silence a node gets no more copies, and another disk may take its name.
+        package var silence: Interval = .milliseconds(10_000)
+        /// A node whose learner made no progress gets no copies for this long.
+        package var avoidance: Interval = .milliseconds(600_000)
+        /// Only a node that has been active for this long gets the system shard for the sake of balance.
+        package var probation: Interval = .milliseconds(60_000)
+
+        package init() {}
+    }
+
+    struct Contact: Sendable {
+        /// This is when it last reported, or when the driver first knew of it.
+        var heardAt: Instant
+        /// This is nil before the first report, and after the link to the node has broken.
+        var report: MemberReport?
+        var avoidedUntil = Instant.zero
+    }
+
+    let timing: Timing
+    let began: Instant
+    var contacts = OrderedMap<NodeID, Contact>()
+    /// The plan is kept while its grounds stay, so that the moves that are made do not change those that are to come.
+    var plan: Plan?
+    private var nextReminder = Instant.zero
+
+    package init(timing: Timing = Timing(), now: Instant) { (self.timing, began) = (timing, now) }
+
+    package mutating func heard(_ report: MemberReport, from node: NodeID, _ map: ClusterMap, now: Instant) {
+        guard let known = map.node(node), report.registration.incarnation >= known.registration.incarnation else {
+            return
+        }
+        contacts[node] = Contact(heardAt: now, report: report, avoidedUntil: contacts[node]?.avoidedUntil ?? .zero)
+        for move in report.moves where Int(move.shard.rawValue) < map.shards.count {
+            guard let stalled = move.stalled, map[move.shard].arriving.contains(stalled) else { continue }
+            contacts.modify(stalled) { [end = now + timing.avoidance] in $0.avoidedUntil = end }
+        }
+    }
+
+    /// What a node has said may not hold once its link is gone.
+    package mutating func lost(_ node: NodeID) { contacts.modify(node) { $0.report = nil } }
+
+    /// Returns what to propose. It is due again only after all of that has been applied.
+    ///
+    /// - Parameter stamp: the cluster time.
+    package mutating func step(
+        _ map: ClusterMap,
+        stamp: UInt64,
+        hasLease: (NodeID) -> Bool,
+        now: Instant
+    ) -> [ClusterCommand] {
+        for node in map.nodes where contacts[node.id] == nil { contacts[node.id] = Contact(heardAt: now) }
+        if contacts.count > map.nodes.count {
+            for id in contacts.keys where map.node(id) == nil { contacts[id] = nil }
+        }
+        let replaces = map[.replaceAfter] > 0 && !isPartitioned(map, now)
+        var commands = map.nodes.compactMap { change(of: $0, map, replaces: replaces, hasLease: hasLease, now) }
+        for move in contacts.values.compactMap(\.report).flatMap(\.moves) where move.isComplete {
+            guard Int(move.shard.rawValue) < map.shards.count, !map[move.shard].isSettled,
+                map[move.shard].version == move.version
+            else { continue }
+            commands.append(.settle(move.shard, version: move.version))
+        }
+        let level = map.nodes.lazy.filter { $0.state != .down }.map(\.registration.level).min() ?? 0
+        if min(level, ClusterMap.newestLevel) > map.level { commands.append(.raise(level: map.level + 1)) }
+        guard commands.isEmpty else { return commands }
+        let isInformed = map.nodes.allSatisfy { $0.state == .down || contacts[$0.id]?.report != nil }
+        return isInformed || now.since(began) >= timing.warmUp ? placements(map, stamp: stamp, now) : []
+    }
+
+    /// Returns once a second the nodes that have not said that they know this map.
+    package mutating func uninformed(of map: ClusterMap, now: Instant) -> [NodeID] {
+        guard now >= nextReminder else { return [] }
+        nextReminder = now + MemberReport.interval
+        return map.nodes.map(\.id).filter { id in
+            !answers(id, now) || contacts[id]?.report?.mapVersion ?? 0 < map.version
+        }
+    }
+
+    /// More than a third of the nodes are silent. That is more likely the network than the nodes, so none is replaced.
+    package func isPartitioned(_ map: ClusterMap, _ now: Instant) -> Bool {
+        let serving = map.nodes.filter { $0.state == .active || $0.state == .draining }
+        return serving.count { silence(of: $0.id, now) >= timing.answering } * 3 > serving.count
+    }
+
+    func silence(of node: NodeID, _ now: Instant) -> Interval { contacts[node].map { now.since($0.heardAt) } ?? .zero }
+
+    func answers(_ node: NodeID, _ now: Instant) -> Bool {
+        contacts[node]?.report != nil && silence(of: node, now) < timing.answering
+    }
+
+    private func change(
+        of node: ClusterNode,
+        _ map: ClusterMap,
+        replaces: Bool,
+        hasLease: (NodeID) -> Bool,
+        _ now: Instant
+    ) -> ClusterCommand? {
+        let report = answers(node.id, now) ? contacts[node.id]?.report : nil
+        if let report, report.registration.isValid, report.registration.incarnation > node.registration.incarnation {
+            return .register(node.id, report.registration)
+        }
+        if report != nil, node.state == .joining || node.state == .down {
+            return .setState(node.id, from: node.state, to: node.isLeaving ? .draining : .active)
+        }
+        let hasEnded = node.state == .down || (node.state == .draining && contacts[node.id]?.report?.isDone == true)
+        if hasEnded { return map.holdsNothing(node.id) && !hasLease(node.id) ? .forget(node.id) : nil }
+        let grace = max(.milliseconds(map[.replaceAfter]), timing.answering)
+        return replaces && silence(of: node.id, now) >= grace ? .setState(node.id, from: node.state, to: .down) : nil
+    }
+
+    /// Checks what only the reports can tell about a command from outside, and returns the refusal if there is one.
+    package func vet(_ command: inout ClusterCommand, _ map: ClusterMap, now: Instant) -> ClusterAnswer? {
+        switch command {
+        case .join(let name, let ticket, let registration, _):
+            let old = map.nodes.last { $0.name == name }
+            let isFree = old.map { $0.state == .down || silence(of: $0.id, now) >= timing.silence } ?? false
+            if let old, !isFree, !map.nodes.contains(where: { $0.ticket == ticket }) {
+                return .refused(.answers, reason: old.nameIsTaken)
+            }
+            command = .join(name: name, ticket: ticket, registration, replacing: isFree ? old?.id : nil)
+        case .remove(let id):
+            // A new leader has not heard from anybody yet.
+            guard let node = map.node(id), node.state != .down, answers(id, now) || now.since(began) < timing.answering
+            else { return nil }
+            return .refused(
+                .answers,
+                reason: "\(node.name) may still be running; use syncline cluster leave, or stop it and ask again"
+            )
+        case .move(let shard, let target, _):
+            guard let node = map.node(target), Int(shard.rawValue) < map.shards.count, node.state == .active,
+                !map[shard].holders.contains(target), let reason = unfitness(of: target, now)
+            else { return nil }
+            return .refused(.conflict, reason: "\(node.name) takes no copies because \(reason); choose another node")
+        case .leave, .cancelLeave, .configure, .finishUpgrade: break
+        case .begin, .register, .setState, .place, .settle, .forget, .raise:
+            return .refused(.invalid, reason: "only the placement driver may propose this change")
+        }
+        return nil
+    }
+
+    /// Says why the node gets no copies at present.
+    package func unfitness(of node: NodeID, _ now: Instant) -> String? {
+        guard let contact = contacts[node] else { return nil }
+        if now.since(contact.heardAt) >= timing.silence { return "it does not answer" }
+        if contact.report?.hasRoom == false { return "its disk or memory is full" }
+        return now < contact.avoidedUntil ? "its last copy made no progress" : nil
+    }
+}

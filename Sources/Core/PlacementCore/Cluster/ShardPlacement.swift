@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Primitives
+
+/// Says where one shard should be, and where it may still be.
+package struct ShardPlacement: FieldList, Sendable, Equatable {
+    package static let vacant = ShardPlacement(founders: [])
+
+    /// These nodes held the shard at the cluster's first start. They count while its log names no membership.
+    package private(set) var founders: [NodeID]
+    /// This is the goal, with the preferred leader first.
+    package internal(set) var holders: [NodeID]
+    /// These nodes are no holders, but may still have a copy that counts. They keep it until the shard has settled.
+    package private(set) var leaving: [NodeID] = []
+    /// These were the voters when the shard last settled.
+    package private(set) var voters: [NodeID]
+    /// This is the version of the map that last changed who the holders are. It is zero for the founders.
+    package private(set) var version: UInt64 = 0
+    /// The shard's Raft group has committed exactly the holders as its voters.
+    package private(set) var isSettled: Bool = true
+    /// An operator chose the holders, so they are not changed for the sake of balance.
+    package internal(set) var isPinned: Bool = false
+
+    package init(founders: [NodeID]) { (self.founders, holders, voters) = (founders, founders, founders) }
+
+    /// These holders are still to get their copies.
+    package var arriving: [NodeID] { holders.filter { !voters.contains($0) } }
+
+    /// Whether the node may have a copy.
+    package func lists(_ node: NodeID) -> Bool { holders.contains(node) || leaving.contains(node) }
+
+    /// Whether these are the holders, in any order.
+    package func isHeld(by nodes: [NodeID]) -> Bool { nodes.sorted() == holders.sorted() }
+
+    mutating func place(_ nodes: [NodeID], version: UInt64) {
+        if !isHeld(by: nodes) {
+            leaving = (leaving + holders).filter { !nodes.contains($0) }
+            (self.version, isSettled, isPinned) = (version, false, false)
+        }
+        holders = nodes
+    }
+
+    mutating func settle() { (voters, leaving, isSettled) = (holders, [], true) }
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&founders)
+        try coder.field(&holders)
+        try coder.field(&leaving)
+        try coder.field(&voters)
+        try coder.amount(&version)
+        try coder.field(&isSettled)
+        try coder.field(&isPinned)
+    }
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+import CacheCore
+package import PlacementCore
+package import Primitives
+import RaftCore
+
+/// What a replica is told of the cluster.
+package enum ClusterInput: Sendable {
+    /// The node has a newer map, of level 2 or above.
+    case map(ClusterMap)
+    /// This is for the system shard's leader.
+    case report(from: NodeID, MemberReport)
+    /// The copy is deleted. Whoever waits for it is told to ask again, and it says nothing more.
+    case retire
+}
+
+/// A replica keeps this about the cluster, beside what is in its state.
+struct ClusterOffice: Sendable {
+    /// This is nil at level 1.
+    var goal: MembershipGoal?
+    /// The placement that `goal` comes from has not settled.
+    var isMoving = false
+    /// Only the system shard's leader has one.
+    var driver: PlacementDriver?
+    /// The driver rests until this entry, its last, has been applied.
+    var awaited = LogIndex.zero
+    var nextStep = Instant.zero
+    /// Each of these peers has been connected in a version that knows level 2 since then.
+    var upgradedSince = LookupTable<NodeID, Instant>()
+}
+
+/// Every replica follows the map, and the system shard's leader begins it and runs the placement driver.
+extension Replica {
+    private static let driverInterval = Interval.milliseconds(100)
+
+    /// Only the system shard's leader has one, from level 2 on.
+    package var driver: PlacementDriver? { office.driver }
+
+    /// This is nil unless the replica leads a shard that has not settled.
+    package var moveReport: MoveReport? {
+        guard isLeading, office.isMoving, let goal = office.goal else { return nil }
+        let membership = raft.membership
+        var report = MoveReport(shard: shard, version: goal.version)
+        report.isComplete = raft.isMembershipCommitted && membership.meets(goal)
+        report.isJoint = membership.isJoint
+        report.learner = membership.learners.first?.node
+        report.stalled = raft.stalledLearner
+        if let learner = raft.progress.first(where: { $0.id == report.learner }) {
+            let (first, last) = (raft.firstIndex.previous, max(raft.commitIndex, raft.firstIndex))
+            let copied = min(max(learner.match, first), last) - first
+            report.percent = learner.snapshotPercent ?? Int(copied * 100 / (last - first))
+        }
+        return report
+    }
+
+    /// Returns for how long level 2 is still put off if nothing happens, or nil while a member has not been upgraded.
+    package func upgradeWait(now: Instant) -> Interval? {
+        var wait = Interval.zero
+        for node in configuration.firstMap?.nodes ?? [] where node.id != configuration.raft.id {
+            guard let since = office.upgradedSince[node.id] else { return nil }
+            wait = max(wait, configuration.upgradeDelay - now.since(since))
+        }
+        return wait
+    }
+
+    mutating func cluster(_ input: ClusterInput, _ now: Instant, _ effects: inout ReplicaEffects) {
+        switch input {
+        case .map(let map):
+            let goal = MembershipGoal(holders: map[shard].holders, version: map[shard].version)
+            (office.goal, office.isMoving) = (goal, !map[shard].isSettled)
+            drive(.goal(goal), now, &effects)
+        case .report(let node, let report):
+            guard let map = state.cluster.map else { return }
+            office.driver?.heard(report, from: node, map, now: now)
+            if !report.moves.isEmpty { office.nextStep = now }
+        case .retire:
+            halt("the copy was deleted", &effects)
+            // Nothing is wrong that an operator would have to hear of.
+            effects.halted = nil
+        }
+    }
+
+    /// - Parameter version: nil when the link is gone.
+    mutating func noteLink(to node: NodeID, version: UInt16?, _ now: Instant) {
+        guard shard == .system else { return }
+        office.upgradedSince[node] = version ?? 0 >= ClusterMap.peerVersion ? now : nil
+        if version == nil { office.driver?.lost(node) }
+    }
+
+    /// This is due on each tick of a leader.
+    mutating func driveCluster(_ now: Instant, _ effects: inout ReplicaEffects) {
+        guard shard == .system, state.applied >= office.awaited, now >= office.nextStep else { return }
+        office.nextStep = now + Self.driverInterval
+        var commands: [ClusterCommand] = []
+        if let map = state.cluster.map {
+            var driver = office.driver.take() ?? PlacementDriver(timing: configuration.driver, now: now)
+            let view = state.cache.view
+            commands = driver.step(map, stamp: stampBase.stamp(at: now), hasLease: { view.member($0) != nil }, now: now)
+            effects.uninformed += driver.uninformed(of: map, now: now)
+            office.driver = driver
+        } else if let first = configuration.firstMap, first.canGrow || upgradeWait(now: now) == .zero {
+            commands = [.begin(first.begun())]
+        }
+        for command in commands where proposeInternal(.cluster(command), now, &effects) {
+            office.awaited = raft.lastIndex
+        }
+    }
+
+    /// Checks and completes a command from outside. Returns the reply if it must not go into the log.
+    mutating func vet(_ command: inout ClusterCommand, _ now: Instant) -> RoutedReply? {
+        guard isLeading else { return .notLeader(hint: nil) }
+        let refusal: ClusterAnswer?
+        if let map = state.cluster.map {
+            guard let driver = office.driver else { return .notLeader(hint: nil) }
+            refusal = driver.vet(&command, map, now: now)
+        } else if case .finishUpgrade(let without) = command, let first = configuration.firstMap {
+            refusal = finishUpgrade(&command, first, without: without)
+        } else if configuration.firstMap?.canGrow == true
+            || (configuration.upgradeDelay == .zero && upgradeWait(now: now) != nil)
+        {
+            // Level 2 is about to begin.
+            return .notLeader(hint: nil)
+        } else {
+            refusal = ClusterState.notBegun
+        }
+        return refusal.map { .answer(.cluster($0)) }
+    }
+
+    private func finishUpgrade(_ command: inout ClusterCommand, _ first: ClusterMap, without: [NodeID])
+        -> ClusterAnswer?
+    {
+        var map = first.begun()
+        for (place, node) in first.nodes.enumerated() where node.id != configuration.raft.id {
+            guard office.upgradedSince[node.id] == nil else { continue }
+            guard without.contains(node.id) else {
+                return .refused(
+                    .upgradeFirst,
+                    reason: "\(node.name) is away or runs an older program; upgrade it, or give it up with "
+                        + "--without \(node.name)"
+                )
+            }
+            map.nodes[place].state = .down
+        }
+        command = .begin(map)
+        return nil
+    }
+}
