@@ -12,7 +12,7 @@ ARGS ?=
 BENCH ?= $(if $(ARGS)$(PROTECTED),locks,all)
 # PROTECTED is a folder that `syncline init` wrote. `make cluster` and `make bench` then run its nodes.
 export PROTECTED ?=
-# SPAN is how many seconds `make kill-run` and `make cache-run` last.
+# SPAN is how many seconds `make kill-run`, `make cache-run` and `make growth-run` last.
 SPAN ?= 600
 # The simulator replays SEED if it is given, and otherwise runs SEEDS seeds.
 SEED ?=
@@ -26,7 +26,7 @@ CLUSTER_TEST := SYNCLINE_BINARY="$$PWD/.build-test/release/syncline" \
 .PHONY: docker-test clean tools test-build
 
 help: ## Show this list.
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-12s %s\n", $$1, $$2 }'
+	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-14s %s\n", $$1, $$2 }'
 
 build: tools ## Build the program, .build/release/syncline.
 	@swift build -c release --product syncline
@@ -107,6 +107,31 @@ package-test: $(if $(PROGRAM),,build) ## Install, run, upgrade and remove the pa
 	@scripts/setup.sh package-test
 	@deploy/package/test.sh $(PACKAGED)
 
+# OLD is the program from which `make upgrade-run` starts. By default it is built from the oldest release.
+OLDEST_RELEASE := 51e23a5
+OLDEST_PROGRAM := .build-old/syncline-$(OLDEST_RELEASE)
+OLD ?= $(OLDEST_PROGRAM)
+PYTHON := .build-venv/bin/python -B
+.PHONY: growth-run upgrade-run growth-figures
+
+growth-run: $(if $(PROGRAM),,build) ## Go from 3 nodes to 5 and back under checked load and faults, for SPAN=600 seconds.
+	@scripts/setup.sh python
+	@$(PYTHON) Tests/ClusterTests/python/growth_run.py $(PACKAGED) --seconds $(SPAN) $(if $(SEED),--seed $(SEED))
+
+upgrade-run: $(if $(PROGRAM),,build) $(OLD) ## Upgrade three nodes of the oldest release (or OLD=path) under checked load.
+	@scripts/setup.sh python
+	@$(PYTHON) Tests/ClusterTests/python/upgrade_run.py $(PACKAGED) $(OLD)
+
+growth-figures: $(if $(PROGRAM),,build) ## Measure scaling, restart, replace and idle, or some of them (ARGS=idle).
+	@scripts/setup.sh python
+	@$(PYTHON) Tests/ClusterTests/python/growth_figures.py $(PACKAGED) $(ARGS)
+
+$(OLDEST_PROGRAM): | tools
+	@test -d $(@D)/source || git worktree add --force --detach $(@D)/source $(OLDEST_RELEASE)
+	@swift build -c release --static-swift-stdlib --package-path $(@D)/source --product syncline
+	@cp $(@D)/source/.build/release/syncline $@
+	@git worktree remove --force $(@D)/source
+
 chart-test: ## Install and upgrade the Helm chart on a real Kubernetes API server. This needs root and micromamba.
 	@scripts/setup.sh chart-test
 	@.build-venv/bin/python -B Tests/ClusterTests/python/chart_api_server.py
@@ -117,7 +142,7 @@ client-test: $(if $(PROGRAM),,build) ## Build and run a program that depends on 
 
 clean: ## Remove everything that was built.
 	@rm -rf .build .build-core .build-test .build-planted .build-venv .build-docker
-	@rm -rf .build-package .build-helm .build-kubernetes .build-prometheus
+	@rm -rf .build-package .build-helm .build-kubernetes .build-prometheus .build-old
 
 tools:
 	@scripts/setup.sh build

@@ -89,6 +89,10 @@ case ${1:-build} in
         ensure python3:python3 shellcheck:shellcheck
         python_packages
         ;;
+    python)
+        ensure python3:python3 setpriv:util-linux
+        python_packages
+        ;;
     test)
         ensure redis-cli:redis-tools redis-server:redis-server openssl:openssl setpriv:util-linux ip:iproute2 \
             nft:nftables mkfs.ext4:e2fsprogs mount:mount pgrep:procps python3:python3 valgrind:valgrind \
@@ -110,5 +114,5 @@ case ${1:-build} in
         helm_program && from_conda_forge .build-kubernetes kubernetes-server kubernetes-client etcd \
             || fail "helm and Kubernetes could not be installed, which needs micromamba"
         ;;
-    *) fail "usage: setup.sh build|lint|test|package|package-test|chart-test" ;;
+    *) fail "usage: setup.sh build|lint|python|test|package|package-test|chart-test" ;;
 esac

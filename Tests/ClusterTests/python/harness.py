@@ -11,11 +11,13 @@ A script is run as `python -B SCRIPT PROGRAM`, or from a Swift test with `try ru
         same(cluster[1].http("GET", "/status", token=None).status, 401)
 
 Every client uses the cluster's `ca` and `token` unless it is given its own; None means no TLS or no token.
+After a failure, the nodes' whole logs are copied to the folder that the variable KEEP_LOGS names.
 """
 
 import collections
 import contextlib
 import http.client
+import itertools
 import json
 import os
 import random
@@ -101,8 +103,8 @@ class Answer(collections.namedtuple("Answer", "status headers text")):
 class Node:
     """Its `binary`, `flags` and `env` may change between starts. The last two add to those of the cluster."""
 
-    def __init__(self, cluster, name):
-        self.cluster, self.name = cluster, name
+    def __init__(self, cluster, name, seeded):
+        self.cluster, self.name, self.seeded = cluster, name, seeded
         self.binary, self.flags, self.env = cluster.binary, [], {}
         self.port, self.http_port, self.peer_port = free_port(), free_port(), free_port()
         # Peers dial this port instead if a relay stands in front of the node.
@@ -114,10 +116,11 @@ class Node:
         self.busy, self.in_service = threading.Lock(), False
 
     def command(self):
-        peers = ",".join(f"{node.name}={HOST}:{node.announced_port or node.peer_port}" for node in self.cluster)
+        addresses = {node: f"{HOST}:{node.announced_port or node.peer_port}" for node in self.cluster}
+        peers = ",".join(f"{node.name}={address}" for node, address in addresses.items() if not node.seeded)
+        others = ["--seeds", ",".join(addresses.values())] if self.seeded else ["--peers", peers]
         return [self.binary, "node", "--node-id", self.name, "--client-port", self.port, "--http-port", self.http_port,
-                "--peer-port", self.peer_port, "--data-dir", self.data, "--peers", peers,
-                *self.cluster.flags, *self.flags]
+                "--peer-port", self.peer_port, "--data-dir", self.data, *others, *self.cluster.flags, *self.flags]
 
     def start(self, wait=True):
         with open(self.log_path, "ab") as log:
@@ -201,11 +204,19 @@ def connect(port, ca=None):
 class Cluster(list):
     """This is a list of nodes, which `start` starts. Its end kills them, and a failure shows their logs."""
 
-    def __init__(self, count=3, binary=None, flags=(), env={}, ca=None, token=None):
+    def __init__(self, count=3, binary=None, flags=(), env={}, ca=None, token=None, seeded=False):
         self.binary = os.path.abspath(binary or sys.argv[1])
         self.flags, self.env, self.ca, self.token = list(flags), dict(env), ca, token
         self.folder = tempfile.mkdtemp(prefix="syncline-")
-        super().__init__(Node(self, f"node-{number}") for number in range(count))
+        self._names = (f"node-{number}" for number in itertools.count())
+        super().__init__(Node(self, next(self._names), seeded) for _ in range(count))
+        for node in self if seeded else []:
+            node.flags += ["--bootstrap-expect", count]
+
+    def add(self):
+        """Returns a further node, which finds the others by `seeds` when it is started."""
+        self.append(Node(self, next(self._names), seeded=True))
+        return self[-1]
 
     def path(self, name):
         return os.path.join(self.folder, name)
@@ -234,6 +245,9 @@ class Cluster(list):
         for node in self:
             if node.process:
                 node.kill()
+        if (failure or died) and (kept := os.environ.get("KEEP_LOGS")):
+            shutil.copytree(self.folder, kept, dirs_exist_ok=True,
+                            ignore=lambda _, names: [name for name in names if not name.endswith(".log")])
         shutil.rmtree(self.folder)
         assert not died, f"these nodes ended by themselves: {died}"
 

@@ -44,6 +44,8 @@ class Client:
             return rest.decode()
         if kind == b"-":
             return Refusal(rest.decode())
+        if kind == b"_":
+            return None
         count = int(rest)
         if kind == b":":
             return count
