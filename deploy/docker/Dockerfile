@@ -17,7 +17,7 @@ RUN groupadd --system --gid 10001 syncline \
 LABEL org.opencontainers.image.title=Syncline org.opencontainers.image.licenses=Apache-2.0
 COPY LICENSE /usr/share/doc/syncline/LICENSE
 
-# The operator sets SYNCLINE_NODE_ID, SYNCLINE_PEERS, and either certificates and a token or SYNCLINE_INSECURE. Without
+# The operator sets SYNCLINE_SEEDS or SYNCLINE_PEERS, and either certificates and a token or SYNCLINE_INSECURE. Without
 # them a container is a cluster of one that refuses to listen beyond loopback, and says how to change that.
 ENV SYNCLINE_HOST=0.0.0.0 \
     SYNCLINE_CLIENT_PORT=7700 \

@@ -17,11 +17,15 @@ up
 [ "$(cli cache get sealed:key)" = saved ] || fail "The backup was not restored."
 
 step "a lost volume is rebuilt"
-quietly compose rm --stop --force node-1
-quietly docker volume rm "${COMPOSE_PROJECT_NAME}_node-1"
-SYNCLINE_NODE_1_ACCEPT_DATA_LOSS=true up node-1
-up node-1
-[ "$(api 1 admin /v1/cache/sealed:key)" = saved ] || fail "The rebuilt node lacks the value."
+is_whole() { api 0 admin /v1/cluster | jq -ce '., (.missing_copies == 0 and .moves == [] and (.nodes | length) == 3)'; }
+for accepted in false true; do
+    quietly compose rm --stop --force node-1
+    quietly docker volume rm "${COMPOSE_PROJECT_NAME}_node-1"
+    SYNCLINE_NODE_1_ACCEPT_DATA_LOSS=$accepted up node-1
+    eventually 60 "all copies are there" is_whole
+    up node-1
+    [ "$(api 1 admin /v1/cache/sealed:key)" = saved ] || fail "The rebuilt node lacks the value."
+done
 
 step "the same data in three components"
 quietly compose down
