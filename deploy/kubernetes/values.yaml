@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 
-# The number of nodes is fixed at the cluster's first start.
+# Raise this to add nodes. Before you lower it, let the last nodes leave, as README.md describes.
 nodes: 3
+# This many of the first nodes know each other by a list of `peers` instead of `seeds`, as all did under earlier charts.
+# `helm upgrade` finds the number by itself, so set it only for `helm template` or Argo CD.
+listedNodes: 0
 
 image:
   # No image is published, so name the one that you built from deploy/docker/Dockerfile.
@@ -18,7 +21,8 @@ tls:
   enabled: true
   # This Secret has ca.crt, tls.crt and tls.key. Without it, the chart makes a certificate for ten years.
   existingSecret: ""
-  # The chart's own certificate also lists these DNS names. They count only at the first installation.
+  # The chart's own certificate names this many nodes, and these DNS names. Both count only at the first installation.
+  maxNodes: 32
   extraNames: []
 
 auth:
@@ -79,7 +83,7 @@ clusterDomain: cluster.local
 # A rolling update gives each node this long to catch up before it stops the next.
 minReadySeconds: 15
 
-# The pod of this name may return with an empty disk. README.md has the steps for this and the next value.
+# The pod of this name may return with an empty disk as the node that it was. README.md has this and the next value.
 rebuild: ""
 # The pods mount their disks but run no node, so that a backup can be restored.
 maintenance: false

@@ -31,9 +31,9 @@ EVERYTHING = {
 }
 
 
-def helm(*words, values={}, **options):
+def helm(*words, values={}, chart=CHART, **options):
     values = {"image": {"repository": "syncline"}} | values
-    return run("helm", *words, CHART, "--namespace", "shop", "--values", "-", input=json.dumps(values), **options)
+    return run("helm", *words, chart, "--namespace", "shop", "--values", "-", input=json.dumps(values), **options)
 
 
 def render(values={}, release="syncline"):

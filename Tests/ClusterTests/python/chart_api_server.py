@@ -10,6 +10,9 @@ from chart import EVERYTHING, ROOT, helm
 from harness import eventually, run, same, spawn
 from pods import isolate
 
+# This commit has the last chart whose number of nodes was fixed.
+FIXED_MEMBERS = "532d65c"
+
 
 def start(command):
     with open("log", "ab") as log:
@@ -45,6 +48,41 @@ def start_control_plane():
         --controllers=statefulset,serviceaccount,disruption""")
 
 
+def set_ready(pod, status):
+    kubectl(f"patch pod {pod} --subresource=status --patch-file=/dev/stdin",
+            input=json.dumps({"status": {"conditions": [{"type": "Ready", "status": status}]}}))
+
+
+def check_scaling():
+    helm("upgrade", "syncline", values={"nodes": 5})
+    eventually("five pods exist", lambda: len(listed("pods")) == 5)
+    set_ready("syncline-4", "True")
+    assert "cluster leave syncline-4" in helm("upgrade", "syncline", values={"nodes": 3}, status=1).stderr
+    set_ready("syncline-4", "False")
+    helm("upgrade", "syncline", values={"nodes": 3})
+    eventually("three pods are left", lambda: len(listed("pods")) == 3)
+    assert "does not name syncline-32" in helm("upgrade", "syncline", values={"nodes": 33}, status=1).stderr
+
+
+def check_earlier_chart():
+    """Its nodes must keep their settings and pods, because their image may be an earlier one too."""
+    def state():
+        return listed("configmaps")["old-syncline"]["data"], listed("statefulsets")["old-syncline"]["spec"]["template"]
+
+    run("git", "-C", ROOT, "archive", "--output", os.path.abspath("old.tar"), FIXED_MEMBERS, "deploy/kubernetes")
+    run("tar", "-xf", "old.tar")
+    helm("install", "old", chart="./deploy/kubernetes")
+    files, template = state()
+    helm("upgrade", "old")
+    same(state(), (files, template))
+    assert "does not name old-syncline-3" in helm("upgrade", "old", values={"nodes": 4}, status=1).stderr
+    for _ in range(2):
+        helm("upgrade", "old", values={"nodes": 4, "tls": {"existingSecret": "old-syncline-tls"}})
+        grown, _ = state()
+        assert "seeds" in json.loads(grown.pop("old-syncline-3.json"))
+        same((grown, state()[1]), (files, template))
+
+
 def check():
     kubectl("create namespace shop")
     kubectl("label namespace shop pod-security.kubernetes.io/enforce=restricted")
@@ -57,7 +95,7 @@ def check():
     made = secrets()
     helm("upgrade", "syncline", values={"settings": {"log-level": "debug"}})
     assert secrets() == made, "an upgrade changed the Secrets"
-    assert "cannot be changed" in helm("upgrade", "syncline", values={"nodes": 5}, status=1).stderr
+    check_scaling()
     run("helm", "uninstall", "syncline", "-n", "shop")
     helm("install", "syncline", values={"maintenance": True})
     assert secrets() == made, "a second installation changed the Secrets"
@@ -65,6 +103,7 @@ def check():
     kubectl("create priorityclass high --value=1000")
     helm("install", "the.longest-name".ljust(53, "e"), values=EVERYTHING)
     eventually("the second release has its pods", lambda: sum(name.startswith("the-") for name in listed("pods")) == 5)
+    check_earlier_chart()
 
 
 isolate()
@@ -78,4 +117,4 @@ with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
     except AssertionError:
         print(*pathlib.Path("log").read_text().splitlines()[-20:], sep="\n")
         raise
-print("The control plane accepts the chart, and its Secrets survive upgrades.")
+print("The control plane accepts the chart and scales it, and Secrets and settings survive upgrades.")

@@ -72,6 +72,18 @@ with tempfile.TemporaryDirectory() as folder:
     release.reconcile()
     has_value(2)
 
+    print("a fourth node joins, leaves, and joins again with the disk that it left", flush=True)
+    install(VALUES | {"nodes": 4})
+    has_value(3)
+    pods[0].exec("syncline", "cluster", "leave", "syncline-3", "--wait")
+    eventually("the node that left is not ready", lambda: not pods[3].passes("readinessProbe"))
+    assert pods[3].passes("livenessProbe")
+    same(release.delete(3), [0])
+    install(VALUES | {"nodes": 4})
+    has_value(3)
+    pods[0].exec("syncline", "cluster", "leave", "syncline-3", "--wait")
+    release.delete(3, disks=True)
+
     print("a lost disk is rebuilt", flush=True)
     release.delete(0, disks=True)
     install(VALUES | {"rebuild": "syncline-0"})
@@ -99,8 +111,10 @@ with tempfile.TemporaryDirectory() as folder:
     same(Pod(release, "syncline-4", release.set["template"]).exec("syncline", "config", "check"),
          "the settings of syncline-4, one of 5 nodes, are valid")
 
-    print("one node runs without protection", flush=True)
-    install(PLAIN)
+    print("one node runs without protection, by a list as under earlier charts, and then a second joins it", flush=True)
+    install(PLAIN | {"listedNodes": 1})
     helm_test()
     same(run("redis-cli", "-h", pods[0].address, "-p", 7700, "SET", "k", "v").stdout, "OK\n")
-    release.delete(0)
+    install(PLAIN | {"listedNodes": 1, "nodes": 2})
+    same(run("redis-cli", "-h", pods[1].address, "-p", 7700, "GET", "k").stdout, "v\n")
+    release.delete(0, 1)

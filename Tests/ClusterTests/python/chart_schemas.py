@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The chart's objects fit the schemas of Kubernetes and each other, and wrong values are refused."""
 
+import json
 import sys
 
 import kubernetes_validate
@@ -37,6 +38,12 @@ for objects, labels, ports in [(usual, {}, [7700, 7701]), (closed, {}, []), (clo
 
 assert template(render({"settings": {"log-level": "debug"}})) != template(usual), "a changed setting restarts no node"
 same(template(render({"rebuild": "syncline-1"})), template(usual))
+for listed in 0, 3:
+    small, large = (render({"nodes": count, "listedNodes": listed}) for count in (3, 5))
+    assert template(small) == template(large), "scaling restarts the nodes"
+    files = [json.loads(text) for text in large["ConfigMap", "syncline"]["data"].values()]
+    same([("peers" in file, "seeds" in file) for file in files],
+         [(True, False)] * listed + [(False, True)] * (5 - listed))
 assert not any(kind == "Secret" for kind, _ in closed)
 
 for values, message in [
@@ -46,6 +53,7 @@ for values, message in [
     ({"tls": {"enabled": False}}, "needs settings.insecure"),
     ({"settings": {"http.port": 80}}, "manages settings.http.port"),
     ({"settings": {"accept-data-loss": True}}, "manages settings.accept-data-loss"),
+    ({"settings": {"bootstrap.expect": 1}}, "manages settings.bootstrap.expect"),
     ({"rebuild": "syncline-3"}, "must be one of syncline-0, syncline-1, syncline-2"),
     ({"serviceMonitor": {"enabled": True}}, "needs serviceMonitor.tokenSecret"),
 ]:

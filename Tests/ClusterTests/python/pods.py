@@ -52,6 +52,7 @@ class Pod:
             target.mkdir() if os.path.isdir(source) else target.touch()
             steps.append(["mount", "--bind", os.path.abspath(source), target])
         (self.root / "etc/nsswitch.conf").write_text("hosts: files\n")
+        (self.root / "etc/host.conf").write_text("multi on\n")
         script = "; ".join(shlex.join(map(str, step)) for step in steps) + f"""
             ip link add eth0 type veth peer name pod{number} netns 1
             ip address add {self.address}/24 dev eth0; ip link set eth0 up; ip link set lo up
@@ -128,12 +129,16 @@ class Release:
         self.objects["Secret", name] = {"data": {key: base64.b64encode(text.encode()) for key, text in files.items()}}
 
     def reconcile(self):
-        """Starts the pods that are missing, at addresses that were never used, and waits until all are ready."""
+        """Starts the pods that are missing, at addresses that were never used, and waits until all are ready.
+
+        A pod's name resolves only after its node has begun to look for the others.
+        """
         for index in sorted(set(range(self.set["replicas"])) - set(self.pods)):
             self.pods[index] = Pod(self, f"syncline-{index}", self.set["template"])
             self.pods[index].start()
             if self.set.get("podManagementPolicy") != "Parallel":
                 eventually("the pod is ready", self.update_names)
+        eventually("all pods are alive", lambda: all(pod.passes("livenessProbe") for pod in self.pods.values()))
         eventually("all pods are ready", self.update_names)
 
     def update_names(self):
@@ -146,7 +151,7 @@ class Release:
             for pod in self.pods.values() if spec.get("publishNotReadyAddresses") else ready:
                 assert spec["selector"].items() <= pod.labels.items(), f"{host} does not select {pod.name}"
                 assert all(pod.port(port["targetPort"]) == port["port"] for port in spec["ports"])
-                lines.append(f"{pod.address} {pod.name}.{host}" if names_pods else f"{pod.address} {host}")
+                lines += [f"{pod.address} {host}"] + [f"{pod.address} {pod.name}.{host}"] * names_pods
         (self.folder / "hosts").write_text("\n".join(lines) + "\n")
         return len(ready) == len(self.pods)
 

@@ -14,12 +14,29 @@
 {{ include "syncline.name" . }}.{{ include "syncline.domain" . }}
 {{- end }}
 
-{{/* This maps each node's name to its host. */}}
-{{- define "syncline.nodes" -}}
-{{- $name := include "syncline.name" . -}}
-{{- range until (int .Values.nodes) }}
-{{ $name }}-{{ . }}: {{ $name }}-{{ . }}.{{ $name }}-peers.{{ include "syncline.domain" $ }}
+{{- define "syncline.peersHost" -}}
+{{ include "syncline.name" . }}-peers.{{ include "syncline.domain" . }}
 {{- end }}
+
+{{/* This takes the chart's context and a count, and maps the names of that many nodes to their hosts. */}}
+{{- define "syncline.nodes" -}}
+{{- $chart := first . -}}
+{{- $name := include "syncline.name" $chart -}}
+{{- range until (int (last .)) }}
+{{ $name }}-{{ . }}: {{ $name }}-{{ . }}.{{ include "syncline.peersHost" $chart }}
+{{- end }}
+{{- end }}
+
+{{/*
+This many nodes get `peers`. Those that have the list keep it, because they need it until their upgrade is finished,
+and because an older image knows no `seeds`. A restore needs it to know the new cluster's members.
+*/}}
+{{- define "syncline.listedNodes" -}}
+{{- $found := 0 }}
+{{- range (lookup "v1" "ConfigMap" .Release.Namespace (include "syncline.name" .)).data }}
+{{- if (fromJson .).peers }}{{ $found = add1 $found }}{{ end }}
+{{- end }}
+{{- ternary .Values.nodes (.Values.listedNodes | default $found) .Values.maintenance | min .Values.nodes }}
 {{- end }}
 
 {{- define "syncline.release" -}}

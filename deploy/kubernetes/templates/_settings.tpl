@@ -2,10 +2,12 @@
 
 {{- define "syncline.ownSettings" -}}
 {{- $peers := list }}
-{{- range $node, $host := include "syncline.nodes" . | fromYaml }}
+{{- range $node, $host := include "syncline.nodes" (list . (include "syncline.listedNodes" .)) | fromYaml }}
 {{- $peers = append $peers (printf "%s=%s:7702" $node $host) }}
 {{- end }}
-peers: {{ join "," $peers }}
+{{- with $peers }}
+peers: {{ join "," . }}
+{{- end }}
 {{- /* The root of a volume belongs to root, so the node makes a folder of its own. */}}
 data-dir: /var/lib/syncline/data
 {{- if .Values.tls.enabled }}
@@ -28,6 +30,7 @@ redis-password-file: /etc/syncline/redis/password
 {{- define "syncline.settings" -}}
 {{- $settings := include "syncline.ownSettings" . | fromYaml }}
 {{- $reserved := list "node-id" "client-port" "http-port" "peer-port" "accept-data-loss" }}
+{{- $reserved = concat $reserved (list "peers" "seeds" "bootstrap-expect" "advertise" "rejoin" "data-pool") }}
 {{- $reserved = concat $reserved (keys $settings) (list "admin-token" "cache-keys" "redis-password") }}
 {{- range $key, $value := .Values.settings }}
 {{- if has (replace "." "-" $key) $reserved }}

@@ -1,4 +1,13 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
+{{- /* A node refuses a certificate without its name, and names stand as plain text in the decoded certificate. */}}
+{{- if and .Values.tls.enabled (not .Values.tls.existingSecret) }}
+{{- with dig "data" "tls.crt" "" (lookup "v1" "Secret" .Release.Namespace (include "syncline.tlsSecret" .)) }}
+{{- $last := printf "%s-%d" (include "syncline.name" $) (sub $.Values.nodes 1) }}
+{{- if not (b64dec . | splitList "-----" | rest | rest | first | nospace | b64dec | lower | contains $last) }}
+{{- fail (printf "The nodes' certificate does not name %s. README.md says how to replace it." $last) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- /* Like the disks, these Secrets are made once and outlive the release. */}}
 {{- if and .Values.tls.enabled (not .Values.tls.existingSecret) }}
 apiVersion: v1
@@ -14,7 +23,7 @@ data:
   {{- else }}
   {{- $name := include "syncline.name" . }}
   {{- $short := printf "%s.%s" $name .Release.Namespace }}
-  {{- $nodes := include "syncline.nodes" . | fromYaml }}
+  {{- $nodes := include "syncline.nodes" (list . (max .Values.nodes .Values.tls.maxNodes)) | fromYaml }}
   {{- $names := list "localhost" $name $short (printf "%s.svc" $short) (include "syncline.host" .) }}
   {{- $names = concat $names (keys $nodes) (values $nodes) .Values.tls.extraNames }}
   {{- $authority := genCAWithKey "Syncline authority" 3650 (genPrivateKey "ecdsa") }}
