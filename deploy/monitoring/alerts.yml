@@ -44,8 +44,27 @@ groups:
         annotations:
           summary: "A replica on {{ $labels.instance }} has halted."
 
+      - alert: SynclineCopiesMissing
+        expr: max by (job) (syncline_cluster_missing_copies) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Some shards have fewer copies than they should."
+
+      # A large move may take long, so only one that neither sends bytes nor changes the map counts as stuck.
+      - alert: SynclineMoveStuck
+        expr: >-
+          (max by (job) (syncline_cluster_moves) > 0 or max by (job) (syncline_cluster_nodes{state="draining"}) > 0)
+          unless sum by (job) (increase(syncline_cluster_move_bytes_total[5m])) > 0
+          unless sum by (job) (changes(syncline_cluster_map_version[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A move or a leaving node makes no progress."
+
+      # A node that is giving its shards away won its elections while it had more of them.
       - alert: SynclineFrequentElections
-        expr: increase(syncline_raft_elections_won_total[15m]) > 3 * syncline_raft_shards
+        expr: increase(syncline_raft_elections_won_total[15m]) > 3 * max_over_time(syncline_raft_shards[15m])
         for: 5m
         labels: { severity: warning }
         annotations:

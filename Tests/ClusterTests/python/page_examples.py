@@ -17,7 +17,7 @@ amount of white space does not matter. Any other block needs one of these commen
     <!-- compiled from PATH -->     The block must equal that file without its licence line.
 
 Three nodes run as with `make cluster`, unless the page says <!-- starts its own nodes -->. The only change made to
-the examples is that ports 7700 to 7722 become free ones, so that a developer's own cluster is never touched.
+the examples is that ports 7700 to 7732 become free ones, so that a developer's own cluster is never touched.
 """
 
 import contextlib
@@ -40,7 +40,7 @@ PAGE_SECONDS = 180
 BLOCK = re.compile(r"^(?:<!-- ([^\n]*) -->\n)?```(\w*)\n(.*?)^```\n(?:\n```output\n(.*?)^```\n)?", re.M | re.S)
 COMMAND = re.compile(r"^\$ ((?:.*\\\n)*.*\n)((?:(?!\$ ).*\n)*)", re.M)
 # This matches the first two digits of a port, also where a shell variable supplies the third.
-PORT = re.compile(r"\b77(?=(?:[0-2]|\$\{\w+\})[0-2]\b)")
+PORT = re.compile(r"\b77(?=(?:[0-3]|\$\{\w+\})[0-2]\b)")
 CLUSTER = """
 for n in 0 1 2; do
     syncline node --node-id node-$n --client-port 77${n}0 --http-port 77${n}1 --data-dir node-$n \\
@@ -93,7 +93,7 @@ def free_port_prefix():
     """Finds digits to replace "77". They give ports below those that the kernel assigns to outgoing connections."""
     for prefix in random.sample(range(100, 320), 50):
         with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
-            for port in range(prefix * 100, prefix * 100 + 23):
+            for port in range(prefix * 100, prefix * 100 + 33):
                 stack.enter_context(socket.socket()).bind(("127.0.0.1", port))
             return str(prefix)
     raise SystemExit("No free ports were found.")
