@@ -119,7 +119,7 @@ let inner: [Target] = [
     tests("ReplicaTests", cores),
     tests("CChecksumTests", ["CChecksum"]),
     tests("WireTests", cores + ["Wire", "ScriptTesting"]),
-    tests("StorageTests", ["Storage", "Wire", "Primitives", "RaftCore"]),
+    tests("StorageTests", ["Storage", "Wire", "Primitives", "RaftCore", "PlacementCore"]),
     tests("SimulationTests", ["Simulator", "CacheCore", "Primitives"]),
 ]
 

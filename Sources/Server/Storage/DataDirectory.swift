@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
+package import PlacementCore
 package import Primitives
 import Synchronization
 package import Wire
@@ -9,6 +10,9 @@ package import Wire
 /// ```
 /// LOCK        held by flock(2) while open; holds the process id
 /// identity    who this is (`NodeIdentity`)
+/// map         the newest cluster map that the node knows, from level 2 on
+/// new         exists until level 2 if no older program has had the directory
+/// founding    what the directory has promised while it had no identity (`EmptyDirectory`)
 /// peers       in which incarnation each peer was last met (`KnownPeers`)
 /// restoring   exists while a restore is unfinished
 /// wal/        log segments
@@ -20,6 +24,7 @@ package final class DataDirectory: Sendable {
     /// The lock ends with this descriptor, so with the process at the latest.
     private let lock: File
     private let currentIdentity: Mutex<NodeIdentity>
+    let currentMap: Mutex<ClusterMap?>
     package let peers: KnownPeers
     let files: FileSystem
     /// This is a separate object, so that whoever names segments does not keep the directory locked.
@@ -38,7 +43,9 @@ package final class DataDirectory: Sendable {
     ///   - clusterID: sixteen bytes; nil takes what is on disk, or random ones for a new directory.
     ///   - restoreID: only a new directory takes it.
     ///   - shardCount: of the cluster; cannot change later.
-    ///   - configuration: of the cluster; cannot change later by this. Nil for a node alone.
+    ///   - configuration: of the cluster; nil for a node alone. From level 2 on, the identity alone has this and
+    ///     `shardCount`, and they are not compared.
+    ///   - member: only a new directory takes it, and then begins at level 2.
     ///   - acceptsLoss: peers that have met this node with newer data shall talk to it all the same.
     package static func open(
         path: String,
@@ -47,21 +54,23 @@ package final class DataDirectory: Sendable {
         restoreID: UInt64? = nil,
         shardCount: UInt32,
         configuration: ClusterConfiguration? = nil,
+        member: (node: NodeID, map: ClusterMap)? = nil,
         acceptsLoss: Bool = false,
         calls: FileSystemCalls = .system
     ) throws(StorageError) -> DataDirectory {
         invariant(clusterID.map { $0.count == 16 } ?? true, "a cluster id has sixteen bytes")
         let files = FileSystem(calls)
-        let lock = try io { () throws(FileFailure) in
-            try files.makeDirectories(path)
-            return try File(path + "/LOCK", O_RDWR | O_CREAT, calls: calls)
-        }
-        try take(lock)
+        let lock = try Self.lock(path, files)
         let identityPath = path + "/identity"
         let configuration = configuration ?? ClusterConfiguration(names: [nodeName], copies: 1)
         var identity: NodeIdentity
-        if let stored = try NodeIdentity.format.read(identityPath, files, NodeIdentity.init(decoding:)) {
+        var map = member?.map
+        if let stored = try Self.identity(at: path) {
+            guard !stored.isRemoved else { throw .removed(path: path) }
             identity = stored
+            map = try Self.map(at: path, of: stored)
+            // A crash may have come between the first map and the identity's new form.
+            if map != nil { identity.member = identity.node }
             try identity.expect(nodeName, clusterID, shardCount, configuration, path: identityPath)
         } else {
             identity = NodeIdentity(
@@ -72,8 +81,10 @@ package final class DataDirectory: Sendable {
                 nonce: 0,
                 configuration: configuration,
                 hasLog: false,
-                restoreID: restoreID
+                restoreID: restoreID,
+                member: member?.node
             )
+            try prepare(path, files, map: map, isNewCluster: !acceptsLoss)
         }
         identity.incarnation &+= 1
         // Nobody has opened a directory once for every second since 1970, so this is above what any peer has met.
@@ -90,18 +101,21 @@ package final class DataDirectory: Sendable {
                 guard error.shortage == .space, calls.unlink(next) == 0 else { throw error }
                 try files.replaceFile(identityPath, with: bytes)
             }
+            // Its ticket must not bring a directory that is emptied by hand back as the same node.
+            if access(path + "/founding", F_OK) == 0 { try files.removeDurably(path + "/founding") }
             try files.makeDirectories(path + "/wal")
             try files.makeDirectories(path + "/snapshots")
             try files.makeDirectories(path + "/journal")
         }
         let peers = try KnownPeers(path: path + "/peers", files: files)
-        return DataDirectory(path: path, lock: lock, identity: identity, peers: peers, files: files)
+        return DataDirectory(path: path, lock: lock, identity: identity, map: map, peers: peers, files: files)
     }
 
     private init(
         path: String,
         lock: consuming File,
         identity: NodeIdentity,
+        map: ClusterMap?,
         peers: KnownPeers,
         files: FileSystem
     ) {
@@ -109,18 +123,33 @@ package final class DataDirectory: Sendable {
         self.peers = peers
         self.lock = lock
         self.currentIdentity = Mutex(identity)
+        currentMap = Mutex(map)
         segmentNames = BodySegmentNames(node: identity.node.rawValue, nonce: identity.nonce)
         self.files = files
     }
 
     /// Notes that the log exists from now on.
-    func noteLog() throws(StorageError) {
-        var next = identity
-        guard !next.hasLog else { return }
-        next.hasLog = true
-        let bytes = next.encoded()
-        try io { () throws(FileFailure) in try files.replaceFile(identityPath, with: bytes) }
-        currentIdentity.withLock { $0.hasLog = true }
+    func noteLog() throws(StorageError) { try changeIdentity { $0.hasLog = true } }
+
+    /// The change is durable on return.
+    func changeIdentity(_ change: (inout NodeIdentity) -> Void) throws(StorageError) {
+        try currentIdentity.withLock { current throws(StorageError) in
+            var next = current
+            change(&next)
+            guard next != current else { return }
+            try io { () throws(FileFailure) in try files.replaceFile(identityPath, with: next.encoded()) }
+            current = next
+        }
+    }
+
+    /// Makes the directory if it is missing, and returns its lock.
+    static func lock(_ path: String, _ files: FileSystem) throws(StorageError) -> File {
+        let lock = try io { () throws(FileFailure) in
+            try files.makeDirectories(path)
+            return try File(path + "/LOCK", O_RDWR | O_CREAT, calls: files.calls)
+        }
+        try take(lock)
+        return lock
     }
 
     /// A process that is just ending, or a child between fork and exec, may still hold the lock for a moment.
@@ -164,6 +193,7 @@ extension NodeIdentity {
         }
         try expect("node", nodeName, givenName)
         try expect("cluster", clusterText, Self.hex(givenCluster ?? clusterID))
+        guard member == nil else { return }
         try expect("a cluster with shard count", shardCount, givenShards)
         try expect("a cluster of", configuration, givenConfiguration)
     }
@@ -172,4 +202,9 @@ extension NodeIdentity {
 extension DataDirectory {
     /// Tells whether the directory belongs to a node already; false when it does not exist.
     package static func isBound(_ path: String) -> Bool { access(path + "/identity", F_OK) == 0 }
+
+    /// Reads the identity without taking the lock. Returns nil if the directory belongs to no node.
+    package static func identity(at path: String) throws(StorageError) -> NodeIdentity? {
+        try NodeIdentity.format.read(path + "/identity", FileSystem(.system), NodeIdentity.init(decoding:))
+    }
 }

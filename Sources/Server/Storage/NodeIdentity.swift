@@ -18,8 +18,13 @@ package struct NodeIdentity: Equatable, Sendable {
     var hasLog: Bool
     /// A restored cluster keeps its id. This tells it from the original, and from other restores.
     package var restoreID: UInt64?
+    /// This is the id that the cluster map has for the node. It is set from level 2 on, and only then is the file
+    /// written in a form that the programs of level 1 refuse.
+    package var member: NodeID?
+    /// The node has left the cluster or was removed from it.
+    package var isRemoved: Bool = false
 
-    package var node: NodeID { NodeID(name: nodeName) }
+    package var node: NodeID { member ?? NodeID(name: nodeName) }
 
     /// Nodes talk to each other only if they agree on this.
     package var configurationHash: UInt64 {
@@ -28,12 +33,12 @@ package struct NodeIdentity: Equatable, Sendable {
 }
 
 extension NodeIdentity {
-    static let format = SealedFormat(magic: "SYNCNODE", version: 2, name: "an identity file")
+    static let format = SealedFormat(magic: "SYNCNODE", version: 3, name: "an identity file")
     private static let maxMembers = 1024
     private static let maxQuotas = 64
 
     func encoded() -> [UInt8] {
-        Self.format.encode(as: restoreID == nil ? 1 : nil) { writer in
+        Self.format.encode(as: member != nil ? nil : restoreID != nil ? 2 : 1) { writer in
             writer.raw(clusterID)
             writer.text(nodeName)
             writer.u32(shardCount)
@@ -45,7 +50,11 @@ extension NodeIdentity {
             writer.varint(UInt64(configuration.quotas.count))
             for quota in configuration.quotas { writer.u64(quota) }
             writer.bool(hasLog)
-            if let restoreID { writer.u64(restoreID) }
+            if let member {
+                writer.put(Fixed(restoreID ?? 0), restoreID != nil, member, isRemoved)
+            } else if let restoreID {
+                writer.u64(restoreID)
+            }
         }
     }
 
@@ -64,6 +73,10 @@ extension NodeIdentity {
         configuration = ClusterConfiguration(names: names, copies: copies, quotas: quotas)
         hasLog = try reader.bool()
         if !reader.isAtEnd { restoreID = try reader.u64() }
+        guard !reader.isAtEnd else { return }
+        if try !reader.bool() { restoreID = nil }
+        member = try NodeID(decoding: &reader)
+        isRemoved = try reader.bool()
     }
 
     /// The cluster id in hexadecimal.

@@ -44,6 +44,8 @@ package enum StorageError: Error, Equatable, Sendable {
     /// Another process, with this id if it is known, has the data directory open.
     case locked(path: String, pid: Int32?)
     case wrongIdentity(path: String, what: String, onDisk: String, given: String)
+    /// The directory's node has left the cluster or was removed from it.
+    case removed(path: String)
     case newerFormat(path: String, detail: String)
     case damagedIdentity(path: String, reason: String)
     /// Bytes that were durable are not what was written. `offset` is in the file.
@@ -80,6 +82,9 @@ extension StorageError: CustomStringConvertible {
         case .wrongIdentity(let path, let what, let onDisk, let given):
             "\(path) belongs to \(what) \(onDisk), not \(given). Point the node at its own data directory, or correct "
                 + "its configuration."
+        case .removed(let path):
+            "\(path) belongs to a node that has left its cluster or was removed from it. To join anew, empty the "
+                + "directory or start with --rejoin."
         case .newerFormat(let path, let detail):
             "\(path): \(detail). Start the newer version that wrote it."
         case .damagedIdentity(let path, let reason):

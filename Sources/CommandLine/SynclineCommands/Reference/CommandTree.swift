@@ -71,7 +71,10 @@ extension CommandTree.Parameter {
         case .integer: valueName = "number"
         case .bytes: valueName = "bytes"
         case .peers: valueName = "name=host:port,…"
-        case .text where setting.key.contains("tls-") || setting.key.hasSuffix("-dir"): valueName = "path"
+        case .address: valueName = "host:port"
+        case .addresses: valueName = "host:port,…"
+        case .thousandths: valueName = "number"
+        case .text where setting.key.contains("tls-") || setting.key.hasPrefix("data-"): valueName = "path"
         default: break
         }
     }

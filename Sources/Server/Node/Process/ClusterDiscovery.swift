@@ -17,24 +17,21 @@ struct ClusterDiscovery {
     typealias Found = (clusterID: [UInt8], restoreID: UInt64?)
 
     let hello: Hello
-    let map: ClusterMap
+    let members: [PeerAddress]
     let group: any EventLoopGroup
     let door: HTTPDoor
     let tls: TLSIdentity?
     let log: Logger
 
-    /// True for the node that makes the id up.
-    static func decides(_ node: NodeID, in map: ClusterMap) -> Bool { map.members.first?.id == node }
-
     /// Asks all peers in turn until one knows. A node that `decides` the id asks each only once, and heeds only a
     /// restored cluster, so that it does not found an empty one beside it.
     func ask(decides: Bool) async throws -> Found? {
         var rounds = 0
-        let (first, address) = (map.members[0].name, HostPort.text(map.members[0].host, map.members[0].port))
+        let (first, address) = (members[0].name, HostPort.text(members[0].host, members[0].port))
         if !decides { door.tells("waits for the cluster's first node, \(first) at \(address), to start") }
         while true {
             var reasons: [String] = []
-            for member in map.members where member.id != hello.node {
+            for member in members where member.id != hello.node {
                 do {
                     if let found = try await ask(member), !decides || found.restoreID != nil { return found }
                 } catch {

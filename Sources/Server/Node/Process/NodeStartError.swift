@@ -14,6 +14,13 @@ package struct NodeStartError: Error, CustomStringConvertible {
             + "restore for it too. If it lost its disk later, rebuild it from its peers with --accept-data-loss."
     )
 
+    static func settingsDiffer(_ differences: [String]) -> NodeStartError {
+        NodeStartError(
+            description: "the settings differ from those of the cluster's first start, which cannot change: "
+                + "\(differences.joined(separator: "; ")). Give this node the cluster's values."
+        )
+    }
+
     static func placementDiffers(stored version: UInt64) -> NodeStartError {
         NodeStartError(
             description: "the cluster's placement table (version \(version)) names other nodes than these settings "

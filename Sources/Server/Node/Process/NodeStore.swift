@@ -4,11 +4,13 @@ import Gateway
 import Glibc
 import Logging
 import NIOCore
+import PlacementCore
 import Primitives
 import RaftCore
 import Storage
 import TLS
 import Telemetry
+import Transport
 import Wire
 
 /// A node reads this from its disk before anything runs.
@@ -16,7 +18,15 @@ struct NodeStore {
     /// The process ends with this status, EX_IOERR of sysexits.h, when a write or sync has failed.
     private static let storageFailed: Int32 = 74
 
+    /// These are the node's settings with the cluster's shards and quotas.
+    let settings: Settings
     let directory: DataDirectory
+    /// This is the stored map, or at level 1 the one that the settings describe.
+    let map: ClusterMap
+    /// This is nil from level 2 on.
+    let firstTable: PlacementTable?
+    /// Peers reach the node at this address.
+    let address: HostPort
     let writer: LogWriter
     let snapshots: SnapshotDirectory
     /// This holds the index of queued messages. If the disk has no room for it, the heap is used instead.
@@ -27,9 +37,18 @@ struct NodeStore {
     /// The index is the shard number. An entry is nil if the shard has no record yet or its replica has taken it.
     var recovered: [RecoveredShard?]
 
+    var advertised: String { address.text }
+    var isNewCluster: Bool { directory.isNewCluster }
+
+    /// This is what the node says about itself in this incarnation.
+    var registration: Registration {
+        var registration = settings.registration(at: address)
+        (registration.incarnation, registration.nonce) = (directory.identity.incarnation, directory.identity.nonce)
+        return registration
+    }
+
     static func open(
-        _ settings: Settings,
-        map: ClusterMap,
+        _ given: Settings,
         bodyFiles: Int,
         group: any EventLoopGroup,
         door: HTTPDoor,
@@ -37,32 +56,37 @@ struct NodeStore {
         metrics: SynclineMetrics,
         logger: Logger
     ) async throws -> NodeStore {
-        if DataDirectory.isRestoreUnfinished(settings.dataDirectory) { throw NodeStartError.unfinishedRestore }
-        let found = try await discover(settings, map, group, door, tls, logger)
+        if DataDirectory.isRestoreUnfinished(given.dataDirectory) { throw NodeStartError.unfinishedRestore }
+        let found = try await discover(given, group, door, tls, logger)
         // Empty nodes could form a majority and elect each other over the restored ones.
-        if found?.restoreID != nil, !settings.acceptDataLoss { throw NodeStartError.notRestored }
+        if found?.restoreID != nil, !given.acceptDataLoss { throw NodeStartError.notRestored }
         door.tells("reads its data")
         let directory = try DataDirectory.open(
-            path: settings.dataDirectory,
-            nodeName: settings.nodeID,
-            clusterID: settings.clusterID ?? found?.clusterID,
+            path: given.dataDirectory,
+            nodeName: given.nodeID,
+            clusterID: given.clusterID ?? found?.clusterID,
             restoreID: found?.restoreID,
-            shardCount: UInt32(settings.shards),
-            configuration: map.configuration,
-            acceptsLoss: settings.acceptDataLoss
+            shardCount: UInt32(given.shards),
+            configuration: ClusterConfiguration(given),
+            acceptsLoss: given.acceptDataLoss
         )
-        Logger.auditOpening(incarnation: directory.identity.incarnation, acceptsDataLoss: settings.acceptDataLoss)
+        let identity = directory.identity
+        let settings = try given.adopting(shards: Int(identity.shardCount), quotas: identity.configuration.quotas)
+        let own = settings.peers.first { $0.name == settings.nodeID }.map { HostPort(host: $0.host, port: $0.port) }
+        let address = settings.advertise ?? own ?? HostPort(host: settings.host, port: settings.peerPort)
+        Logger.auditOpening(incarnation: identity.incarnation, acceptsDataLoss: settings.acceptDataLoss)
         if settings.acceptDataLoss {
             logger.warning(
                 "peers are asked to admit this node despite any lost data; start it without accept-data-loss next time"
             )
         }
-        return try read(directory, settings, bodyFiles, metrics, logger)
+        return try read(directory, settings, address, bodyFiles, metrics, logger)
     }
 
     private static func read(
         _ directory: DataDirectory,
         _ settings: Settings,
+        _ address: HostPort,
         _ bodyFiles: Int,
         _ metrics: SynclineMetrics,
         _ logger: Logger
@@ -108,8 +132,12 @@ struct NodeStore {
         )
         let arena = try? ColdArena(directory)
         if arena == nil { logger.warning("the message index stays in memory because its file could not be made") }
-        return NodeStore(
+        return try NodeStore(
+            settings: settings,
             directory: directory,
+            map: directory.storedMap ?? ClusterMap(settings),
+            firstTable: directory.storedMap == nil ? PlacementTable(settings) : nil,
+            address: address,
             writer: writer,
             snapshots: snapshots,
             arena: arena,
@@ -122,14 +150,13 @@ struct NodeStore {
     /// Asks the peers which cluster an empty directory joins. Returns nil if the directory or this node decides that.
     private static func discover(
         _ settings: Settings,
-        _ map: ClusterMap,
         _ group: any EventLoopGroup,
         _ door: HTTPDoor,
         _ tls: TLSIdentity?,
         _ logger: Logger
     ) async throws -> ClusterDiscovery.Found? {
-        let node = NodeID(name: settings.nodeID)
-        let decides = settings.clusterID != nil || ClusterDiscovery.decides(node, in: map) && !settings.acceptDataLoss
+        let members = settings.firstMembers
+        let decides = settings.clusterID != nil || members[0].name == settings.nodeID && !settings.acceptDataLoss
         guard !DataDirectory.isBound(settings.dataDirectory) else { return nil }
         let hello = Hello(
             clusterID: Handshake.noCluster,
@@ -141,8 +168,15 @@ struct NodeStore {
             httpAddress: "",
             shardCount: UInt32(settings.shards)
         )
-        return try await ClusterDiscovery(hello: hello, map: map, group: group, door: door, tls: tls, log: logger)
-            .ask(decides: decides)
+        return try await ClusterDiscovery(
+            hello: hello,
+            members: members,
+            group: group,
+            door: door,
+            tls: tls,
+            log: logger
+        )
+        .ask(decides: decides)
     }
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-
+import Glibc
 package import Transport
 
 /// A peer address is one entry of the `peers` setting.
@@ -59,15 +59,16 @@ extension PeerAddress {
     }
 }
 
-/// An address as people and other programs read it.
-enum HostPort {
-    /// `host:port`, with the brackets that an IPv6 address needs.
-    static func text(_ host: String, _ port: Int) -> String {
-        host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
-    }
-}
-
 enum NodeName {
+    /// This is the host's name up to its first dot, if a node may be called so.
+    static var ofHost: String? {
+        var bytes = [CChar](repeating: 0, count: 256)
+        guard gethostname(&bytes, bytes.count - 1) == 0 else { return nil }
+        let label = bytes.map(UInt8.init(bitPattern:)).prefix { $0 != 0 && $0 != UInt8(ascii: ".") }
+        let name = String(decoding: label, as: UTF8.self)
+        return isValid(name) ? name : nil
+    }
+
     static func isValid(_ name: String) -> Bool {
         func isAlphanumeric(_ letter: Character) -> Bool { letter.isASCII && (letter.isLetter || letter.isNumber) }
         guard let first = name.first, name.utf8.count <= 63, isAlphanumeric(first) else { return false }

@@ -19,6 +19,12 @@ package enum SettingKind: Sendable, Equatable {
     case hexadecimal(bytes: Int)
     /// `name=host:port,…`
     case peers
+    /// `host` or `host:port`
+    case address
+    /// Addresses, separated by commas.
+    case addresses
+    /// A decimal number, kept in thousandths within this range.
+    case thousandths(ClosedRange<Int>)
 
     /// The documentation and messages show this.
     var summary: String {
@@ -32,6 +38,9 @@ package enum SettingKind: Sendable, Equatable {
         case .nodeName: "name of 1–63 letters, digits, `.`, `_`, `-`"
         case .hexadecimal(let bytes): "\(bytes * 2) hexadecimal digits"
         case .peers: "name=host:port,…"
+        case .address: "host[:port]"
+        case .addresses: "host[:port],…"
+        case .thousandths(let range): "number \(Double(range.lowerBound) / 1_000)–\(range.upperBound / 1_000)"
         }
     }
 

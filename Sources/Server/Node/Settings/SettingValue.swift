@@ -11,6 +11,7 @@ enum SettingValue: Sendable, Equatable {
     case secret(Secret)
     case hexadecimal([UInt8])
     case peers([PeerAddress])
+    case addresses([HostPort])
 
     init(_ written: String, as kind: SettingKind) throws(SettingValueError) {
         // Secrets of Kubernetes and files of variables often bring a line end along. In a text it may be meant.
@@ -47,6 +48,12 @@ enum SettingValue: Sendable, Equatable {
             }
             self = .hexadecimal(stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
         case .peers: self = .peers(try PeerAddress.parse(text))
+        case .address: self = .addresses(text.isEmpty ? [] : [try HostPort(parsing: text)])
+        case .addresses: self = .addresses(try HostPort.list(text))
+        case .thousandths(let range):
+            guard let count = Double(text).flatMap({ Int(exactly: ($0 * 1_000).rounded()) }), range.contains(count)
+            else { throw SettingValueError("'\(text)' is not a \(kind.summary)", "use a number such as 2 or 0.5") }
+            self = .integer(count)
         }
     }
 

@@ -16,7 +16,7 @@ package struct Settings: Sendable {
         case json
     }
 
-    private let values: SettingsResolution
+    var values: SettingsResolution
     /// The process may hold this many bytes in memory. It is nil if the limit is not known.
     package let memoryLimit: Int?
     /// These values are used as they stand, although the operator may have meant something else.
@@ -32,6 +32,19 @@ package struct Settings: Sendable {
     package var shards: Int { values.integer("shards") }
     package var replicas: Int { values.integer("replicas") }
     package var virtualNodes: Int { values.integer("virtual-nodes") }
+
+    package var seeds: [HostPort] { values.addresses("seeds").map { $0.withDefault(port: peerPort) } }
+    /// Whether an empty directory finds its cluster by `seeds`, and not by `peers`.
+    package var startsBySeeds: Bool { values.startsBySeeds }
+    /// This is nil if the node only joins.
+    package var bootstrapExpect: Int? {
+        values.integer("bootstrap-expect") == 0 ? nil : values.integer("bootstrap-expect")
+    }
+    package var advertise: HostPort? { values.addresses("advertise").first?.withDefault(port: peerPort) }
+    /// The weight is in thousandths.
+    package var weight: Int { values.integer("weight") }
+    package var leaveOnStop: Bool { values.boolean("leave-on-stop") }
+    package var rejoin: Bool { values.boolean("rejoin") }
 
     package var host: String { values.text("host") ?? "" }
     package var clientPort: Int { values.integer("client-port") }
@@ -62,6 +75,7 @@ package struct Settings: Sendable {
     package var leaseReads: Bool { values.boolean("lease-reads") }
 
     package var dataDirectory: String { values.text("data-dir") ?? "" }
+    package var dataPool: String? { values.text("data-pool") }
     package var acceptDataLoss: Bool { values.boolean("accept-data-loss") }
     package var walSegmentBytes: Int { values.integer("wal-segment-bytes") }
     package var snapshotLogBytes: Int { values.integer("snapshot-log-bytes") }

@@ -16,7 +16,8 @@ struct SettingsContradictions {
         checkTokens()
         checkPorts()
         checkTLS()
-        checkPeers()
+        if !settings.startsBySeeds { checkPeers() }
+        checkSeeds()
         checkExposure(flags: flags)
         checkCache()
     }
@@ -96,6 +97,31 @@ struct SettingsContradictions {
             let cause = "peers will look for \(node) at \(own.host), but it would listen on \(settings.host) only"
             add("host", cause, "use --host \(own.host), or loopback addresses in peers")
         }
+    }
+
+    private mutating func checkSeeds() {
+        if settings.bootstrapExpect != nil, !settings.peers.isEmpty {
+            add("bootstrap-expect", "peers already says who founds the cluster", "leave one of the two out")
+        } else if settings.bootstrapExpect != nil, settings.seeds.isEmpty {
+            add("bootstrap-expect", "there are no seeds to found a cluster with", "name them with --seeds HOST:PORT,…")
+        }
+        if settings.startsBySeeds, settings.clusterID != nil {
+            add("cluster-id", "with seeds, two clusters might be founded with this one id", "leave cluster-id out")
+        }
+        if settings.dataPool != nil {
+            if settings.seeds.isEmpty || !settings.peers.isEmpty {
+                let cause = "its nodes have no fixed names, so only seeds can bring them together"
+                add("data-pool", cause, "use --seeds HOST:PORT and no peers, or use --data-dir")
+            }
+            if settings.values.isWritten("node-id") {
+                add("node-id", "with data-pool the node is named after its directory", "leave one of the two out")
+            }
+        }
+        guard Loopback.contains(settings.host), settings.advertise == nil, settings.startsBySeeds,
+            let far = settings.seeds.first(where: { Loopback.isAddress($0.host) && !Loopback.contains($0.host) })
+        else { return }
+        let cause = "the node at \(far.host) could not reach this one, which would listen on \(settings.host) only"
+        add("host", cause, "use --host with an address of this machine, or 0.0.0.0")
     }
 
     private mutating func checkExposure(flags: [String]) {

@@ -83,9 +83,21 @@ struct SettingsResolution {
             replaceDefault(key, with: .text("required"), text: "required", from: source)
         }
         let nodes = max(peers.count, 1)
-        if integer("replicas") > nodes {
+        if integer("replicas") > nodes, !startsBySeeds {
             replaceDefault("replicas", with: .integer(nodes), text: "\(nodes)", from: "peers")
         }
+        if text("data-pool") != nil { replaceDefault("rejoin", with: .boolean(true), text: "true", from: "data-pool") }
+        if boolean("leave-on-stop") {
+            replaceDefault("rejoin", with: .boolean(true), text: "true", from: "leave-on-stop")
+        }
+        if !addresses("seeds").isEmpty, peers.isEmpty, text("data-pool") == nil, let name = NodeName.ofHost {
+            replaceDefault("node-id", with: .text(name), text: name, from: "the host's name")
+        }
+    }
+
+    /// A node that `peers` names has its first start by that list, even if it has seeds too.
+    var startsBySeeds: Bool {
+        !addresses("seeds").isEmpty && !peers("peers").contains { $0.name == text("node-id") }
     }
 
     /// Lowers defaults, so that all that they bound fits with what has no setting of its own.
@@ -106,13 +118,22 @@ struct SettingsResolution {
     }
 
     private mutating func replaceDefault(_ key: String, with value: SettingValue, text: String, from source: String) {
-        guard let index = resolved.firstIndex(where: { $0.definition.key == key }), resolved[index].origin == .default
-        else {
-            return
-        }
+        if !isWritten(key) { replace(key, with: value, text: text, from: source) }
+    }
+
+    mutating func replace(_ key: String, with value: SettingValue, text: String, from source: String) {
+        guard let index = resolved.firstIndex(where: { $0.definition.key == key }) else { return }
         values[key] = value
         resolved[index].text = text
         resolved[index].origin = .derived(from: source)
+    }
+
+    /// Whether the operator chose the value.
+    func isWritten(_ key: String) -> Bool {
+        switch resolved.first(where: { $0.definition.key == key })?.origin {
+        case .flag, .environment, .file: true
+        case .derived, .default, nil: false
+        }
     }
 
     func integer(_ key: String) -> Int {
@@ -141,6 +162,11 @@ struct SettingsResolution {
 
     func peers(_ key: String) -> [PeerAddress] {
         guard case .peers(let value) = values[key] else { return [] }
+        return value
+    }
+
+    func addresses(_ key: String) -> [HostPort] {
+        guard case .addresses(let value) = values[key] else { return [] }
         return value
     }
 }

@@ -1,27 +1,63 @@
 // SPDX-License-Identifier: Apache-2.0
 import Gateway
+import PlacementCore
 
 extension SettingDefinition {
     /// Every setting of a node. Flags, variables, file keys, help, documentation and checks all come from here.
     package static let all: [SettingDefinition] =
-        identity + network + security + raft + storage + limits + cache + backingStore + logging
+        identity + membership + network + security + raft + storage + limits + cache + backingStore + logging
 
     private static let identity: [SettingDefinition] = [
         Self("node-id", .nodeName, default: "node-0")
-            .common("This is the node's name. It must be unique in the cluster and must never change."),
+            .common(
+                "This is the node's name. It must be unique in the cluster and must never change. With `seeds` the "
+                    + "default is the host's name."
+            ),
         Self("peers", .peers)
-            .common("This lists the peer address of every node, including this one. Without it the node runs alone."),
+            .common(
+                "This lists the peer address of every node of the first start, including this one. Without it and "
+                    + "without `seeds`, a new node starts a cluster of its own."
+            ),
         Self("cluster-id", .hexadecimal(bytes: 16))
             .advanced("Nodes compare this id when they connect. By default it is drawn once and kept on disk."),
         Self("shards", .integer(1...1024), default: "16")
             .common("The cluster runs this many Raft groups.")
             .fixedAtFirstStart,
-        Self("replicas", .integer(1...9), default: "3")
-            .common("Each shard has this many copies, at most one on each node.")
-            .fixedAtFirstStart,
+        Self("replicas", .integer(1...9), default: "\(Settings.defaultReplicas)")
+            .common(
+                "Each shard of a new cluster has this many copies, at most one on each node. Later, "
+                    + "`syncline cluster set` changes the number."
+            ),
         Self("virtual-nodes", .integer(1...10_000), default: "150")
             .advanced("Each node has this many points on the consistent-hash ring.")
             .fixedAtFirstStart,
+    ]
+
+    private static let membership: [SettingDefinition] = [
+        Self("seeds", .addresses)
+            .common(
+                "The node finds its cluster at these peer addresses, and asks every address that a name resolves "
+                    + "to. The port defaults to `peer-port`."
+            ),
+        Self("bootstrap-expect", .integer(0...64), default: "0")
+            .common(
+                "If all `seeds` are empty, this many found a cluster. It must be more than half of the nodes that "
+                    + "have this setting. With 0 the node only joins."
+            ),
+        Self("advertise", .address)
+            .common(
+                "Peers reach the node at this address, and clients at its host. It defaults to the node's entry in "
+                    + "`peers`, or to `host`, or, if that is `0.0.0.0` or `::`, to the local address towards the seeds."
+            ),
+        Self("weight", .thousandths(NodeWeight.range), default: "1")
+            .common("The node holds copies of shards in proportion to this number."),
+        Self("leave-on-stop", .boolean, default: "false")
+            .advanced("When it is asked to stop, the node first gives its copies away and leaves the cluster."),
+        Self("rejoin", .boolean, default: "false")
+            .advanced(
+                "A node that has left or was removed empties its directory at its next start and joins anew. With "
+                    + "`data-pool` or `leave-on-stop` the default is `true`."
+            ),
     ]
 
     private static let network: [SettingDefinition] = [
@@ -91,6 +127,11 @@ extension SettingDefinition {
     private static let storage: [SettingDefinition] = [
         Self("data-dir", .text(maximumBytes: 4096), default: "syncline-data")
             .common("The node keeps its log and snapshots in this directory."),
+        Self("data-pool", .text(maximumBytes: 4096))
+            .advanced(
+                "Nodes that share this folder each take a free directory `node-1`, `node-2`, … in it, and its name. "
+                    + "This replaces `data-dir` and `node-id`."
+            ),
         Self("accept-data-loss", .boolean, default: "false")
             .advanced("Set this for one start of a node that lost its newest data. Its peers then admit it as it is."),
         Self("wal-segment-bytes", .bytes((1 << 20)...(1 << 30)), default: "64MiB")

@@ -28,9 +28,7 @@ extension DataDirectory {
     package static func beginRestore(_ path: String) throws {
         try checkUnused(path)
         let files = FileSystem(.system)
-        try files.makeDirectories(path)
-        let lock = try File(path + "/LOCK", O_RDWR | O_CREAT, calls: files.calls)
-        try take(lock)
+        let lock = try Self.lock(path, files)
         // Whoever held the lock may have filled the directory meanwhile.
         try checkUnused(path)
         try files.replaceFile(marker(path), with: markerText)

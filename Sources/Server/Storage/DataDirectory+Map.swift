@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+import Glibc
+package import PlacementCore
+import Primitives
+import Synchronization
+
+/// A node that holds no copy of the system shard has no log to read the cluster map from, so every node keeps it in a
+/// file. The map is always written before the identity that needs it, so a crash never leaves such an identity alone.
+extension DataDirectory {
+    private static let mapFormat = SealedFormat(magic: "SYNCCMAP", version: 1, name: "a cluster map")
+
+    /// This is nil at level 1.
+    package var storedMap: ClusterMap? { currentMap.withLock { $0 } }
+
+    /// Whether the directory began with this program, in a first start or a restore, and is still at level 1. Nobody
+    /// will want to take such a cluster back to an older program.
+    package var isNewCluster: Bool { storedMap == nil && access(path + "/new", F_OK) == 0 }
+
+    /// The map is durable on return, unless a newer one is there already. From the first map on, the programs of
+    /// level 1 refuse the directory.
+    package func store(_ map: ClusterMap) throws(StorageError) {
+        invariant(map.canGrow, "a map of level 1 comes from the settings")
+        try currentMap.withLock { current throws(StorageError) in
+            guard map.version > current?.version ?? 0 else { return }
+            try Self.write(map, in: path, files)
+            if current == nil { try? files.remove(path + "/new") }
+            current = map
+        }
+        try changeIdentity { $0.member = $0.node }
+    }
+
+    /// Notes that the node is no member any more. The directory cannot be opened again.
+    package func markRemoved() throws(StorageError) {
+        try changeIdentity { ($0.member, $0.isRemoved) = ($0.node, true) }
+    }
+
+    /// Reads the map without taking the lock. Returns nil at level 1.
+    package static func map(at path: String, of identity: NodeIdentity) throws(StorageError) -> ClusterMap? {
+        let map = try mapFormat.read(path + "/map", FileSystem(.system), ClusterMap.init(decoding:))
+        guard map != nil || identity.member == nil else {
+            throw .damagedIdentity(path: path + "/map", reason: "it is missing")
+        }
+        return map
+    }
+
+    /// Writes what must be there before the first identity, and removes what an earlier attempt left.
+    static func prepare(_ path: String, _ files: FileSystem, map: ClusterMap?, isNewCluster: Bool)
+        throws(StorageError)
+    {
+        try io { () throws(FileFailure) in
+            for name in ["map", "new"] { try files.remove("\(path)/\(name)") }
+            // The directory is synced with the identity.
+            if map == nil, isNewCluster { _ = try File(path + "/new", O_WRONLY | O_CREAT, calls: files.calls) }
+        }
+        if let map { try write(map, in: path, files) }
+    }
+
+    private static func write(_ map: ClusterMap, in path: String, _ files: FileSystem) throws(StorageError) {
+        let bytes = mapFormat.encode { $0.put(map) }
+        try io { () throws(FileFailure) in try files.replaceFile(path + "/map", with: bytes) }
+    }
+}
