@@ -20,6 +20,7 @@ extension Replica {
                     apply(try CommandEnvelope(decoding: entry.payload), entry)
                 } else {
                     _ = try state.apply(entry, into: &shardEffects)
+                    if entry.kind == .configuration { statistics.membershipChanges += 1 }
                 }
             } catch {
                 halt("entry \(entry.index) of \(shard) cannot be understood (\(error)); \(error.remedy)", &effects)

@@ -317,6 +317,7 @@ package struct ReplicaStatistics: Sendable {
     /// Reads and renewals answered under confirmed leadership.
     package var reads = 0
     package var applied = 0
+    package var membershipChanges = 0
 
     package init() {}
 }

@@ -19,7 +19,7 @@ extension Problem {
         case .lock(.notAcquired(let holders)):
             self.init(.held, "the request was not granted in the time given; the holders are listed")
             members = [.init("holders", holders.json)]
-        case .lock, .cache, .access: return nil
+        case .lock, .cache, .access, .cluster: return nil
         case .queue:
             guard let refusal = response.queueRefusal else { return nil }
             self.init(refused: refusal)

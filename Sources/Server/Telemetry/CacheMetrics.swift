@@ -10,6 +10,8 @@ package struct CacheMetrics: Sendable {
         Histogram("cache_journal_sync_seconds", "A journal write and its sync took this long.")
     package let storeTime =
         Histogram("cache_memory_write_seconds", "A write to Redis took this long to succeed or fail.")
+    package let reignTime =
+        Histogram("cache_reign_seconds", "A shard's leader took this long from its election to serve the cache.")
     package let fetchTime =
         Histogram("cache_memory_fetch_seconds", "A read from Redis took this long to succeed or fail.")
     package let losses = Counter("cache_memory_losses_total", "A shard found Redis emptied or restarted this often.")

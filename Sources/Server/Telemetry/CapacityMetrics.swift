@@ -5,9 +5,8 @@ import Glibc
 package struct CapacityMetrics: Sendable {
     private let metrics: [PulledMetric]
 
-    package init(members: Int = 1, dataDirectory: String = ".", memoryLimit: Int? = nil, usesRedis: Bool = false) {
+    package init(dataDirectory: String = ".", memoryLimit: Int? = nil, usesRedis: Bool = false) {
         metrics = [
-            PulledMetric("cluster_members", "The cluster has this many nodes, including this one.") { Double(members) },
             PulledMetric("disk_free_bytes", "The data directory's file system has this much room left.") {
                 Self.disk(dataDirectory)?.free
             },

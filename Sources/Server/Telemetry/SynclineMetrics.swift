@@ -8,6 +8,7 @@ package struct SynclineMetrics: Sendable {
         labels: [MetricLabel("version", SynclineVersion.current)]
     ) { 1 }
     package let raft = RaftMetrics()
+    package let cluster = ClusterMetrics()
     package let wal = WriteAheadLogMetrics()
     package let transport = TransportMetrics()
     package let gateway = GatewayMetrics()
@@ -46,6 +47,10 @@ package struct RaftMetrics: Sendable {
     package let snapshotBytesSent =
         Counter("raft_snapshot_sent_bytes_total", "This node sent this many bytes of snapshots to followers.")
     package let transfers = Counter("raft_transfers_total", "This node began this many leadership transfers.")
+    package let jointShards = Gauge("raft_joint_shards", "This node leads this many shards with two sets of voters.")
+    package let learners = Gauge("raft_learners", "This node fills this many copies that do not vote yet.")
+    package let membershipChanges =
+        Counter("raft_membership_changes_total", "This node applied this many changes of a shard's members.")
     package let halted = Gauge("raft_halted_shards", "This many replicas stopped because their state is not trusted.")
 }
 

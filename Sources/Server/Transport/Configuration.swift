@@ -11,8 +11,9 @@ package struct PeerAddress: Sendable, Equatable {
     package var host: String
     package var port: Int
 
-    package init(name: String, host: String, port: Int) {
-        id = NodeID(name: name)
+    /// Without an id, this is the first node of the name.
+    package init(id: NodeID? = nil, name: String, host: String, port: Int) {
+        self.id = id ?? NodeID(name: name)
         self.name = name
         self.host = host
         self.port = port

@@ -27,6 +27,7 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
     case tooManyHandshakes(limit: Int)
     case tls(TLSFailure)
     case authorityRemoved
+    case noMember
     case shutdown
 
     /// NIO's connection error lists every address tried; one line is enough.
@@ -60,6 +61,7 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
         case .tooManyHandshakes(let limit): "this node refused the peer: \(limit) handshakes are still unfinished"
         case .tls(let failure): failure.description
         case .authorityRemoved: "an authority was removed from tls-ca, so the link is made anew"
+        case .noMember: "the peer is no member any more"
         case .shutdown: "this node is shutting down"
         }
     }
@@ -67,9 +69,11 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
     /// Broke a rule, as opposed to a network that failed.
     package var isRejection: Bool {
         switch self {
+        // A member that is down is still dialled, and its address may have been given to another.
+        case .refused(.otherNode), .refusedByPeer(.otherNode): false
         case .refused, .refusedByPeer, .violation, .unexpectedMessages, .tooManyHandshakes: true
         case .connectFailed, .handshakeTimeout, .silent, .closedByPeer, .socket, .clusterAsked, .replaced, .tls,
-            .authorityRemoved, .shutdown:
+            .authorityRemoved, .noMember, .shutdown:
             false
         }
     }
@@ -92,6 +96,8 @@ package enum LinkFailure: Error, Equatable, Sendable, CustomStringConvertible {
         case .shardCountDiffers(let count): "the peer's number of shards is not \(count)"
         case .configurationDiffers: "the peer has different members, copies or quotas, or is from another restore"
         case .staleData(let last): "the peer's data is older than when it was last met, in incarnation \(last)"
+        case .removed: "the peer was removed from the cluster"
+        case .otherNode: "the peer meant another node"
         case .notCertified(let name): "the certificate does not name \(name)"
         case .tlsRequired(let name): "\(name) came without TLS, but this node's setting tls is required"
         }

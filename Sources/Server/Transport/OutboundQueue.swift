@@ -46,7 +46,8 @@ extension PeerMessage {
         switch self {
         case .request(let request): return request.request.isRenewal
         case .reply(_, _, let reply): return reply.isRenewal
-        case .raft(_, let message):
+        case .report: return true
+        case .raft(_, let message), .member(_, _, _, let message):
             switch message {
             case .heartbeat, .heartbeatReply, .preVote, .preVoteReply, .vote, .voteReply, .timeoutNow: return true
             case .append, .appendReply, .snapshotChunk, .snapshotReply: return false

@@ -17,7 +17,9 @@ final class PeerLink {
         case stopped
     }
 
-    let address: PeerAddress
+    /// The first is dialled. After a failure the next has its turn.
+    private var addresses: [PeerAddress]
+    var address: PeerAddress { addresses[0] }
     private let transport: PeerTransport
     private var dialling = Dialling.idle
     private var backoff: Backoff
@@ -27,13 +29,21 @@ final class PeerLink {
     /// Repeated failures of the same kind are logged once.
     private var lastFailure: String?
 
-    init(address: PeerAddress, transport: PeerTransport) {
-        self.address = address
+    init(addresses: [PeerAddress], transport: PeerTransport) {
+        self.addresses = addresses
         self.transport = transport
         self.backoff = Backoff(min: transport.configuration.backoffMin, max: transport.configuration.backoffMax)
     }
 
     // MARK: - Dialling
+
+    /// Returns whether the peer is to be looked for elsewhere than before. Connections that stand are kept.
+    func move(to others: [PeerAddress]) -> Bool {
+        guard others.count != addresses.count || !others.allSatisfy(addresses.contains) else { return false }
+        addresses = others
+        backoff.reset()
+        return true
+    }
 
     /// Dials unless a connection is there or on its way; a pending wait is cut short.
     func dial() {
@@ -70,7 +80,7 @@ final class PeerLink {
             return connection.close(.closedByPeer)
         }
         guard channel.isActive else { return connection.close(.closedByPeer) }
-        connection.begin(transport.encodedHello)
+        connection.begin(transport.hello(to: address.id))
     }
 
     private func connectFailed(_ error: any Error) {
@@ -82,6 +92,7 @@ final class PeerLink {
 
     private func wait(_ delay: Interval) {
         guard case .idle = dialling else { return }
+        addresses.append(addresses.removeFirst())
         dialling = .waiting(
             transport.eventLoop.assumeIsolated().scheduleTask(in: TimeAmount(delay)) {
                 // The timer has run: it is not there to be cancelled.
@@ -155,7 +166,7 @@ final class PeerLink {
 
     private func report(_ reason: LinkFailure) {
         let text = reason.description
-        guard text != lastFailure, reason != .shutdown else { return }
+        guard text != lastFailure, reason != .shutdown, reason != .noMember else { return }
         lastFailure = text
         transport.logger.log(
             level: reason.needsOperator ? .warning : .info,
@@ -168,13 +179,22 @@ final class PeerLink {
     }
 
     /// Also called while a connection is being made: it is closed when it comes.
-    func stop() -> [EventLoopFuture<Void>] {
+    @discardableResult
+    func stop(_ reason: LinkFailure = .shutdown) -> [EventLoopFuture<Void>] {
         if case .waiting(let timer) = dialling { timer.cancel() }
         dialling = .stopped
         let channels = [dialled?.channel, accepted?.channel].compactMap { $0 }
-        dialled?.close(.shutdown)
-        accepted?.close(.shutdown)
+        dialled?.close(reason)
+        accepted?.close(reason)
         return channels.map(\.closeFuture)
+    }
+
+    /// Closes the link if the peer runs a program that is older than this node accepts.
+    func require(version: UInt16) {
+        guard let hello = dialled?.peer, hello.maxVersion < version else { return }
+        let reason = LinkFailure.refused(.wrongVersion(min: version, max: HandshakePolicy.maxVersion))
+        dialled?.close(reason)
+        accepted?.close(reason)
     }
 
     func tick(_ now: Instant, isLate: Bool) {

@@ -3,6 +3,7 @@ import Glibc
 package import Logging
 package import NIOCore
 import NIOPosix
+package import PlacementCore
 package import Primitives
 package import Replica
 import TLS
@@ -28,7 +29,8 @@ package final class PeerTransport {
     /// This is told of each peer's new incarnation, before anything is sent to it or taken from it.
     private let onMet: (PeerIncarnation) -> Void
     private(set) var policy: HandshakePolicy
-    let encodedHello: [UInt8]
+    /// This is told of each hello that has passed, and may call `setPeers` before the link is looked up.
+    package var onHello: (Hello) -> Void = { _ in }
     var random: SeededRandom
     private var links: [PeerLink] = []
     private var linkOf: [NodeID: PeerLink] = [:]
@@ -64,13 +66,42 @@ package final class PeerTransport {
         self.onMet = onMet
         self.metrics = metrics
         self.logger = logger
-        self.encodedHello = writer.bytes
         self.random = SeededRandom(seed: configuration.seed)
-        for peer in others where linkOf[peer.id] == nil {
-            let link = PeerLink(address: peer, transport: self)
-            links.append(link)
-            linkOf[peer.id] = link
+        setPeers(peers)
+    }
+
+    /// Makes, moves and ends links so that they lead to these nodes. A node may be listed with several addresses.
+    package func setPeers(_ peers: [PeerAddress]) {
+        guard !isStopped else { return }
+        let wanted = Dictionary(grouping: peers.filter { $0.id != policy.own.node }, by: \.id)
+        for link in links where wanted[link.address.id] == nil {
+            linkOf[link.address.id] = nil
+            link.stop(.noMember)
         }
+        links.removeAll { wanted[$0.address.id] == nil }
+        for (id, addresses) in wanted {
+            if linkOf[id] == nil {
+                let link = PeerLink(addresses: addresses, transport: self)
+                links.append(link)
+                linkOf[id] = link
+            } else if linkOf[id]?.move(to: addresses) == false {
+                continue
+            }
+            if listener != nil { linkOf[id]?.dial() }
+        }
+    }
+
+    /// From level 2 on, the map says who is let in.
+    package func follow(_ map: ClusterMap) {
+        policy.follow(map)
+        for link in links { link.require(version: policy.own.minVersion) }
+    }
+
+    func hello(to peer: NodeID) -> [UInt8] {
+        var (hello, writer) = (policy.own, ByteWriter())
+        hello.target = peer
+        do { try Handshake.encode(hello, into: &writer) } catch { invariantFailure("a hello has outgrown its frame") }
+        return writer.bytes
     }
 
     /// Listens, then dials every peer. The result is the port, for when 0 asked for any.
@@ -220,6 +251,7 @@ extension PeerTransport {
                 throw .notCertified(name: hello.nodeName)
             }
             let version = try policy.check(hello)
+            onHello(hello)
             guard let link = linkOf[hello.node] else { throw .unknownNode(name: hello.nodeName) }
             handshaking[ObjectIdentifier(connection)] = nil
             if let shown = connection.certificate { configuration.tls?.noteTaken(shown, of: hello.nodeName) }
@@ -271,7 +303,7 @@ extension PeerTransport {
     func disconnected(_ link: PeerLink, _ reason: LinkFailure) {
         metrics.connectedPeers.add(-1)
         metrics.disconnects.increment()
-        if reason != .shutdown {
+        if reason != .shutdown, reason != .noMember {
             logger.warning(
                 "a peer disconnected",
                 metadata: [LogKeys.peer: "\(link.address.name)", LogKeys.reason: "\(reason)"]

@@ -13,6 +13,7 @@ package struct PeerInfo: Sendable, Equatable {
     /// The newest of the peer protocol that both nodes speak.
     package var version: UInt16
     package var served = UInt8.max
+    package var mapVersion: UInt64 = 0
 }
 
 extension PeerInfo {
@@ -24,7 +25,8 @@ extension PeerInfo {
             clientAddress: hello.clientAddress,
             httpAddress: hello.httpAddress,
             version: min(hello.maxVersion, HandshakePolicy.maxVersion),
-            served: hello.served
+            served: hello.served,
+            mapVersion: hello.mapVersion
         )
     }
 }

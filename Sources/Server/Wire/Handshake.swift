@@ -27,6 +27,8 @@ package struct Hello: Equatable, Sendable {
     package var peerAddress: String = ""
     /// The node has this version of the cluster map, which is zero at level 1.
     package var mapVersion: UInt64 = 0
+    /// The dialling side means this node. The address of one that is gone may be another's.
+    package var target: NodeID?
 
     package init(
         minVersion: UInt16 = HandshakePolicy.minVersion,
@@ -80,6 +82,8 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
     case restored(cluster: [UInt8], restoreID: UInt64)
     /// The refusing side's map lists the node as removed.
     case removed
+    /// The refusing side is not the node that was meant, and has this name.
+    case otherNode(name: String)
 
     package var description: String {
         switch self {
@@ -93,6 +97,7 @@ package enum HandshakeRefusal: Error, Equatable, Sendable, CustomStringConvertib
                 + "--max-locks, --max-waiters and --max-message-bytes must be the same on all nodes, and so must the "
                 + "backup and --time of a restore"
         case .restored: "its cluster was restored from a backup"
+        case .otherNode(let name): "the address belongs to another node, which is called \(name)"
         case .removed: "this node was removed from its cluster: empty the data directory to join it anew"
         case .staleData(let last):
             "it has met this node with newer data (incarnation \(last)): put that data directory back, or empty "
@@ -187,7 +192,7 @@ extension Hello {
         writer.text(httpAddress)
         writer.u32(shardCount)
         writer.u8(served)
-        writer.put(peerAddress, mapVersion)
+        writer.put(peerAddress, mapVersion, target)
     }
 
     fileprivate init(decoding reader: inout ByteReader) throws(DecodingError) {
@@ -209,6 +214,7 @@ extension Hello {
         if maxVersion >= ClusterMap.peerVersion {
             peerAddress = try reader.text(limit: Registration.maxAddressBytes, "peer address")
             mapVersion = try reader.position("map version")
+            target = try reader.read()
         }
         // Only the map knows which other ids belong to a name.
         guard mapVersion > 0 || node == NodeID(name: nodeName) else { throw .invalidValue(what: "node id") }
@@ -249,6 +255,7 @@ extension HandshakeRefusal {
             writer.raw(cluster)
             writer.u64(restoreID)
         case .removed: writer.u8(11)
+        case .otherNode(let name): writer.put(Byte(12), name)
         }
     }
 
@@ -265,6 +272,7 @@ extension HandshakeRefusal {
         case 9: self = .tlsRequired(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
         case 10: self = try .restored(cluster: reader.raw(Handshake.clusterIDBytes), restoreID: reader.u64())
         case 11: self = .removed
+        case 12: self = .otherNode(name: try reader.text(limit: Handshake.maxNameBytes, "node name"))
         default: throw .unknownTag(what: "refusal", value: UInt64(tag))
         }
     }

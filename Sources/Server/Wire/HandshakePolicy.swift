@@ -49,6 +49,7 @@ package struct HandshakePolicy: Sendable {
         guard version >= max(hello.minVersion, own.minVersion) else {
             throw .wrongVersion(min: own.minVersion, max: own.maxVersion)
         }
+        guard hello.target ?? own.node == own.node else { throw .otherNode(name: own.nodeName) }
         let isRemoved = map?.removed.contains(hello.node) == true
         guard hello.node != own.node else { throw .sameNode(name: own.nodeName) }
         // A node with a newer map may have joined since this one's.

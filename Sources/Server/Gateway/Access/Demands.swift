@@ -54,7 +54,7 @@ extension Request {
             return [.lock(.read, namespace, name)]
         // No front end sends the others in this form.
         case .command(.cancel), .command(.expireSession), .command(.timeoutWait), .command(.endLockDelay),
-            .command(.abortWait), .queue, .queueQuery, .renewConsumer, .cache, .access, .accessTable:
+            .command(.abortWait), .queue, .queueQuery, .renewConsumer, .cache, .access, .accessTable, .cluster:
             return [.all]
         }
     }

@@ -43,7 +43,7 @@ struct Ordering: Equatable {
         case .query, .queueQuery: kind = .read
         case .renew, .renewConsumer: kind = .renewal
         case .cache, .accessTable: kind = .read
-        case .access:
+        case .access, .cluster:
             kind = .administration
             isExclusive = true
         }

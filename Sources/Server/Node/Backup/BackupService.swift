@@ -56,8 +56,8 @@ actor BackupService {
         case .close: backups[id] = nil
         }
         progress.copies = backup.readable.map { ($0.shard, $0.copy.term.rawValue, $0.copy.index.rawValue) }
-        progress.usesRedis = context.map.configuration.quotas.contains(ClusterConfiguration.redisBackingStore)
-        progress.shardCount = context.map.placement.count
+        progress.usesRedis = identity.configuration.quotas.contains(ClusterConfiguration.redisBackingStore)
+        progress.shardCount = Int(identity.shardCount)
         progress.configuration = String(identity.configurationHash, radix: 16)
         return progress
     }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import PlacementCore
 import Primitives
 import RaftCore
 import Replica
 package import Storage
 import Synchronization
+import Wire
 
 /// Fills one node's data directory from a backup. Nodes that are given the same backup and time get the same states.
 package final class Restore: Sendable {
@@ -33,7 +35,7 @@ package final class Restore: Sendable {
             clusterID: header.clusterID,
             restoreID: StableHash.combine(header.id, time),
             shardCount: header.shardCount,
-            configuration: map.configuration
+            configuration: ClusterConfiguration(settings)
         )
         var (logSettings, snapshotSettings) = (LogSettings(), SnapshotSettings())
         logSettings.segmentBytes = settings.walSegmentBytes
@@ -93,7 +95,8 @@ package final class Restore: Sendable {
         }
         guard state.applied < point.index else { throw Self.earlyTime }
         state.restore(at: point)
-        return SnapshotJob(index: point.index, term: point.term, voters: voters, state: state, entries: [])
+        let membership = Membership(founders: voters)
+        return SnapshotJob(index: point.index, term: point.term, membership: membership, state: state, entries: [])
     }
 
     private func write(_ job: SnapshotJob, _ shard: ShardID, to snapshots: SnapshotDirectory) throws -> SnapshotMetadata

@@ -2,6 +2,7 @@
 import CacheCore
 import Gateway
 import NIOCore
+import PlacementCore
 import Primitives
 import Replica
 import Synchronization
@@ -16,11 +17,11 @@ extension LoopCache {
     func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void) {
         let context = loop.context
         let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
-        let members = context.map.members.map(\.id)
+        let members = context.map.nodes.map(\.id)
         let (home, epoch) = cache.stripes[Int(shard.rawValue)].requestor.withLock { ($0.home, $0.epoch) }
         let deadline = NodeClock.now() + Self.inspectionTime
         let poll = NodePolls<LineInspection>.Poll(waiting: Set(members), deadline: deadline) { found in
-            let nodes = context.map.members.map { member in
+            let nodes = context.map.nodes.map { member in
                 NodeLine(
                     node: member.name,
                     state: found[member.id]?.state ?? .invalid,

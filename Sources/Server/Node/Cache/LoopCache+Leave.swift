@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import NIOCore
+import PlacementCore
 import Primitives
 import Replica
 import Synchronization
@@ -11,7 +12,7 @@ extension NodeContext {
     /// After the front ends have ended, as the cache answers nothing from here on. - Parameter limit: the time for the
     /// system shard's leader to answer, who may be ending too.
     func leaveCache(within limit: Interval) async {
-        guard map.members.count > 1, let first = loops.first,
+        guard map.nodes.count > 1, let first = loops.first,
             let member = try? await first.loop.submit({ first.cache?.retire() }).get()
         else { return }
         // Every loop has heard of it, and answers nobody as a home any more.

@@ -246,7 +246,8 @@ extension CacheFailure {
         case .busy(let reason): self = .busy(reason: reason)
         case .unavailable(.notDone, let reason): self = .unavailable(reason: reason)
         case .unavailable(.unknown, let reason): self = .unknown(reason: reason)
-        case .lock, .queue, .cache, .access: self = .unavailable(reason: "an answer of another service arrived")
+        case .lock, .queue, .cache, .access, .cluster:
+            self = .unavailable(reason: "an answer of another service arrived")
         }
     }
 }

@@ -2,6 +2,7 @@
 import CacheCore
 import Gateway
 import NIOCore
+import PlacementCore
 import Primitives
 import Replica
 import Synchronization
@@ -70,7 +71,7 @@ extension LoopCache {
 
     private func flushEverywhere(within limit: Interval, _ completion: @escaping (Result<Int, CacheFailure>) -> Void) {
         let context = loop.context
-        let (members, deadline) = (context.map.members, NodeClock.now() + limit)
+        let (members, deadline) = (context.map.nodes, NodeClock.now() + limit)
         let poll = NodePolls<CacheFlushReport>.Poll(waiting: Set(members.map(\.id)), deadline: deadline) { reports in
             completion(FlushInquiry.result(members.map { (name: $0.name, report: reports[$0.id]) }))
         }

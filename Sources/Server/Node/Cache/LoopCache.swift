@@ -36,7 +36,7 @@ final class LoopCache {
         tracking = TrackerTable(shards: cache.stripes.count)
     }
 
-    func owner(_ shard: ShardID) -> ShardLoop { loop.context.loop(ofCacheShard: shard) }
+    func owner(_ shard: ShardID) -> ShardLoop { loop.context.loop(ofShard: shard) }
 
     // MARK: Steps of this loop's requestors
 

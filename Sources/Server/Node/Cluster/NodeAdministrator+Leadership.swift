@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Gateway
 import Logging
+import PlacementCore
 import Primitives
 import Replica
 import Synchronization
@@ -13,7 +14,7 @@ extension NodeAdministrator {
     private static let attemptPause = Duration.milliseconds(250)
 
     func drain(_ node: String, _ isDrained: Bool) async throws(AdministrationError) -> [ShardID] {
-        guard let id = context.map.member(named: node)?.id else { throw .unknownNode(node) }
+        guard let id = context.map.node(named: node)?.id else { throw .unknownNode(node) }
         _ = try await report(of: id, named: node)
         let answers: [NodeID: [ShardID]] = await ask([(id, .drain(isDrained))])
         guard let led = answers[id] else { throw .unconfirmed(node) }
@@ -21,7 +22,7 @@ extension NodeAdministrator {
     }
 
     func assignLeader(of shard: ShardID, to target: String) async throws(AdministrationError) {
-        guard let id = context.map.member(named: target)?.id else { throw .unknownNode(target) }
+        guard let id = context.map.node(named: target)?.id else { throw .unknownNode(target) }
         guard Int(shard.rawValue) < context.map.placement.count else { throw .unknownShard(shard) }
         let holders = context.map.placement[Int(shard.rawValue)]
         guard holders.contains(id) else { throw .notReplica(shard, target: target) }
@@ -37,11 +38,12 @@ extension NodeAdministrator {
     }
 
     func drainSelf(_ drains: Bool) async -> [ShardID] {
-        isDrained.store(drains, ordering: .relaxed)
+        context.isDrained.store(drains, ordering: .relaxed)
         context.log.notice(drains ? "this node is drained and declines leadership" : "this node accepts leadership")
         for index in context.map.placement.indices { decline(ShardID(UInt16(index)), false) }
-        for attempt in 0..<Self.attempts where isDrained.load(ordering: .relaxed) && !context.board.led.isEmpty {
-            let connected = zip(members(), context.map.members).filter { $0.0.isConnected && !$0.0.isSelf }.map(\.1.id)
+        for attempt in 0..<Self.attempts where context.isDrained.load(ordering: .relaxed) && !context.board.led.isEmpty
+        {
+            let connected = zip(members(), context.map.nodes).filter { $0.0.isConnected && !$0.0.isSelf }.map(\.1.id)
             for (index, shard) in context.board.led.enumerated() {
                 // The first attempt spreads the shards evenly, and later ones let Raft choose.
                 let others = connected.filter { context.map.placement[Int(shard.rawValue)].contains($0) }
@@ -54,7 +56,7 @@ extension NodeAdministrator {
 
     /// Every replica of the shard runs this, so whichever leads hands over.
     func yieldLeadership(of shard: ShardID, to target: NodeID) async -> Bool {
-        guard context.loop(ofShard: shard) != nil else { return false }
+        guard context.map[shard].lists(context.node) else { return false }
         decline(shard, target != context.node && context.map.placement[Int(shard.rawValue)].first == context.node)
         for _ in 0..<Self.attempts {
             let leader = context.board.leader(of: shard)
@@ -68,8 +70,8 @@ extension NodeAdministrator {
 
     /// The replicas of a drained node always decline.
     private func decline(_ shard: ShardID, _ declines: Bool) {
-        context.loop(ofShard: shard)?.post(
-            .perform { $0.step(shard, .declineLeadership(declines || self.isDrained.load(ordering: .relaxed))) }
+        context.loop(ofShard: shard).post(
+            .perform { $0.step(shard, .declineLeadership(declines || self.context.isDrained.load(ordering: .relaxed))) }
         )
     }
 }

@@ -2,6 +2,7 @@
 import Gateway
 import LockCore
 import NIOCore
+import PlacementCore
 import Primitives
 import Replica
 
@@ -52,7 +53,7 @@ extension NodeAdministrator {
     private typealias Page = (views: [ObjectView], cursor: UInt64)
 
     private func page(_ search: LockSearch, _ shard: ShardID, _ contended: Bool, _ cursor: UInt64) async -> Page? {
-        guard let loop = context.loop(ofShard: shard) else { return nil }
+        let loop = context.loop(ofShard: shard)
         return try? await loop.loop.submit { () -> Page? in
             guard let hosted = loop.hosted[Int(shard.rawValue)] else { return nil }
             return hosted.replica.state.locks.search(

@@ -12,10 +12,10 @@ import Transport
 extension NodeAdministrator {
     func overview() async -> ClusterOverview {
         let map = context.map
-        let reports: [NodeID: NodeReport] = await ask(map.members.map { ($0.id, .report) })
+        let reports: [NodeID: NodeReport] = await ask(map.nodes.map { ($0.id, .report) })
         let replicas = Dictionary(grouping: reports.values.flatMap(\.replicas), by: \.shard)
         var overview = ClusterOverview()
-        overview.nodes = zip(members(), map.members).map { ($0, reports[$1.id]) }
+        overview.nodes = zip(members(), map.nodes).map { ($0, reports[$1.id]) }
         overview.shards = map.placement.enumerated().map { index, holders in
             let shard = ShardID(UInt16(index))
             let term = replicas[shard]?.map(\.term).max()
@@ -34,7 +34,7 @@ extension NodeAdministrator {
         let local = try? await first.loop.submit { (cache: first.cache?.statistics, shortage: first.shortage) }.get()
         var report = NodeReport.vacant
         report.version = status.version
-        report.isDrained = isDrained.load(ordering: .relaxed)
+        report.isDrained = context.isDrained.load(ordering: .relaxed)
         report.problems = status.notReady
         if let shortage = local?.shortage { report.problems.append("it takes no new work because \(shortage.reason)") }
         report.replicas = status.shards.map { ReplicaReport($0) }

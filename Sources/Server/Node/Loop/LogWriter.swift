@@ -82,7 +82,7 @@ enum SyncPlan {
                 entries += added.count
                 bytes += added.reduce(0) { $0 + $1.cost }
             case .hardState: entries += 1
-            case .snapshot, .reset: return false
+            case .snapshot, .reset, .copy: return false
             }
             if entries > maxEntries || bytes > maxBytes { return false }
         }

@@ -4,6 +4,7 @@ import CacheCore
 import LockCore
 import Primitives
 import QueueCore
+import RaftCore
 import Replica
 import Storage
 import Telemetry
@@ -22,7 +23,7 @@ struct LoopGauges {
         guard now >= next else { return }
         next = now + Self.interval
         let metrics = loop.context.metrics
-        publish(loop.hosted.compactMap { $0 }, to: metrics)
+        publish(loop.hosted.compactMap { $0 }, loop.copies.retired, to: metrics)
         loop.publishQueueAge(now: now)
         loop.cache?.shareFigures(now)
         guard loop.index == 0 else { return }
@@ -40,13 +41,17 @@ struct LoopGauges {
     }
 
     /// Sessions, locks and queues are counted where they are led, and the work of Raft everywhere.
-    private mutating func publish(_ all: [HostedReplica], to metrics: SynclineMetrics) {
-        set(metrics.raft.proposals, all.map(\.replica.statistics.proposals))
-        set(metrics.raft.proposalsRefused, all.map(\.replica.statistics.refusals))
-        set(metrics.raft.readRounds, all.map(\.replica.statistics.reads))
-        set(metrics.raft.committed, all.map(\.replica.statistics.applied))
+    private mutating func publish(_ all: [HostedReplica], _ retired: ReplicaStatistics, to metrics: SynclineMetrics) {
+        let statistics = all.map(\.replica.statistics) + [retired]
+        set(metrics.raft.membershipChanges, statistics.map(\.membershipChanges))
+        set(metrics.raft.proposals, statistics.map(\.proposals))
+        set(metrics.raft.proposalsRefused, statistics.map(\.refusals))
+        set(metrics.raft.readRounds, statistics.map(\.reads))
+        set(metrics.raft.committed, statistics.map(\.applied))
         set(metrics.queues.segmentBytes, all.map { Int(clamping: $0.bodies.manifest.fileBytes) })
         let led = all.filter(\.replica.isReadyLeader)
+        set(metrics.raft.jointShards, [led.count(where: \.replica.raft.membership.isJoint)])
+        set(metrics.raft.learners, led.map(\.replica.raft.membership.learners.count))
         set(metrics.queues.queues, led.map(\.replica.state.queues.queueCount))
         set(metrics.queues.messages, led.map(\.replica.state.queues.messageCount))
         set(metrics.queues.consumers, led.map(\.replica.state.queues.consumerCount))

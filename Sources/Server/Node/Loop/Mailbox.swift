@@ -11,7 +11,7 @@ enum Mail: Sendable {
     case peer([PeerMessage], from: NodeID)
     case reply(ShardID, RequestID, RoutedReply, from: NodeID)
     case leader(ShardID, NodeID?)
-    case events(ShardID, [LockEvent])
+    case events(ShardID, [LockEvent], from: NodeID)
     case outbox(NodeID, [PeerMessage])
     case peerConnected(NodeID, version: UInt16)
     case peerDisconnected(NodeID)

@@ -5,6 +5,7 @@ import LockCore
 import Logging
 import NIOCore
 import NIOPosix
+import PlacementCore
 import Primitives
 import RaftCore
 import Replica
@@ -18,7 +19,24 @@ import Transport
 /// guard themselves; hence unchecked.
 package final class NodeContext: @unchecked Sendable {
     let node: NodeID
-    let map: ClusterMap
+    /// This is the newest map. Each loop has its own copy, which needs no lock.
+    var map: ClusterMap {
+        get { newestMap.withLock { $0 } }
+        set { newestMap.withLock { $0 = newValue } }
+    }
+    private let newestMap: Mutex<ClusterMap>
+    let mapWatchers = MapWatchers()
+    let addresses = MemberAddresses()
+    let replicas: ReplicaFactory
+    /// Each loop keeps here how far the shards that it leads have moved.
+    let moves = Mutex<[Int: [MoveReport]]>([:])
+    let movePacer = Mutex(MovePacer())
+    let departure = Departure()
+    /// The node takes no more requests, because it has left the cluster or was removed.
+    let hasLeft = Atomic(false)
+    /// An operator wants this node to lead nothing.
+    let isDrained = Atomic(false)
+    private let shardCount: Int
     let metrics: SynclineMetrics
     let log: Logger
     let board: StatusBoard
@@ -47,14 +65,15 @@ package final class NodeContext: @unchecked Sendable {
 
     init(
         _ settings: Settings,
-        _ map: ClusterMap,
         _ store: NodeStore,
         pools: (helper: NIOThreadPool, readers: NIOThreadPool),
         metrics: SynclineMetrics,
         log: Logger
     ) {
         node = store.directory.node
-        self.map = map
+        newestMap = Mutex(store.map)
+        shardCount = store.map.shards.count
+        replicas = ReplicaFactory(store)
         self.metrics = metrics
         self.log = log
         writer = store.writer
@@ -69,7 +88,7 @@ package final class NodeContext: @unchecked Sendable {
         tickInterval = min(.milliseconds(10), settings.heartbeat / 4)
         segmentBytes = settings.walSegmentBytes
         (pool, readers) = pools
-        board = StatusBoard(shards: map.placement.count, metrics: metrics.raft)
+        board = StatusBoard(shards: shardCount, metrics: metrics.raft)
     }
 
     func adopt(_ loops: [ShardLoop]) {
@@ -87,27 +106,18 @@ package final class NodeContext: @unchecked Sendable {
         return found
     }
 
-    /// The loop that a shard of this node lives on; nil when this node does not hold it.
-    func loop(ofShard shard: ShardID) -> ShardLoop? {
-        guard Int(shard.rawValue) < map.placement.count, map.placement[Int(shard.rawValue)].contains(node) else {
-            return nil
-        }
-        return loops[Int(shard.rawValue) % loops.count]
-    }
-
-    /// The loop that handles this node's lines of a shard, whether or not the node holds the shard.
-    func loop(ofCacheShard shard: ShardID) -> ShardLoop { loops[Int(shard.rawValue) % loops.count] }
+    /// This loop handles the node's copy and its lines of a shard, whether or not the node has either at present.
+    func loop(ofShard shard: ShardID) -> ShardLoop { loops[Int(shard.rawValue) % loops.count] }
 
     func loop(for message: PeerMessage) -> ShardLoop? {
         switch message {
-        case .cacheRequest(let shard, _, _, _): loop(ofShard: shard)
-        case .cacheNotice(let shard, _): loop(ofCacheShard: shard)
-        case .cacheView, .inspectLine, .flushLines, .question, .answer: loops.first
+        case .cacheView, .inspectLine, .flushLines, .question, .answer, .map, .report: loops.first
         case .lineInspected(let ticket, _), .linesFlushed(let ticket, _): loops[Int(ticket & 0xffff) % loops.count]
         case .raft(let shard, _), .digest(let shard, _, _), .confirmWaits(let shard, _, _),
-            .abortWait(let shard, _, _), .watch(let shard, _):
-            loop(ofShard: shard)
-        case .request(let request): loop(ofShard: request.shard) ?? loops.first
+            .abortWait(let shard, _, _), .watch(let shard, _), .member(let shard, _, _, _),
+            .cacheRequest(let shard, _, _, _), .cacheNotice(let shard, _):
+            Int(shard.rawValue) < shardCount ? loop(ofShard: shard) : nil
+        case .request(let request): loop(ofShard: request.shard)
         case .ownerWaits, .waitsConfirmed: loop(ofShard: .system)
         case .reply(_, let id, _): loop(ofOrigin: id.origin)
         case .events: loops.first

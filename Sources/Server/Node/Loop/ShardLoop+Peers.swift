@@ -2,6 +2,7 @@
 import CacheCore
 import LockCore
 import NIOCore
+import PlacementCore
 package import Primitives
 import RaftCore
 package import Replica
@@ -24,7 +25,11 @@ extension ShardLoop {
 
     private func receive(_ message: PeerMessage, from node: NodeID) {
         switch message {
-        case .raft(let shard, let message): step(shard, .message(from: node, message))
+        case .raft(let shard, let message): receive(message, of: shard, from: ReplicaID(node), to: .zero)
+        case .member(let shard, let from, let to, let message):
+            receive(message, of: shard, from: ReplicaID(node, from), to: to)
+        case .map(let map): membership?.offer(map)
+        case .report(let report): step(.system, .cluster(.report(from: node, report)))
         case .digest(let shard, let index, let hash): step(shard, .digest(from: node, index: index, hash: hash))
         case .request(let request): accept(request, from: node)
         case .reply(let shard, let id, let reply):
@@ -32,6 +37,7 @@ extension ShardLoop {
             scheduleTurn()
         case .ownerWaits(let shard, let term, let waits):
             guard Int(shard.rawValue) < hosted.count else { return }
+            if router.leader(of: shard) != node { noteLeader(node, of: shard) }
             step(.system, .ownerWaits(from: node, shard, term, waits))
         case .confirmWaits(let shard, let query, let requests):
             step(shard, .confirmWaits(from: node, query: query, requests))
@@ -41,7 +47,9 @@ extension ShardLoop {
         case .cacheRequest(let shard, let member, let epoch, let request):
             // A node speaks for itself alone.
             if member.node == node { step(shard, .cache(.request(from: member, epoch, request))) }
-        case .cacheNotice(let shard, let envelope): cache?.receive(envelope, shard, from: node)
+        case .cacheNotice(let shard, let envelope):
+            if case .synchronise = envelope.notice { noteLeader(node, of: shard) }
+            cache?.receive(envelope, shard, from: node)
         case .cacheView(let view): cache?.learn(view)
         case .inspectLine(let ticket, let key):
             guard let cache else { return }
@@ -55,7 +63,11 @@ extension ShardLoop {
         case .watch(let shard, let isOn): subscribe(node, to: shard, isOn)
         case .events(let shard, let events):
             for loop in context.loops {
-                if loop === self { tellWatchers(events, of: shard) } else { loop.post(.events(shard, events)) }
+                if loop === self {
+                    tellWatchers(events, of: shard, from: node)
+                } else {
+                    loop.post(.events(shard, events, from: node))
+                }
             }
         }
     }
@@ -71,12 +83,13 @@ extension ShardLoop {
         cache.flushOwn(within: limit, answer)
     }
 
-    private func accept(_ request: RoutedRequest, from node: NodeID) {
+    func accept(_ request: RoutedRequest, from node: NodeID) {
         guard Int(request.shard.rawValue) < hosted.count, hosted[Int(request.shard.rawValue)] != nil else {
-            // A peer with another idea of the placement: it must not wait for an answer that never comes.
-            enqueue(.reply(request.shard, request.id, .notLeader(hint: nil)), to: node)
-            scheduleTurn()
-            return
+            // The shard has moved away or is not here yet, and the asker must not wait for an answer that never comes.
+            let hint = router.leader(of: request.shard)
+            let envelope = ReplyEnvelope(to: node, id: request.id, reply: .notLeader(hint: hint == node ? nil : hint))
+            deliver(envelope, request.shard, NodeClock.now())
+            return scheduleTurn()
         }
         step(request.shard, .request(from: node, request))
     }
@@ -126,9 +139,9 @@ extension ShardLoop {
         log.audit(events, isLeader: hosted.effects.isLeading)
         for loop in context.loops {
             if loop === self {
-                tellWatchers(events, of: shard)
+                tellWatchers(events, of: shard, from: context.node)
             } else if context.hasWatchers {
-                loop.post(.events(shard, events))
+                loop.post(.events(shard, events, from: context.node))
             }
         }
         for (node, end) in hosted.subscribers {

@@ -67,7 +67,8 @@ extension ShardLoop: RequestPort {
     }
 
     /// A sink may add or remove watches, so it is called from a copy of the table.
-    func tellWatchers(_ events: [LockEvent], of shard: ShardID) {
+    func tellWatchers(_ events: [LockEvent], of shard: ShardID, from source: NodeID) {
+        guard watches.takes(shard, from: source) else { return }
         let table = watches
         table.deliver(events, of: shard)
     }
@@ -111,11 +112,7 @@ extension ShardLoop: RequestPort {
             enqueue(.request(request), to: node)
             return
         }
-        let input = ReplicaInput.request(from: context.node, request)
-        guard let owner = context.loop(ofShard: request.shard) else {
-            // The placement says this node holds the shard, so the router never gets here without it.
-            return
-        }
-        if owner === self { step(request.shard, input) } else { owner.post(.step(request.shard, input)) }
+        let owner = context.loop(ofShard: request.shard)
+        if owner === self { accept(request, from: node) } else { owner.post(.peer([.request(request)], from: node)) }
     }
 }

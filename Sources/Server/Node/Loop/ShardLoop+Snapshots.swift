@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import NIOCore
+import PlacementCore
 import Primitives
 import RaftCore
 import Replica
 import Storage
+import Synchronization
 import Telemetry
 
 /// Snapshot files. Writing and installing wait for the disk, so they run on the helper thread; reading a chunk and
@@ -45,7 +47,27 @@ extension ShardLoop {
         step(shard, .snapshotTaken(metadata))
     }
 
+    /// A voter that is behind is served at once. What fills a learner is held to the cluster's `move-bytes`.
     func readSnapshot(_ read: SnapshotRead, _ shard: ShardID) {
+        guard let replica = hosted[Int(shard.rawValue)] else { return }
+        guard replica.replica.raft.membership.learners.contains(where: { $0.node == read.to }) else {
+            return readChunk(read, shard)
+        }
+        // A leader that hears nothing for a while asks for the same pieces again.
+        guard !replica.pacedReads.contains(read) else { return }
+        context.metrics.cluster.moveBytes.increment(by: read.limit)
+        let (rate, isRepair) = (map[.moveBytes], map.missingCopies(of: shard) > 0)
+        let delay = context.movePacer.withLock {
+            $0.delay(for: read.limit, perSecond: rate, isRepair: isRepair, now: NodeClock.now())
+        }
+        replica.pacedReads.append(read)
+        loop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(delay.nanoseconds))) {
+            replica.pacedReads.removeAll { $0 == read }
+            if self.hosted[Int(shard.rawValue)] === replica { self.readChunk(read, shard) }
+        }
+    }
+
+    private func readChunk(_ read: SnapshotRead, _ shard: ShardID) {
         var bytes: [UInt8] = []
         var checksum: UInt32 = 0
         do {

@@ -3,6 +3,7 @@ import CacheCore
 import LockCore
 import Logging
 import NIOCore
+import PlacementCore
 import Primitives
 import RaftCore
 import Replica
@@ -59,7 +60,7 @@ extension ShardLoop {
         guard operations.isEmpty else { return (operations, batch) }
         // Nothing new to write, but an earlier write may still be on its way: keep behind it.
         if inFlight.isEmpty {
-            for (shard, envelope) in batch.messages { enqueue(.raft(shard, envelope.message), to: envelope.to) }
+            for (node, message) in batch.messages { enqueue(message, to: node) }
         } else {
             let last = inFlight.index(before: inFlight.endIndex)
             // On a disk that stands still these are the same few answers over and over, and Raft repeats what is lost.
@@ -76,13 +77,18 @@ extension ShardLoop {
             for operation in hosted.effects.persist {
                 switch operation {
                 case .snapshot(let metadata), .reset(let metadata): batch.snapshots.append((shard, metadata))
+                case .copy(let record): if !record.isHeld { batch.deletions.append(shard) }
                 case .hardState, .entries: break
                 }
             }
         }
         if let mark = hosted.effects.persistMark { batch.marks.append((shard, mark)) }
-        for envelope in hosted.effects.sendNow { enqueue(.raft(shard, envelope.message), to: envelope.to) }
-        for envelope in hosted.effects.sendAfterPersist { batch.messages.append((shard, envelope)) }
+        for envelope in hosted.effects.sendNow {
+            enqueue(PeerMessage(envelope, of: shard, from: hosted.number), to: envelope.to)
+        }
+        for envelope in hosted.effects.sendAfterPersist {
+            batch.messages.append((envelope.to, PeerMessage(envelope, of: shard, from: hosted.number)))
+        }
     }
 
     private func carryOut(_ hosted: HostedReplica, _ now: Instant) {
@@ -94,7 +100,7 @@ extension ShardLoop {
             log.audit(hosted.effects.queueEvents, isLeader: hosted.effects.isLeading)
         }
         for (index, hash) in hosted.effects.digests {
-            for node in context.map.placement[Int(shard.rawValue)] where node != context.node {
+            for node in hosted.replica.raft.membership.members.map(\.node) where node != context.node {
                 enqueue(.digest(shard, index: index, hash: hash), to: node)
             }
         }
@@ -102,8 +108,14 @@ extension ShardLoop {
         backingStore?.carry(hosted, now)
         if let change = hosted.effects.roleChange {
             hosted.isLeader = change.role == .leader
+            hosted.electedAt = hosted.isLeader ? now : nil
             roleChanged(change, shard)
         }
+        if let elected = hosted.electedAt, hosted.replica.home.phase == .active {
+            hosted.electedAt = nil
+            context.metrics.cache.reignTime.observe(now.since(elected))
+        }
+        if !hosted.effects.uninformed.isEmpty { membership?.sendMap(to: hosted.effects.uninformed) }
         if let job = hosted.effects.snapshotJob { takeSnapshot(job, shard) }
         for read in hosted.effects.snapshotReads { readSnapshot(read, shard) }
         for store in hosted.effects.snapshotChunks { storeSnapshot(store, shard) }
@@ -131,9 +143,10 @@ extension ShardLoop {
     func batchIsDurable(_ number: UInt64) {
         while let batch = inFlight.first, batch.number <= number {
             inFlight.removeFirst()
-            for (shard, envelope) in batch.messages { enqueue(.raft(shard, envelope.message), to: envelope.to) }
+            for (node, message) in batch.messages { enqueue(message, to: node) }
             for (shard, mark) in batch.marks { step(shard, .persisted(mark: mark)) }
             for (shard, metadata) in batch.snapshots { context.snapshotIsRecorded(shard, metadata) }
+            for shard in batch.deletions { deletionIsRecorded(shard) }
         }
         isGathering = isGathering && !inFlight.isEmpty
         scheduleTurn()
@@ -153,7 +166,7 @@ extension ShardLoop {
             submit(.cache(.suspect(member)), to: .system, timeout: nil) { _ in }
         }
         if let view = hosted.effects.cacheView {
-            for member in context.map.members where member.id != context.node {
+            for member in map.nodes where member.id != context.node {
                 enqueue(.cacheView(view), to: member.id)
             }
             context.loops[0].post(.perform { $0.cache?.learn(view) })
@@ -205,7 +218,7 @@ extension ShardLoop {
             "role changed",
             metadata: [
                 "shard": "\(shard.rawValue)", "role": "\(change.role)", "term": "\(change.term)",
-                "leader": "\(change.leader.flatMap { context.map.name(of: $0) } ?? "none")",
+                "leader": "\(change.leader.flatMap { map.name(of: $0) } ?? "none")",
             ]
         )
     }

@@ -3,6 +3,7 @@ import Gateway
 import LockCore
 import Logging
 package import NIOCore
+import PlacementCore
 import Primitives
 import QueueCore
 import RaftCore
@@ -30,6 +31,10 @@ package final class ShardLoop: @unchecked Sendable {
     /// By shard number; nil for shards of other loops or other nodes.
     var hosted: [HostedReplica?]
     var dirty: [HostedReplica] = []
+    var map: ClusterMap
+    var copies = CopyTable()
+    /// Only the first loop has one.
+    var membership: MembershipKeeper?
     var router: Router
     var routerEffects = RouterEffects()
     var callers = SlotTable<(Response) -> Void>()
@@ -71,7 +76,8 @@ package final class ShardLoop: @unchecked Sendable {
         var log = context.log
         log[metadataKey: "loop"] = "\(index)"
         self.log = log
-        hosted = Array(repeating: nil, count: context.map.placement.count)
+        map = context.map
+        hosted = Array(repeating: nil, count: map.shards.count)
     }
 
     package var eventLoop: any EventLoop { loop }
@@ -81,13 +87,10 @@ package final class ShardLoop: @unchecked Sendable {
         mailbox.post(mail) { loop.execute { self.drainMailbox() } }
     }
 
-    func host(_ replica: Replica, _ bodies: BodyStore) {
-        hosted[Int(replica.shard.rawValue)] = HostedReplica(replica, bodies)
-    }
-
     func start() {
         loop.preconditionInEventLoop()
         ThreadSlice.shorten()
+        if map.canGrow { follow(map) }
         let interval = TimeAmount.nanoseconds(Int64(context.tickInterval.nanoseconds))
         ticks = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in self.tick() }
     }
@@ -142,6 +145,8 @@ package final class ShardLoop: @unchecked Sendable {
         }
         router.tick(now: NodeClock.now(), into: &routerEffects)
         watches.tick(self)
+        if !copies.moving.isEmpty { shareMoves() }
+        membership?.tick(NodeClock.now())
         cache?.tick(NodeClock.now())
         backingStore?.tick(NodeClock.now())
         if index == 0 {
@@ -194,7 +199,7 @@ package final class ShardLoop: @unchecked Sendable {
         case .leader(let shard, let leader):
             router.leaderChanged(shard, to: leader, now: NodeClock.now(), into: &routerEffects)
             scheduleTurn()
-        case .events(let shard, let events): tellWatchers(events, of: shard)
+        case .events(let shard, let events, let source): tellWatchers(events, of: shard, from: source)
         case .outbox(let node, let messages): context.transport.send(messages, to: node)
         case .peerConnected(let node, let version): peerConnected(node, version: version)
         case .peerDisconnected(let node): peerDisconnected(node)
@@ -206,6 +211,7 @@ package final class ShardLoop: @unchecked Sendable {
     func peerConnected(_ node: NodeID, version: UInt16) {
         peerVersions[node] = version
         for case .some(let replica) in hosted { step(replica.shard, .peerConnected(node, version: version)) }
+        WatchTable.review(on: self)
         scheduleTurn()
     }
 
@@ -214,6 +220,7 @@ package final class ShardLoop: @unchecked Sendable {
         peerVersions[node] = nil
         for case .some(let replica) in hosted { step(replica.shard, .peerDisconnected(node)) }
         router.peerDisconnected(node, now: NodeClock.now(), into: &routerEffects)
+        WatchTable.review(on: self)
         scheduleTurn()
     }
 }
@@ -223,6 +230,7 @@ package final class ShardLoop: @unchecked Sendable {
 final class HostedReplica {
     /// Kept here too, because reading it through `replica` copies the whole value.
     let shard: ShardID
+    let number: ReplicaNumber
     var replica: Replica
     /// Of the steps since the last turn.
     var gathered = ReplicaEffects()
@@ -238,6 +246,10 @@ final class HostedReplica {
     var queueTotals: QueueTotals
     var queueAge = QueueAgeScan()
     var commits = CommitTimer()
+    /// The replica was elected then, and its home of lines does not serve yet.
+    var electedAt: Instant?
+    /// These pieces of a snapshot wait for their turn to be sent to a learner.
+    var pacedReads: [SnapshotRead] = []
     /// A received snapshot is being checked and given its place on the helper thread. Until that is done its file
     /// must not change, so chunks are not taken: the leader asks again.
     var isInstalling = false
@@ -246,6 +258,7 @@ final class HostedReplica {
 
     init(_ replica: Replica, _ bodies: BodyStore) {
         shard = replica.shard
+        number = replica.configuration.raft.number
         self.replica = replica
         self.bodies = bodies
         bodiesIndex = replica.raft.snapshotIndex
@@ -275,7 +288,9 @@ struct LogBatch {
     /// The marks to report back once the batch is durable.
     var marks: [(ShardID, UInt64)]
     /// Messages that must not leave before that.
-    var messages: [(ShardID, Envelope)]
+    var messages: [(to: NodeID, message: PeerMessage)]
     /// Snapshots recorded by it; older ones may then go.
     var snapshots: [(ShardID, SnapshotMetadata)]
+    /// The batch deletes the copies of these shards, whose files may then go.
+    var deletions: [ShardID] = []
 }

@@ -21,8 +21,11 @@ final class StatusBoard: Sendable {
         self.metrics = metrics
     }
 
-    func hosts(_ shard: ShardID) {
-        rows.withLock { $0[Int(shard.rawValue)].isHosted = true }
+    func hosts(_ shard: ShardID, _ isHosted: Bool) {
+        rows.withLock { rows in
+            rows[Int(shard.rawValue)] = Row(isHosted: isHosted)
+            metrics.shards.set(rows.count(where: \.isHosted))
+        }
     }
 
     func roleChanged(_ shard: ShardID, _ change: RoleChange) {

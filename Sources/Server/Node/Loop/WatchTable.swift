@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import Gateway
 import LockCore
+import PlacementCore
 import Primitives
 import Replica
 
-/// The watches of one loop's connections, by shard. Shards that this node holds are watched in its own replicas;
-/// for others a node that does is asked, again and again, since it forgets after a while.
+/// The watches of one loop's connections, by shard. Each shard's events come from one copy: this node's own if it is a
+/// voter, and otherwise another's, which is asked again and again, since it forgets after a while. A learner is never
+/// the source, because it replays what happened long ago.
 struct WatchTable {
     fileprivate struct Watch {
         /// This is nil in a watch of every namespace.
@@ -20,6 +22,8 @@ struct WatchTable {
 
     private var watches: [WatchHandle: Watch] = [:]
     private var shards: [ShardID: Int] = [:]
+    /// While the source changes, the one before is still heard until the other has spoken.
+    private var sources: [ShardID: (node: NodeID, before: NodeID?)] = [:]
     private var nextHandle: UInt64 = 1
     private var renewAt = Instant.zero
 
@@ -46,12 +50,12 @@ struct WatchTable {
         loop.context.watchersChanged(by: -1)
         for shard in Self.covered(by: watch.shard, loop) {
             shards[shard, default: 1] -= 1
-            if shards[shard] == 0 { shards[shard] = nil }
+            if shards[shard] == 0 { (shards[shard], sources[shard]) = (nil, nil) }
         }
     }
 
     private static func covered(by shard: ShardID?, _ loop: ShardLoop) -> [ShardID] {
-        shard.map { [$0] } ?? loop.context.map.placement.indices.map { ShardID(UInt16($0)) }
+        shard.map { [$0] } ?? loop.map.shardIDs
     }
 
     mutating func tick(_ loop: ShardLoop) {
@@ -62,17 +66,29 @@ struct WatchTable {
         for shard in shards.keys { subscribe(shard, loop) }
     }
 
+    /// The map or a link has changed, so the next tick chooses the sources again.
+    static func review(on loop: ShardLoop) { loop.watches.renewAt = .zero }
+
+    mutating func takes(_ shard: ShardID, from node: NodeID) -> Bool {
+        guard let source = sources[shard] else { return false }
+        if source.node == node, source.before != nil { sources[shard]?.before = nil }
+        return source.node == node || source.before == node
+    }
+
     func deliver(_ events: [LockEvent], of shard: ShardID) {
-        guard shards[shard] != nil else { return }
         for watch in watches.values where watch.shard ?? shard == shard {
             for event in events where watch.wants(event) { watch.sink(event) }
         }
     }
 
-    private func subscribe(_ shard: ShardID, _ loop: ShardLoop) {
-        let holders = loop.context.map.placement[Int(shard.rawValue)]
-        guard !holders.contains(loop.context.node) else { return }
-        guard let source = loop.router.leader(of: shard) ?? holders.first else { return }
+    private mutating func subscribe(_ shard: ShardID, _ loop: ShardLoop) {
+        let (placed, own, known) = (loop.map[shard], loop.context.node, sources[shard]?.node)
+        let able = placed.voters.filter { $0 == own || loop.peerVersions[$0] != nil }
+        let staying = able.filter(placed.holders.contains)
+        let wanted = [known, own, loop.router.leader(of: shard)].compactMap { $0 }
+        guard let source = wanted.first(where: staying.contains) ?? staying.first ?? able.first else { return }
+        if source != known { sources[shard] = (source, known) }
+        guard source != own else { return }
         loop.enqueue(.watch(shard, true), to: source)
         loop.scheduleTurn()
     }

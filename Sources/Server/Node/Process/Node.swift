@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import BackingStore
 import CacheCore
-import Dispatch
 import Gateway
-import Glibc
 import LockCore
 import Logging
 import NIOCore
@@ -35,7 +33,7 @@ struct Node: Sendable {
     let logger: Logger
 
     static func build(
-        _ settings: Settings,
+        _ given: Settings,
         _ descriptors: DescriptorPlan,
         group: MultiThreadedEventLoopGroup,
         pools: (helper: NIOThreadPool, readers: NIOThreadPool),
@@ -44,10 +42,8 @@ struct Node: Sendable {
         metrics: SynclineMetrics,
         logger: Logger
     ) async throws -> Node {
-        let map = try ClusterMap(settings)
         var store = try await NodeStore.open(
-            settings,
-            map: map,
+            given,
             bodyFiles: descriptors.bodyFiles,
             group: group,
             door: door,
@@ -55,17 +51,16 @@ struct Node: Sendable {
             metrics: metrics,
             logger: logger
         )
-        let identity = store.directory.identity
-        let context = NodeContext(settings, map, store, pools: pools, metrics: metrics, log: logger)
+        let (settings, identity) = (store.settings, store.directory.identity)
+        let context = NodeContext(settings, store, pools: pools, metrics: metrics, log: logger)
         let loops = makeLoops(settings, group, context)
         context.adopt(loops)
         try await attachCache(settings, &store, context)
         try await context.attachSealing(settings, cluster: identity.clusterID)
         try await hostShards(settings, &store, context)
         let redis = try await attachBackingStore(settings, identity, context)
-        let addresses = MemberAddresses()
-        let relay = try await connect(settings, store.directory, descriptors, context, addresses, tls)
-        let administrator = NodeAdministrator(context, store.directory, addresses)
+        let relay = try await connect(settings, store.directory, store.registration, descriptors, context, tls)
+        let administrator = NodeAdministrator(context, store.directory, context.addresses)
         let gatekeeper = Gatekeeper(settings, context)
         return Node(
             settings: settings,
@@ -119,7 +114,7 @@ struct Node: Sendable {
                     door.keeper = LeaseKeeper(
                         node: context.node,
                         incarnation: identity.incarnation << 20,
-                        duration: Self.countedLease,
+                        duration: ReplicaFactory.countedLease,
                         interval: LeaseKeeper.interval
                     )
                 }
@@ -160,41 +155,26 @@ struct Node: Sendable {
         return redis
     }
 
-    private static let cacheLease = Interval.milliseconds(2_500)
-    /// The drift is in permille; clocks that are disciplined by NTP stay below one.
-    private static let clockDrift: UInt64 = 100
-    private static let countedLease = LeaseKeeper.duration(ofLease: cacheLease, drift: clockDrift)
-
     private static func hostShards(
         _ settings: Settings,
         _ store: inout NodeStore,
         _ context: NodeContext
     ) async throws {
-        let now = NodeClock.now()
-        for (index, holders) in context.map.placement.enumerated() where holders.contains(context.node) {
-            let shard = ShardID(UInt16(index))
-            let raft = try raftConfiguration(settings, context, shard, holders)
-            var configuration = ReplicaConfiguration(shard: shard, raft: raft, limits: ShardLimits(settings))
-            configuration.cacheLease = Self.cacheLease
-            configuration.maxCacheBytes = settings.cacheStoreBytes / settings.shards
-            configuration.maxDirtyCacheBytes = settings.cacheDirtyBytes / settings.shards
-            configuration.snapshotLogBytes = settings.snapshotLogBytes
-            if let arena = store.arena { configuration.index = IndexLayout(makeBlock: { arena.block($0) }) }
-            if shard == .system { configuration.proposedPlacement = context.map.table }
+        let map = store.map
+        for shard in map.shardIDs {
             // Taken out, so that what was read does not stay in memory beside what it becomes.
-            let recovered = store.recovered[index].take()
-            let replica = try NodeStartError.naming(shard) { () throws(DecodingError) in
-                try Replica(
-                    configuration: configuration,
-                    recovered: recovered?.log ?? RecoveredLog(),
-                    snapshot: recovered?.snapshotBytes,
-                    seed: .random(in: .min ... .max),
-                    now: now
-                )
+            let recovered = store.recovered[Int(shard.rawValue)].take()
+            guard let record = CopyDecision.atStart(recovered?.copy, map[shard], node: context.node) else { continue }
+            let loop = context.loop(ofShard: shard)
+            guard record.isHeld else {
+                try await loop.loop.submit { loop.copies.records[shard] = record }.get()
+                continue
             }
-            if let stored = replica.state.placement, stored != context.map.table {
+            let replica = try context.replicas.make(shard, record.number, map[shard], from: recovered)
+            if let stored = replica.state.placement, let table = store.firstTable, stored != table {
                 throw NodeStartError.placementDiffers(stored: stored.version)
             }
+            let configuration = replica.configuration
             let held = replica.state.cache.store.bytes
             if !settings.redis.isBackingStore, held > configuration.maxCacheBytes {
                 context.log.warning(
@@ -202,42 +182,17 @@ struct Node: Sendable {
                     metadata: ["shard": "\(shard)", "held": "\(held)", "allowed": "\(configuration.maxCacheBytes)"]
                 )
             }
-            guard let loop = context.loop(ofShard: shard) else { continue }
-            context.board.hosts(shard)
             let bodies = BodyStore(recovered?.bodies ?? .empty)
-            try await loop.loop.submit { loop.host(replica, bodies) }.get()
+            try await loop.loop.submit { loop.host(replica, record, bodies) }.get()
         }
-        context.metrics.raft.shards.set(context.map.placement.filter { $0.contains(context.node) }.count)
-    }
-
-    private static func raftConfiguration(
-        _ settings: Settings,
-        _ context: NodeContext,
-        _ shard: ShardID,
-        _ holders: [NodeID]
-    ) throws -> RaftConfiguration {
-        var raft = RaftConfiguration(id: context.node, founders: holders)
-        raft.heartbeatInterval = settings.heartbeat
-        raft.electionMin = settings.electionMin
-        raft.electionMax = settings.electionMax
-        if shard == .system {
-            let most = LeaseKeeper.patience(withLeases: countedLease, electionMax: settings.electionMax)
-            raft.patience = min(raft.patience, most)
-        }
-        raft.leaseReads = settings.leaseReads
-        raft.preferredLeader = holders.first
-        // What stays of the log after a snapshot is in memory like the rest of it.
-        raft.compactionTailBytes = min(raft.compactionTailBytes, max(1 << 20, settings.snapshotLogBytes / 4))
-        try raft.validate()
-        return raft
     }
 
     private static func connect(
         _ settings: Settings,
         _ directory: DataDirectory,
+        _ registration: Registration,
         _ descriptors: DescriptorPlan,
         _ context: NodeContext,
-        _ addresses: MemberAddresses,
         _ tls: TLSIdentity?
     ) async throws -> PeerRelay {
         var configuration = TransportConfiguration(seed: .random(in: .min ... .max))
@@ -246,26 +201,26 @@ struct Node: Sendable {
         configuration.restoreID = directory.identity.restoreID
         let transportConfiguration = configuration
         let (identity, peers, log) = (directory.identity, directory.peers, context.log)
-        let host = context.map.member(named: settings.nodeID)?.host ?? settings.host
-        let hello = Hello(
+        var introduction = Hello(
             clusterID: identity.clusterID,
             nodeName: identity.nodeName,
             incarnation: identity.incarnation,
             nonce: identity.nonce,
             configuration: identity.configurationHash,
-            clientAddress: HostPort.text(host, settings.clientPort),
-            httpAddress: HostPort.text(host, settings.httpPort),
+            clientAddress: registration.clientAddress,
+            httpAddress: registration.httpAddress,
             shardCount: UInt32(settings.shards),
             served: settings.served.rawValue
         )
-        let first = context.loops[0]
+        (introduction.node, introduction.peerAddress) = (context.node, registration.peerAddress)
+        let (hello, first, addresses) = (introduction, context.loops[0], context.addresses)
         addresses.note(context.node, client: hello.clientAddress, http: hello.httpAddress, served: hello.served)
         let relay = PeerRelay(loops: context.loops, addresses: addresses)
         try await first.loop.submit {
             let transport = try PeerTransport(
                 eventLoop: first.loop,
                 own: hello,
-                peers: context.map.members,
+                peers: settings.peers,
                 met: peers.incarnations,
                 onMet: { peer in
                     do throws(StorageError) {
@@ -281,6 +236,14 @@ struct Node: Sendable {
             )
             transport.delegate = relay
             context.transport = transport
+            let keeper = MembershipKeeper(
+                first,
+                directory: directory,
+                registration: registration,
+                peers: settings.peers
+            )
+            first.membership = keeper
+            keeper.start()
         }.get()
         return relay
     }
@@ -326,7 +289,6 @@ struct Node: Sendable {
         configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
         configuration.slowLog = context.slowLog
         let capacity = CapacityMetrics(
-            members: context.map.members.count,
             dataDirectory: settings.dataDirectory,
             memoryLimit: context.memoryGuard.limit,
             usesRedis: settings.redis.isBackingStore
@@ -362,7 +324,14 @@ struct Node: Sendable {
     }
 
     var handOver: HandOverService {
-        HandOverService(context: context, administrator: administrator, resp: resp, logger: logger)
+        HandOverService(
+            context: context,
+            settings: settings,
+            directory: store.directory,
+            administrator: administrator,
+            resp: resp,
+            logger: logger
+        )
     }
 
     func close() async {
@@ -389,62 +358,5 @@ struct Node: Sendable {
                 "log-level": "\(settings.logLevel)",
             ]
         )
-    }
-}
-
-extension ShardLimits {
-    init(_ settings: Settings) {
-        self.init(isCacheWrittenBack: settings.redis.isBackingStore)
-        locks.sessionsPerNamespace = settings.maxSessions
-        locks.locksPerNamespace = settings.maxLocks
-        locks.waitersPerLock = settings.maxWaiters
-        queues.bodyBytes = settings.maxMessageBytes
-        queues.publishBytes = max(queues.publishBytes, 2 * settings.maxMessageBytes)
-    }
-}
-
-/// Waits for the signal to stop, then writes back what only this node's lines have and hands over, while the HTTP front
-/// end still answers.
-struct HandOverService {
-    let context: NodeContext
-    let administrator: NodeAdministrator
-    let resp: RESPServer
-    let logger: Logger
-
-    func run() async {
-        // The sources take the signals over from the handlers of the start, without a gap.
-        let (signals, arrival) = AsyncStream.makeStream(of: Void.self)
-        let sources = [SIGTERM, SIGINT].map { DispatchSource.makeSignalSource(signal: $0) }
-        defer { for source in sources { source.cancel() } }
-        for source in sources {
-            source.setEventHandler { arrival.yield() }
-            source.activate()
-        }
-        // Only now may the service manager learn of the start, because it may answer with a signal at once.
-        let reports = Task { [administrator] in await ServiceNotifier.shared?.follow(administrator) }
-        for await _ in signals { break }
-        ServiceNotifier.shared?.stopping()
-        reports.cancel()
-        await reports.value
-        await flushLines(within: .milliseconds(1_500))
-        await administrator.handOver(within: .milliseconds(1_500))
-        await resp.stop()
-        // What was on its way when the first began.
-        await flushLines(within: .milliseconds(500))
-    }
-
-    private func flushLines(within limit: Interval) async {
-        let loop = context.loops[0]
-        let result = await withCheckedContinuation { (continuation: CheckedContinuation<String?, Never>) in
-            loop.loop.execute {
-                guard let cache = loop.cache else { return continuation.resume(returning: nil) }
-                cache.cache.beginClosing()
-                cache.flush(within: limit) { result in
-                    if case .failure(let failure) = result { return continuation.resume(returning: "\(failure)") }
-                    continuation.resume(returning: nil)
-                }
-            }
-        }
-        if let result { logger.error("values that only this node has are lost", metadata: ["reason": "\(result)"]) }
     }
 }

@@ -3,6 +3,7 @@ import CacheCore
 import Gateway
 import LockCore
 import NIOCore
+import PlacementCore
 import Primitives
 import RaftCore
 import Replica
@@ -16,7 +17,6 @@ import Transport
 final class NodeAdministrator: NodeAdministration {
 
     let context: NodeContext
-    let isDrained = Atomic(false)
     private let directory: DataDirectory
     private let startedAt = NodeClock.now()
     private let addresses: MemberAddresses
@@ -59,12 +59,12 @@ final class NodeAdministrator: NodeAdministration {
     }
 
     func members() -> [MemberStatus] {
-        context.map.members.map { member in
+        context.map.nodes.map { member in
             let isSelf = member.id == context.node
             let known = addresses.find(member.id)
             return MemberStatus(
                 name: member.name,
-                address: HostPort.text(member.host, member.port),
+                address: member.registration.peerAddress,
                 clientAddress: known?.client,
                 httpAddress: known?.http,
                 isSelf: isSelf,
@@ -95,7 +95,7 @@ final class NodeAdministrator: NodeAdministration {
     ) async throws(AdministrationError) -> [ShardID] {
         var targetID: NodeID?
         if let target {
-            guard let member = context.map.member(named: target) else { throw .unknownNode(target) }
+            guard let member = context.map.node(named: target) else { throw .unknownNode(target) }
             targetID = member.id
         }
         let led = context.board.led
@@ -128,7 +128,7 @@ final class NodeAdministrator: NodeAdministration {
     }
 
     func begin(_ shard: ShardID, _ target: NodeID?) {
-        guard let loop = context.loop(ofShard: shard) else { return }
+        let loop = context.loop(ofShard: shard)
         context.metrics.raft.transfers.increment()
         loop.post(.perform { $0.step(shard, .transferLeadership(to: target)) })
     }
@@ -154,7 +154,7 @@ extension ShardLoop {
                 role: replica.halted == nil ? "\(raft.role)" : "halted",
                 term: raft.term.rawValue,
                 leader: raft.leader.flatMap { context.map.name(of: $0) },
-                replicas: replica.configuration.raft.voters.compactMap { context.map.name(of: $0) },
+                replicas: raft.membership.counted.compactMap { map.name(of: $0.node) },
                 firstIndex: raft.firstIndex.rawValue,
                 lastIndex: raft.lastIndex.rawValue,
                 durableIndex: raft.durableIndex.rawValue,

@@ -73,7 +73,7 @@ package struct NodeProcess: Sendable {
             node = built
             try await built.start(tls: tls)
             door.open(built.http)
-            await built.handOver.run()
+            try await built.handOver.run(door: door)
         } catch {
             await door.stop()
             await node?.close()

@@ -2,6 +2,7 @@
 import Primitives
 import Replica
 import Transport
+import Wire
 
 /// Passes what the links bring to the loops. Lives on the first loop, as the links do.
 final class PeerRelay: PeerTransportDelegate, Sendable {
@@ -18,6 +19,7 @@ final class PeerRelay: PeerTransportDelegate, Sendable {
     func peerConnected(_ peer: NodeID, info: PeerInfo) {
         addresses.note(peer, client: info.clientAddress, http: info.httpAddress, served: info.served)
         loops[0].peerConnected(peer, version: info.version)
+        loops[0].membership?.connected(peer, mapVersion: info.mapVersion)
         for loop in loops.dropFirst() { loop.post(.peerConnected(peer, version: info.version)) }
     }
 
@@ -28,5 +30,7 @@ final class PeerRelay: PeerTransportDelegate, Sendable {
     }
 
     /// The transport has logged it, at a rate that strangers cannot raise.
-    func peerRejected(_ peer: NodeID?, address: String, reason: LinkFailure) {}
+    func peerRejected(_ peer: NodeID?, address: String, reason: LinkFailure) {
+        if reason == .refusedByPeer(.removed) { loops[0].context.departure.note(.removed) }
+    }
 }
