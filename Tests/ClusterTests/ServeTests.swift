@@ -31,7 +31,13 @@ extension RealProcesses {
             try await session.close()
             await client.close()
 
-            let partial = SynclineClient(endpoints: Array(client.endpoints.dropFirst()))
+            let follower = SynclineClient(endpoints: Array(client.endpoints.dropFirst()))
+            try await follower.openSession().close()
+            await follower.close()
+
+            var configuration = SynclineClient.Configuration()
+            configuration.followsNodes = false
+            let partial = SynclineClient(endpoints: follower.endpoints, configuration: configuration)
             let error = await #expect(throws: SynclineError.self) { try await partial.openSession() }
             #expect(error?.code == .notServed && error?.outcome == .notDone)
         }

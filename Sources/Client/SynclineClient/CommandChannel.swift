@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import RESP
+import Synchronization
 
 /// Whether a command may be sent again when it is not known if the first sending was carried out.
 enum Repeatable: Sendable {
@@ -27,6 +28,7 @@ actor CommandChannel {
     private let configuration: SynclineClient.Configuration
     private var connection: Connection?
     private var connecting: (task: Task<Connection, any Error>, deadline: ContinuousClock.Instant)?
+    private var moving: Task<Void, Never>?
     private var isClosed = false
 
     init(_ service: Service, _ selector: EndpointSelector, _ configuration: SynclineClient.Configuration) {
@@ -121,6 +123,7 @@ actor CommandChannel {
     func close() {
         isClosed = true
         connecting?.task.cancel()
+        moving?.cancel()
         connection?.close()
         connection = nil
     }
@@ -142,7 +145,12 @@ actor CommandChannel {
     private func connect(deadline: ContinuousClock.Instant) async throws(SynclineError) -> Connection {
         while true {
             guard !isClosed else { throw .clientClosed }
-            if let connection, connection.isOpen { return connection }
+            if let connection, connection.isOpen {
+                if moving == nil, connection.isLeaving.exchange(false, ordering: .relaxed) {
+                    moving = Task { await move(from: connection) }
+                }
+                return connection
+            }
             let attempt =
                 connecting ?? (Task { try await selector.connect(for: service, deadline: deadline) }, deadline)
             connecting = attempt
@@ -159,6 +167,22 @@ actor CommandChannel {
             }
             // An attempt of a caller with a nearer deadline has failed for that reason alone: go round again.
         }
+    }
+
+    /// Leaves a node that is leaving the cluster, once another has answered. Until then it carries the commands.
+    private func move(from old: Connection) async {
+        defer { moving = nil }
+        guard let fresh = await selector.connectToStayingNode(for: service) else { return }
+        guard connection === old, connecting == nil else { return fresh.close() }
+        // Commands wait until those before them are answered, so that none overtakes another.
+        let last = old.enqueue(Command("PING").encoded(), timeout: configuration.attemptTimeout)
+        let change = Task<Connection, any Error> {
+            _ = try? await last.get()
+            old.close()
+            return fresh
+        }
+        (connection, connecting) = (nil, (change, .now + configuration.attemptTimeout))
+        _ = try? await connect(deadline: .now + configuration.requestTimeout)
     }
 
     private func drop(_ broken: Connection) {

@@ -2,6 +2,7 @@
 import NIOCore
 import NIOPosix
 import RESP
+import Synchronization
 
 #if canImport(Glibc)
     import Glibc
@@ -38,6 +39,8 @@ final class Connection: Sendable {
     private let channel: any Channel
     /// This is the node's answer to `HELLO`.
     private let greeting: RESPValue?
+    /// The node has said that it is leaving the cluster. Whoever acts on that clears the mark.
+    let isLeaving = Atomic(false)
 
     private init(endpoint: Endpoint, channel: any Channel, greeting: RESPValue? = nil) {
         self.greeting = greeting
@@ -119,6 +122,8 @@ final class Connection: Sendable {
     }
 
     func close() { channel.close(promise: nil) }
+
+    func whenClosed(_ body: @escaping @Sendable () -> Void) { channel.closeFuture.whenComplete { _ in body() } }
 
     var isOpen: Bool { channel.isActive }
 }

@@ -21,6 +21,9 @@ final class ConnectionPool: Sendable {
     }
 
     func checkOut(for service: Service, deadline: ContinuousClock.Instant) async throws(SynclineError) -> Connection {
+        let choice = selector.choice(for: service)
+        var abandoned: [Connection] = []
+        defer { for connection in abandoned { connection.close() } }
         let idle = try state.withLock { state throws(SynclineError) -> Connection? in
             guard !state.isClosed else { throw .clientClosed }
             guard state.inUse < limit else {
@@ -29,7 +32,9 @@ final class ConnectionPool: Sendable {
             state.inUse += 1
             while let index = state.idle.lastIndex(where: { $0.refusal(of: service) == nil }) {
                 let connection = state.idle.remove(at: index)
-                if connection.isOpen { return connection }
+                let isLeaving = connection.isLeaving.load(ordering: .relaxed)
+                if connection.isOpen, !isLeaving || connection.endpoint == choice { return connection }
+                abandoned.append(connection)
             }
             return nil
         }

@@ -5,28 +5,54 @@ import Synchronization
 /// Chooses which node to talk to: the last one that answered, and on failure the next in turn, with a growing pause
 /// after each full round.
 final class EndpointSelector: Sendable {
-    private let endpoints: [Endpoint]
+    private let follower: NodeFollower
     private let configuration: SynclineClient.Configuration
-    /// Each service has its own position, and they differ only where nodes do not serve everything.
-    private let current: Mutex<[Int]>
+    /// Each service has its own endpoint, and they differ only where nodes do not serve everything.
+    private let current: Mutex<[Endpoint?]>
     private let hasConnected = Atomic(false)
 
     init(_ endpoints: [Endpoint], _ configuration: SynclineClient.Configuration) {
         let access = Access(tls: configuration.tls, token: configuration.token)
-        self.endpoints = endpoints.map { $0.with($0.access ?? access) }
+        var seen: Set<Endpoint> = []
+        let given = endpoints.filter { seen.insert($0).inserted }.map { $0.with($0.access ?? access) }
+        follower = NodeFollower(given, configuration)
         self.configuration = configuration
         // Clients that start together should not all sit on the first node.
-        let first = endpoints.isEmpty || configuration.beginsWithFirst ? 0 : Int.random(in: 0..<endpoints.count)
+        let first = configuration.beginsWithFirst ? given.first : given.randomElement()
         current = Mutex(Service.allCases.map { _ in first })
     }
 
+    /// These are the given endpoints and the learned ones.
+    var endpoints: [Endpoint] { follower.endpoints }
+
     /// Turns away from an endpoint that failed; no effect when another caller has done so already.
     func avoid(_ endpoint: Endpoint, for services: [Service] = Service.allCases) {
-        current.withLock { positions in
-            for slot in services.map(\.rawValue) where !endpoints.isEmpty && endpoints[positions[slot]] == endpoint {
-                positions[slot] = (positions[slot] + 1) % endpoints.count
-            }
+        let all = endpoints
+        let next = all.drop { $0 != endpoint }.dropFirst().first ?? all.first
+        current.withLock { current in
+            for slot in services.map(\.rawValue) where current[slot] == endpoint { current[slot] = next }
         }
+    }
+
+    /// Returns the endpoint that the next connection for the service goes to.
+    func choice(for service: Service) -> Endpoint? { current.withLock { $0[service.rawValue] } }
+
+    /// Connects to a node that takes the service and stays in the cluster, and makes it the choice. Each endpoint is
+    /// tried once, even that of a node that leaves, because a name may stand for several nodes.
+    func connectToStayingNode(for service: Service) async -> Connection? {
+        await follower.finishTrials()
+        let (all, chosen) = (endpoints.shuffled(), choice(for: service))
+        for endpoint in all.filter({ $0 == chosen }) + all.filter({ $0 != chosen }) where !Task.isCancelled {
+            let deadline = ContinuousClock.now + configuration.requestTimeout
+            guard let connection = try? await follower.open(endpoint, deadline: deadline) else { continue }
+            let isStaying = !connection.isLeaving.load(ordering: .relaxed)
+            if isStaying, connection.refusal(of: service) == nil {
+                current.withLock { $0[service.rawValue] = endpoint }
+                return connection
+            }
+            connection.close()
+        }
+        return nil
     }
 
     /// A fresh connection to the first endpoint that answers before `deadline` and takes the service.
@@ -45,10 +71,7 @@ final class EndpointSelector: Sendable {
         var failuresAtRejection = 0
         var notServing: Set<Endpoint> = []
         var notServed: SynclineError?
-        guard !endpoints.isEmpty else {
-            throw SynclineError(code: .unreachable, message: "the client was given no endpoint")
-        }
-        while true {
+        while let endpoint = choice(for: service) {
             let remaining = ContinuousClock.now.duration(to: deadline)
             let isRefused = refusals >= endpoints.count && !hasConnected.load(ordering: .relaxed)
             let isHopeless = isRefused && configuration.refusalTimeout.map { began.duration(to: .now) >= $0 } ?? false
@@ -57,9 +80,8 @@ final class EndpointSelector: Sendable {
                 let names = endpoints.filter { !notServing.contains($0) }.map(\.description).joined(separator: ", ")
                 throw SynclineError(code: .unreachable, message: "no node answers at \(names) (\(lastMessage))")
             }
-            let endpoint = current.withLock { endpoints[$0[service.rawValue]] }
             do throws(ConnectionFailure) {
-                let connection = try await open(endpoint, deadline: deadline, onPush: onPush)
+                let connection = try await follower.open(endpoint, deadline: deadline, onPush: onPush)
                 notServed = connection.refusal(of: service)
                 if notServed == nil {
                     hasConnected.store(true, ordering: .relaxed)
@@ -67,6 +89,8 @@ final class EndpointSelector: Sendable {
                 }
                 connection.close()
                 notServing.insert(endpoint)
+                // The node may have named others that serve it.
+                if notServing.isSuperset(of: endpoints) { await follower.finishTrials() }
                 refusals += 1
                 avoid(endpoint, for: [service])
             } catch {
@@ -89,21 +113,7 @@ final class EndpointSelector: Sendable {
                 try await Backoff.pause(round: failures / endpoints.count, deadline: deadline)
             }
         }
-    }
-
-    private func open(
-        _ endpoint: Endpoint,
-        deadline: ContinuousClock.Instant,
-        onPush: @escaping @Sendable ([RESPValue]) -> Void
-    ) async throws(ConnectionFailure) -> Connection {
-        let token: String?
-        do throws(SynclineError) {
-            token = try await endpoint.access?.token(within: min(deadline - .now, configuration.requestTimeout))
-        } catch {
-            throw ConnectionFailure(message: error.message, code: error.isDenial ? error.code : nil)
-        }
-        let timeout = min(max(deadline - .now, .milliseconds(1)), configuration.connectTimeout)
-        return try await Connection.open(to: endpoint, token: token, timeout: timeout, onPush: onPush)
+        throw SynclineError(code: .unreachable, message: "the client was given no endpoint")
     }
 
     /// A client that was never let in is set up wrongly. Any other may be in the middle of a rotation, but it does not

@@ -4,8 +4,8 @@ import RESP
 /// A client of a Syncline cluster.
 ///
 /// It needs the addresses of only some of the nodes, because by default any node serves any request. Where nodes are
-/// limited by their setting `serve`, it finds among its endpoints one for each service. It connects on first use, moves
-/// to another node when one fails, and resends requests that cannot take effect twice.
+/// limited by their setting `serve`, it finds one for each service. It connects on first use, learns of further nodes,
+/// moves to another node when one fails or leaves, and resends requests that cannot take effect twice.
 ///
 /// ```swift
 /// let client = SynclineClient(endpoints: [Endpoint(host: "127.0.0.1", port: 7700)])
@@ -42,6 +42,10 @@ public final class SynclineClient: Sendable {
         /// How long to keep trying if every endpoint refuses connections and none has ever answered, which usually
         /// means a wrong address. With nil, the client tries for as long as the request may take.
         public var refusalTimeout: Duration?
+        /// The client asks the nodes for the cluster's members, adds those that it can reach to its endpoints, and
+        /// turns away from a node that is leaving. With false, it uses only the endpoints that it was given.
+        public var followsNodes = true
+        var followInterval: Duration = .seconds(30)
         /// How often a node that a wait or a watch is with is asked whether it still lives.
         var probeInterval: Duration = .seconds(5)
         /// Connects to the first endpoint first, and not to any: for programs that spread their clients themselves.
@@ -50,7 +54,7 @@ public final class SynclineClient: Sendable {
         public init() {}
     }
 
-    /// Where the client looks for nodes.
+    /// The client was given these endpoints.
     public let endpoints: [Endpoint]
     public let configuration: Configuration
     /// This channel carries the commands that are answered immediately.

@@ -30,6 +30,7 @@ package final class LoopbackServer: Sendable {
         var open = 0
         var closed = 0
         var isStopped = false
+        var nodes = "-ERR unknown command 'NODES'\r\n"
         var channels: [ObjectIdentifier: any Channel] = [:]
     }
 
@@ -37,7 +38,7 @@ package final class LoopbackServer: Sendable {
     private let listener: any Channel
     package let port: Int
 
-    /// `HELLO` is answered here, all else by `answer`, which gets the words of the command.
+    /// `HELLO` and `NODES` are answered here, all else by `answer`, which gets the words of the command.
     package static func start(
         behind front: @escaping @Sendable () -> [any ChannelHandler] = { [] },
         _ answer: @escaping @Sendable ([String], any EventLoop) -> Answer
@@ -61,7 +62,13 @@ package final class LoopbackServer: Sendable {
         self.port = port
     }
 
-    /// All commands so far, but `HELLO`.
+    /// `NODES` gets these bytes. At first they are the error of an older server.
+    package var nodes: String {
+        get { state.withLock { $0.nodes } }
+        set { state.withLock { $0.nodes = newValue } }
+    }
+
+    /// All commands so far, but `HELLO` and `NODES`.
     package var received: [[String]] { state.withLock { $0.received } }
 
     /// Commands with this name.
@@ -137,6 +144,10 @@ private final class AnswerHandler: ChannelInboundHandler {
                 let words = (0..<command.count).map { command.text($0) }
                 if words.first == "HELLO" {
                     write("%1\r\n+server\r\n+syncline\r\n", context)
+                    continue
+                }
+                if words.first == "NODES", let server = holder.get() {
+                    write(server.nodes, context)
                     continue
                 }
                 holder.get()?.note(words)
