@@ -102,6 +102,7 @@ enum CommandsPage {
         switch schema {
         case .integer(let range): return "integer" + bounds(range.low, range.high)
         case .text(let bytes): return "string" + bounds(bytes.least, bytes.high, " bytes")
+        case .number: return "number"
         case .boolean: return "boolean"
         case .words(let words): return words.map(code).joined(separator: " / ")
         case .nullable(let inner): return type(inner) + " or null"

@@ -2,6 +2,7 @@
 import Gateway
 import LockCore
 import NIOCore
+import PlacementCore
 import Primitives
 import Replica
 import Synchronization
@@ -75,7 +76,16 @@ final class FakePort: RequestPort {
 
 struct FakeAdministration: NodeAdministration {
     var checks: [ReadinessCheck] = []
+    var cluster = FakeCluster()
+    var clusterID: String { "c1" }
+    var map: ClusterMap { cluster.map }
 
+    func members() -> [MemberStatus] { cluster.members }
+    func leaders(of shards: [ShardID]) -> [ShardID: ShardLead] { cluster.leads.filter { shards.contains($0.key) } }
+    func change(_ command: ClusterCommand) -> Response { cluster.apply(command) }
+    func watchMap(_ sink: @escaping @Sendable (ClusterMap, ClusterMap) -> Void) -> @Sendable () -> Void {
+        cluster.watch(sink)
+    }
     func backup(_ id: String, _ step: BackupStep) -> BackupProgress { BackupProgress() }
     func overview() -> ClusterOverview { ClusterOverview() }
     func findLocks(_ search: LockSearch) -> FoundLocks { .vacant }
@@ -83,23 +93,14 @@ struct FakeAdministration: NodeAdministration {
     func assignLeader(of shard: ShardID, to target: String) {}
 
     func status() async -> NodeStatus {
-        NodeStatus(
+        var status = NodeStatus(
             name: "node-0",
             version: "0.1.0",
             clusterID: "c1",
             incarnation: 1,
             uptimeMilliseconds: 5_000,
             dataDirectory: "/data",
-            members: [
-                MemberStatus(
-                    name: "node-0",
-                    address: "a:7702",
-                    clientAddress: nil,
-                    httpAddress: nil,
-                    isSelf: true,
-                    isConnected: false
-                )
-            ],
+            members: members(),
             shards: [
                 ShardStatus(
                     shard: ShardID(0),
@@ -117,6 +118,9 @@ struct FakeAdministration: NodeAdministration {
             ],
             checks: checks
         )
+        status.map = map
+        status.shards[0].place(by: status.map, learners: [])
+        return status
     }
 
     func transferLeadership(shard: ShardID?, to target: String?) async throws(AdministrationError) -> [ShardID] {

@@ -8,6 +8,7 @@ extension Problem {
         case exists, full, paused, fenced, consumerExists, inFlight, stale, notLeader, notReplica, leadsAlready
         case sessionEnded, ended, conditionFailed, tooLarge, limit, noCredit, unavailable, busy, backendDown
         case partlyDone, notReady, unknown, oom, keyMissing, badSeal, notServed, drained
+        case upgradeFirst, nodeAnswers, tooFewNodes, wrongState
 
         /// Programs branch on the status and the code, so released ones never change.
         var names: (status: Int, code: String, title: String) {
@@ -49,6 +50,10 @@ extension Problem {
             case .notReplica: (409, "not_replica", "Not a replica")
             case .leadsAlready: (409, "leads_already", "Leads already")
             case .drained: (409, "drained", "Node drained")
+            case .upgradeFirst: (409, "upgrade_first", "Upgrade not finished")
+            case .nodeAnswers: (409, "node_answers", "Node still answers")
+            case .tooFewNodes: (409, "too_few_nodes", "Too few nodes")
+            case .wrongState: (409, "wrong_state", "Not possible in this state")
             case .sessionEnded: (410, "session_ended", "Session ended")
             case .ended: (410, "ended", "Ended")
             case .conditionFailed: (412, "condition_failed", "Condition failed")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import LockCore
+import PlacementCore
 import Primitives
 import QueueCore
 import Replica
@@ -19,6 +20,7 @@ extension Problem {
         case .lock(.notAcquired(let holders)):
             self.init(.held, "the request was not granted in the time given; the holders are listed")
             members = [.init("holders", holders.json)]
+        case .cluster(.refused(let refusal, let reason)): self.init(refusal, reason)
         case .lock, .cache, .access, .cluster: return nil
         case .queue:
             guard let refusal = response.queueRefusal else { return nil }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import LockCore
 package import NIOCore
+package import PlacementCore
 package import Primitives
 package import Replica
 
@@ -83,6 +84,8 @@ package enum AdministrationError: Error, Equatable, Sendable {
     case unreachable(String)
     /// The node was asked for a change and did not confirm it in time.
     case unconfirmed(String)
+    /// The system shard gave this answer instead of changing the map.
+    case notChanged(Response)
 }
 
 /// These figures count the cache's keys in one shard.
@@ -114,6 +117,10 @@ package struct ShardStatus: Sendable, Equatable {
     package var objects: Int
     /// This is nil where Redis has the keys.
     package var keys: KeyFigures?
+    private(set) var holders: [String] = []
+    private(set) var leaving: [String] = []
+    package private(set) var learners: [String] = []
+    private(set) var isSettled = true
 
     package init(
         shard: ShardID,
@@ -144,6 +151,12 @@ package struct ShardStatus: Sendable, Equatable {
         self.objects = objects
         self.keys = keys
     }
+
+    package mutating func place(by map: ClusterMap, learners: [NodeID]) {
+        let placed = map[shard]
+        (holders, leaving, isSettled) = (map.names(placed.holders), map.names(placed.leaving), placed.isSettled)
+        self.learners = map.names(learners)
+    }
 }
 
 package struct MemberStatus: Sendable, Equatable {
@@ -157,6 +170,12 @@ package struct MemberStatus: Sendable, Equatable {
     package var isConnected: Bool
     /// This is nil while the node was never met.
     package var served: ServiceSet?
+    package var membership: ClusterNode.State = .active
+    /// The node's program understands this cluster level. It is nil while that is not known.
+    package var level: UInt64?
+    package var weight: Double = 1
+    /// The map lists the node for this many shards, as a holder or as leaving.
+    package var copies: Int = 0
 
     package init(
         name: String,
@@ -200,6 +219,7 @@ package struct NodeStatus: Sendable, Equatable {
     package var unixMilliseconds: Int64 = 0
     package var sealedPrefixes: [String] = []
     package var cacheKeyIDs: [String] = []
+    package var map: ClusterMap = .vacant
     package var members: [MemberStatus]
     package var shards: [ShardStatus]
     package var checks: [ReadinessCheck]

@@ -8,7 +8,7 @@ import os
 import sys
 from pathlib import Path
 
-from harness import HOST, Cluster, same, spawn
+from harness import DEADLINE, HOST, Cluster, eventually, same, spawn
 
 # Two of Schemathesis' checks do not fit. A schema cannot say all that makes a request valid, such as a receipt that
 # was really delivered. And `Allow` rightly names GET for /v1/cache/clear, because `clear` may also be a key.
@@ -17,11 +17,16 @@ CHECKS = ["not_a_server_error", "status_code_conformance", "content_type_conform
 # The answer of this route never ends.
 STREAM = "/v1/events"
 
-with Cluster(1, flags=["--cache-sealed", "sealed:"]) as cluster:
+with Cluster(2, flags=["--cache-sealed", "sealed:"]) as cluster:
     cluster.use_admin_token()
     cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", os.urandom(32).hex())
     cluster.start()
-    node = cluster[0]
+    # One node is left. Telling the other to go again is the only leave or removal that can succeed then.
+    node, former = cluster
+    former.in_service = False
+    eventually("one copy is enough", lambda: node.http("PATCH", "/v1/cluster", {"replicas": 1}).status == 202)
+    same(node.http("POST", f"/v1/cluster/nodes/{former.name}/leave").status, 202)
+    same(former.process.wait(DEADLINE), 0)
     url = f"http://{HOST}:{node.http_port}"
     # Schemathesis would not take 413 for a refusal.
     cluster.write("schemathesis.toml", "checks.negative_data_rejection.expected-statuses = [400, 404, 405, 409, 413]")

@@ -64,9 +64,11 @@ def backup(_):
     return {"shard": 0, "part": 0}
 
 
-def cluster(_):
+def cluster(route):
     call("POST", "cluster/nodes/node-0/resume")
-    return {"node": "node-0", "target": "node-0", "shard": 0}
+    is_going = route in ("POST /v1/cluster/nodes/{node}/leave", "DELETE /v1/cluster/nodes/{node}")
+    return {"node": "node-1" if is_going else "node-0", "target": "node-0", "shard": 0, "to": "node-0", "from": None,
+            "without": [], "replicas": 1}
 
 
 # Each function makes what the routes under a prefix need, and returns values for their fields.
@@ -84,7 +86,7 @@ def before_call(context, case, kwargs):
     valid_requests[case.operation.label] += is_valid
     # Every other valid request keeps the names that were generated.
     if is_valid and prepare and valid_requests[case.operation.label] % 2:
-        known = prepare(case.path)
+        known = prepare(case.operation.label)
         case.path_parameters = {name: known.get(name, NAME) for name in case.path_parameters}
         for fields in (body, case.query):
             fields.update({name: known[name] for name in known if name in fields})

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster view shows nodes and shards, and moves leadership.
 
+const membershipBadge = ({ membership }) =>
+  membership !== "active" && badge(membership === "down" ? "bad" : "warn", membership);
+
 function nodeState({ connected, report }) {
   if (!connected) return badge("bad", "unreachable");
   if (!report) return [badge("warn", "no figures"), hint("It is slow or runs an older version.")];
@@ -39,11 +42,12 @@ function transferButton({ shard, leader, replicas }) {
 
 const nodeTable = new Table("Nodes", { key: node => node.name }, [
   textColumn("Node", node => node.name, node => [nodeLabel(node.name), node.self && badge("plain", "this node")]),
-  { label: "State", show: nodeState },
+  { label: "State", show: node => [membershipBadge(node), nodeState(node)] },
   { label: "Address", show: node => node.client_address ?? "–" },
   { label: "Serves", show: node => node.serve?.join(", ") ?? "–" },
   { label: "Version", show: node => node.report?.version ?? "–" },
   numberColumn("Leads", node => shardsLedBy(node.name)),
+  numberColumn("Copies", node => node.copies),
   figureColumn("Clients", "connections"),
   numberColumn("CPU", node => node.timeline.rate("cpu_ms") / 1000, percent),
   figureColumn("Memory", "resident_bytes", bytes),
@@ -67,7 +71,15 @@ const shardTable = new Table("Shards", { key: shard => shard.shard, pageSize: 8 
   actionColumn(transferButton),
 ]);
 
-function clusterSummary({ nodes, shards }) {
+const moveTable = new Table("Moves", { key: move => move.shard, pageSize: 8 }, [
+  { label: "Shard", value: move => move.shard, show: move => move.shard },
+  { label: "To", show: move => move.arriving.join(", ") || "–" },
+  { label: "From", show: move => move.leaving.join(", ") || "–" },
+  numberColumn("Done", move => move.percent / 100, percent),
+  textColumn("Waits for", move => move.waits_for),
+]);
+
+function clusterSummary({ nodes, shards, moves }) {
   const reachable = nodes.filter(node => node.connected).length;
   return [
     definitions("tiles", [
@@ -79,6 +91,7 @@ function clusterSummary({ nodes, shards }) {
       ["Cache hit ratio", percent(hitRatio(clusterTotal))],
     ]),
     card("Nodes", nodeTable.render(nodes)),
+    moves.length > 0 && card("Moves", moveTable.render(moves)),
     box("split", card("Ring", ring({ nodes, shards })), card("Shards", shardTable.render(shards))),
     box("columns",
       chart("Requests per second", seriesByNode(timeline => timeline.rates("requests_total"))),

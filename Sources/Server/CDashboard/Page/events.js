@@ -14,6 +14,11 @@ function describeEvent(kind, { event, namespace, name, ...rest }) {
     case "leadership":
       return [rest.leader ? "elected" : "lost", `shard ${rest.shard}`, { leader: rest.leader, term: rest.term }];
     case "membership": return [rest.connected ? "connected" : "lost", name, {}];
+    case "member": return [event, name, {}];
+    case "move": {
+      const [to, from] = [rest.arriving, rest.leaving].map(names => names.join(", ") || null);
+      return [event, `shard ${rest.shard}`, { to, from, holders: rest.holders.join(", ") }];
+    }
     default: return [event ?? rest.kind, caller.data.node, { ...rest, kind: null }];
   }
 }

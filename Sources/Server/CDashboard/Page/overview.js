@@ -24,7 +24,7 @@ const seriesByNode = read =>
 const leadersTotal = figure =>
   (overview.data.shards.every(shard => findNode(shard.leader)?.report) ? clusterTotal(figure) : NaN);
 
-function clusterAlerts({ nodes, shards }) {
+function clusterAlerts({ nodes, shards, warnings }) {
   const gone = nodes.filter(node => !node.connected).map(node => node.name);
   const lacksQuorum = ({ replicas }) => 2 * replicas.filter(name => gone.includes(name)).length >= replicas.length;
   const [lost, leaderless] = [shards.filter(lacksQuorum).length, shardsLedBy(null)];
@@ -33,5 +33,6 @@ function clusterAlerts({ nodes, shards }) {
       + "Requests for them fail here until a majority of their nodes is back."),
     leaderless > lost && notice("warn", `No leader is known for ${plural(leaderless, "shard")}.`),
     gone.length > 0 && notice("warn", `This node cannot reach ${gone.join(", ")}.`),
+    warnings.map(text => notice("warn", text)),
   ];
 }

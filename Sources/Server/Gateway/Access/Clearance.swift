@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import AccessCore
+import Logging
 import NIOCore
 
 /// A clearance says who asks and from where.
@@ -33,9 +34,14 @@ struct Clearance: Sendable {
     }
 
     /// Logs the outcome of an operation if it is administrative.
-    func record(_ operation: String, _ demands: [Demand], _ problem: @autoclosure () -> Problem?) {
+    func record(
+        _ operation: String,
+        _ demands: [Demand],
+        _ problem: @autoclosure () -> Problem?,
+        _ details: Logger.Metadata = [:]
+    ) {
         guard let demand = demands.first(where: { $0.verb == .admin }) else { return }
-        gatekeeper.trail.acted(self, operation, name: demand.object, problem())
+        gatekeeper.trail.acted(self, operation, name: demand.object, problem(), details)
     }
 
     /// This is nil if no rate applies.

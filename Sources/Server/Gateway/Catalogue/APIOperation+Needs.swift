@@ -29,6 +29,7 @@ extension Schema {
         // Receipts and the ids of messages have forms of their own.
         case .text: .string(["receipts": String(repeating: "0", count: 40), "id": "1-0"][name] ?? name)
         case .integer(let range): .integer(max(range.lowerBound, 1))
+        case .number: .integer(1)
         case .boolean: .bool(true)
         case .words(let words): .string(words[0])
         case .array(let element, _): .array([element.example(name)])

@@ -29,6 +29,7 @@ enum Catalogue {
         Section("backups", .cluster, BackupOperations.all),
         Section("tokens", .cluster, TokenOperations.all),
         Section("cluster", .cluster, NodeOperations.cluster + ClusterOperations.all),
+        Section("members", .cluster, MemberOperations.all),
         Section("node", .cluster, NodeOperations.node),
         Section("monitoring", .cluster, MonitoringOperations.all),
     ]

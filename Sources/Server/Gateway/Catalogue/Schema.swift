@@ -13,6 +13,7 @@ indirect enum Schema: Sendable, Equatable {
     }
 
     case integer(ClosedRange<Int64> = .min ... .max)
+    case number
     case text(bytes: ClosedRange<Int> = 0 ... .max)
     case boolean
     case words([String])
@@ -37,7 +38,7 @@ indirect enum Schema: Sendable, Equatable {
     /// Returns the named schemas within this one, itself included.
     var definitions: [(name: String, schema: Schema)] {
         switch self {
-        case .integer, .text, .boolean, .words: []
+        case .integer, .number, .text, .boolean, .words: []
         case .nullable(let inner), .array(let inner, _), .map(let inner): inner.definitions
         case .object(let properties, _): properties.flatMap(\.schema.definitions)
         case .oneOf(let options): options.flatMap(\.definitions)

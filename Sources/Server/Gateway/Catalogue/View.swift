@@ -92,6 +92,10 @@ extension Int: Viewable {
 
 extension Int64: Viewable { static let view: View<Self> = Int.view.of { Int($0) } }
 
+extension Double: Viewable {
+    static let view = View<Self>(schema: .number, json: { .double($0) }, write: { $1.bulk("\($0)") })
+}
+
 extension Bool: Viewable {
     static let view = View<Self>(schema: .boolean, json: { .bool($0) }, write: { $1.integer($0 ? 1 : 0) })
 }

@@ -1,10 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 import AccessCore
 package import LockCore
+package import PlacementCore
 package import Primitives
+package import Replica
 
 /// A node does these things with the help of its peers, so that a client needs to reach only one node.
 package protocol ClusterAdministration: Sendable {
+    var clusterID: String { get }
+    /// This is the newest map that the node knows.
+    var map: ClusterMap { get }
+
+    func members() -> [MemberStatus]
+    /// Asks the nodes that may lead these shards. A shard whose leader is not known is left out.
+    func leaders(of shards: [ShardID]) async -> [ShardID: ShardLead]
+    /// Sends the command to the system shard's leader.
+    func change(_ command: ClusterCommand) async -> Response
+    /// Tells `sink` the old and the new map at each change, and returns what ends that.
+    func watchMap(_ sink: @escaping @Sendable (ClusterMap, ClusterMap) -> Void) -> @Sendable () -> Void
     func overview() async -> ClusterOverview
     func findLocks(_ search: LockSearch) async -> FoundLocks
     /// Returns the shards that the node leads afterwards.
@@ -16,6 +29,7 @@ package struct ClusterOverview: Sendable {
     /// A node that did not answer has no report.
     package var nodes: [(member: MemberStatus, report: NodeReport?)] = []
     package var shards: [ShardOverview] = []
+    var growth = ClusterGrowth()
 
     package init() {}
 }

@@ -3,8 +3,8 @@ import LockCore
 import NIOCore
 import Primitives
 
-/// `GET /v1/events`: server-sent events (`lock`, `session`, `leadership`, `membership`, `cache`) until the client goes
-/// away.
+/// `GET /v1/events`: server-sent events (`lock`, `session`, `leadership`, `membership`, `member`, `move`, `cache`)
+/// until the client goes away.
 /// A client too slow to take them is disconnected rather than left with a gap.
 struct EventStream: Sendable {
     let call: HTTPCall
@@ -30,6 +30,7 @@ struct EventStream: Sendable {
         let login = call.clearance.login
         let ending = login.ended.register { source.finish() }
         defer { login.ended.unregister(ending) }
+        let maps = call.node.maps(bound: bound)
         // Sent at once, so that a client sees the stream is open before anything happens.
         try await write(ByteBuffer(string: ": syncline events\n\n"))
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -39,6 +40,14 @@ struct EventStream: Sendable {
                     send(Self.frame(text.kind, text.json), to: source)
                 }
                 // Unless nobody wants them any more, they end because too many were not taken in time.
+                if !Task.isCancelled { disconnect() }
+                source.finish()
+            }
+            group.addTask {
+                guard let maps else { return }
+                for await (old, new) in maps {
+                    for (kind, data) in new.events(since: old) { send(Self.frame(kind, data), to: source) }
+                }
                 if !Task.isCancelled { disconnect() }
                 source.finish()
             }

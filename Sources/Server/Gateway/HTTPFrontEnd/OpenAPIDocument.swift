@@ -106,6 +106,7 @@ enum OpenAPIDocument {
             return ["type": "integer".json, "format": "int64".json, "minimum": range.low, "maximum": range.high]
         // JSON Schema counts characters, of which a text never has more than bytes.
         case .text(let bytes): return ["type": "string".json, "minLength": bytes.least, "maxLength": bytes.high]
+        case .number: return ["type": "number".json]
         case .boolean: return ["type": "boolean".json]
         case .words(let words): return ["type": "string".json, "enum": words.json]
         case .nullable(let inner): return ["oneOf": .array([json(inner), object(["type": "null".json])])]

@@ -5,7 +5,7 @@ import Primitives
 
 /// Any node answers these operations for the whole cluster.
 enum ClusterOperations {
-    private static let node = Field("node", .text()).means("This names a node of the cluster.")
+    static let node = Field("node", .text()).means("This names a node of the cluster.")
     private static let shard = Field("shard", .count(0...Int(UInt16.max))).means("This shard gets another leader.")
     private static let target = Field("target", .text()).means("This node is to lead.")
     private static let text = Field("contains", .text(0...LockLimits.namespaceBytes + 1 + LockLimits.nameBytes)).or("")
@@ -44,7 +44,8 @@ enum ClusterOperations {
 extension ClusterOverview: Viewable {
     private typealias Node = (member: MemberStatus, report: NodeReport?)
 
-    static let view = View<Self>.record([.named("nodes", node.list.of(\.nodes)), Member("shards", \.shards)])
+    static let view = View<Self>.record(members + ClusterGrowth.members.map { $0.of { (all: Self) in all.growth } })
+    private static let members: [Member<Self>] = [.named("nodes", node.list.of(\.nodes)), Member("shards", \.shards)]
     private static let node = View<Node>.record(identity + [report], named: "NodeOverview")
     private static let identity: [Member<Node>] = MemberStatus.members.map { $0.of { (node: Node) in node.member } }
     private static let report =

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import AccessCore
 import Primitives
+import Replica
 import Secrets
 import Telemetry
 
@@ -13,16 +14,21 @@ enum NodeOperations {
     private static let lock = LockOperations.name.optional.means("Events of other locks are left out.")
     private static let everywhere = Field("all_namespaces", .flag()).or(false)
         .means("The stream covers every namespace, whatever `namespace` says.")
+    private static let allShards = Field("all", .flag()).or(false)
+        .means("Shards without a copy on this node are listed too, with the role `none` and zeros for their logs.")
     private static let isVerbose = Field("verbose", .text()).optional
         .means("With any value or none, the answer has a line for each check.")
 
     static let cluster: [NodeDefinition] = [
         NodeDefinition("getCluster", "Shows the cluster's nodes as this node sees them.").route(.get, "/v1/cluster")
             .demands(.node(.read))
-            .serves(.record(NodeStatus.cluster, named: "Cluster")) { await $1.node.status() },
+            .serves(.record(NodeStatus.clusterWithGrowth, named: "Cluster")) { _, call in
+                let status = await call.node.status()
+                return (status, await call.node.growth(status))
+            },
         NodeDefinition("getShards", "Shows the shards with their leaders and logs.").route(.get, "/v1/cluster/shards")
-            .demands(.node(.read))
-            .serves(.single(.named("shards", ShardStatus.view.list))) { await $1.node.status().shards },
+            .takes([allShards]).demands(.node(.read))
+            .serves(.single(.named("shards", ShardStatus.view.list))) { try await $1.node.shards(all: $0[allShards]) },
         NodeDefinition("transferLeadership", "Begins to hand over leadership and returns the shards concerned.")
             .route(.post, "/v1/cluster/transfer", status: 202).takes([shard, target]).demands(.node(.admin))
             .serves(.single(.named("shards", ShardID.view.list))) { given, call in
@@ -32,6 +38,9 @@ enum NodeOperations {
                 )
             },
         NodeDefinition("watchEvents", "Streams events of locks, sessions, leadership, membership and the cache.")
+            .note("The event `membership` tells that a link to a node came or went.")
+            .note("The event `member` tells that a node is `joining`, `active`, `draining`, `down` or `removed`.")
+            .note("The event `move` tells that a shard `began` to move or has `settled`.")
             .note("An event of a lock needs `read` for that lock, and the other events need `read node:*`.")
             .route(.get, "/v1/events").takes([CommonFields.namespace, lock, everywhere]).demands()
             .servesRaw("text/event-stream", events),
@@ -42,6 +51,7 @@ enum NodeOperations {
             .route(.get, "/livez").takes([isVerbose]).open.free
             .servesRaw("text/plain") { given, _ in try given[isVerbose] == nil ? plain("ok\n") : verbose("livez", []) },
         NodeDefinition("readyz", "Tells whether the node has caught up and knows the leaders.")
+            .note("A node that is joining or has left is not ready. Copies that arrive or leave do not count.")
             .route(.get, "/readyz").takes([isVerbose]).open.free.status(503, "The node is not ready.")
             .servesRaw("text/plain") { given, call in
                 let status = await call.node.status()
@@ -126,6 +136,9 @@ extension Problem {
             self.init(.unavailable, "node '\(node)' does not answer or runs an older version; nothing was done")
         case .unconfirmed(let node):
             self.init(.unknown, "node '\(node)' did not confirm the change in time; see GET /v1/cluster/overview")
+        case .notChanged(.unavailable(.unknown, let reason)):
+            self.init(.unknown, "\(reason); the outcome is unknown, and the request may safely be repeated")
+        case .notChanged(let response): self = Problem(response) ?? .unanswered
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import PlacementCore
 import Primitives
 
 extension MemberStatus: Viewable {
@@ -15,6 +16,10 @@ extension MemberStatus: Viewable {
             { $0.served?.names },
             "The node's ports take these services. It is null until the node is met."
         ),
+        Member("membership", \.membership),
+        Member("level", \.level, "The node's program understands this cluster level. It is null while not known."),
+        Member("weight", \.weight, "Nodes hold copies in proportion to this."),
+        Member("copies", \.copies, "The node holds copies of this many shards, including those that arrive or leave."),
     ]
 }
 
@@ -33,11 +38,28 @@ extension ShardStatus: Viewable {
         Member("applied_index", \.appliedIndex),
         Member("sessions", \.sessions),
         Member("objects", \.objects, "The shard has this many locks, semaphores and elections."),
+        Member("holders", \.holders, "These nodes are to hold the copies. The first is the preferred leader."),
+        Member("leaving", \.leaving, "These nodes keep their copies until the shard has settled."),
+        Member("learners", \.learners, "These nodes receive a copy and do not vote yet."),
+        Member("settled", \.isSettled, "Exactly the holders vote."),
     ]
 }
 
 extension NodeStatus {
-    static let cluster: [Member<Self>] = [
+    typealias Grown = (status: NodeStatus, growth: ClusterGrowth)
+
+    static let clusterWithGrowth: [Member<Grown>] =
+        (cluster + ofMap).map { $0.of { (all: Grown) in all.status } }
+        + ClusterGrowth.members.map { $0.of { (all: Grown) in all.growth } }
+
+    private static let ofMap: [Member<Self>] = [
+        Member("map_version", \.map.version, "This rises with each change of members, holders or settings."),
+        Member("level", \.map.level, "Members can change from level 2 on."),
+        Member("missing_copies", \.map.missingCopies, "This many copies are on a node that is down, or still to come."),
+        .named("settings", MemberOperations.settings.of(\.map)),
+    ]
+
+    private static let cluster: [Member<Self>] = [
         Member("cluster_id", \.clusterID),
         Member("node", \.name),
         Member("ready", \.notReady.isEmpty),
@@ -57,7 +79,9 @@ extension NodeStatus {
         Member("problems", \.notReady),
     ]
 
-    static let everything: [Member<Self>] = [
+    static let everything: [Member<Self>] = own + ofMap
+
+    private static let own: [Member<Self>] = [
         Member("node", \.name),
         Member("version", \.version),
         Member("cluster_id", \.clusterID),

@@ -26,6 +26,12 @@ extension CommandTable {
             .does("Returns the settings that Redis clients ask for."),
         Row(.cluster, "CLUSTER INFO", "admin", arity: -2)
             .does("Answers as Redis does without cluster mode, because any node serves any request.", .cluster),
+        Row(.nodes, "NODES", "loading fast")
+            .does(
+                "Returns cluster_id, this node's state, and nodes with name, address, state, connected and serve. "
+                    + "Without the grant read node:*, only this node's state is told.",
+                .cluster
+            ),
         Row(.info, "INFO [section …]", "loading").does("Returns facts about this server."),
         Row(.slowLog, "SLOWLOG GET|LEN|RESET [count]", "admin loading", arity: -2)
             .does("Lists, counts or removes this node's slow operations.", .cluster),

@@ -2,7 +2,7 @@
 
 /// Each command of the RESP front end has a case here.
 enum CommandID: UInt8, Sendable, CaseIterable {
-    case ping, echo, hello, auth, client, command, config, cluster, info, select, reset, quit, time, slowLog
+    case ping, echo, hello, auth, client, command, config, cluster, info, select, reset, quit, time, slowLog, nodes
     case subscribe, unsubscribe
     case multi, exec, discard, watch, unwatch
     case sessionOpen, sessionRenew, sessionClose, sessionInfo, sessionList

@@ -44,6 +44,7 @@ extension RESPConnectionHandler {
         case .command: describeCommands(command)
         case .config: config(command)
         case .slowLog: slowLog(command)
+        case .nodes: Roster.view.write(services.node(as: caller.clearance).roster(), &writer)
         case .cluster: return cluster(command)
         case .info: return info(command)
         case .subscribe: subscribeToInvalidations(command)

@@ -2,7 +2,9 @@
 import Dispatch
 import Gateway
 import NIOCore
+import PlacementCore
 import Primitives
+import RaftCore
 import Replica
 import Storage
 import Wire
@@ -49,8 +51,12 @@ actor BackupService {
             }
         case .release: backup.readable = await release(exchange(&backup.held, with: []))
         case .salvage:
-            backup.readable = await onReplicas { hosted, _ in
-                hosted.replica.salvage().map { ShardExport($0, of: hosted) }
+            backup.readable = await onReplicas { [map = context.map, node = context.node] hosted, _ in
+                // A copy that has only begun to arrive would pass for an empty shard.
+                guard hosted.replica.raft.commitIndex > .zero || map[hosted.shard].voters.contains(node) else {
+                    return nil
+                }
+                return hosted.replica.salvage().map { ShardExport($0, of: hosted) }
             }
         case .read(let shard, let part): progress.record = try await read(backup, shard, part)
         case .close: backups[id] = nil

@@ -23,11 +23,13 @@ extension NodeAdministrator {
 
     func assignLeader(of shard: ShardID, to target: String) async throws(AdministrationError) {
         guard let id = context.map.node(named: target)?.id else { throw .unknownNode(target) }
-        guard Int(shard.rawValue) < context.map.placement.count else { throw .unknownShard(shard) }
-        let holders = context.map.placement[Int(shard.rawValue)]
-        guard holders.contains(id) else { throw .notReplica(shard, target: target) }
+        guard Int(shard.rawValue) < context.map.shards.count else { throw .unknownShard(shard) }
+        let placed = context.map[shard]
+        guard placed.voters.contains(id) else { throw .notReplica(shard, target: target) }
         guard try await !report(of: id, named: target).isDrained else { throw .drained(target) }
-        let answers: [NodeID: Bool] = await ask(holders.map { ($0, .assignLeader(shard, id)) })
+        let answers: [NodeID: Bool] = await ask(
+            (placed.holders + placed.leaving).map { ($0, .assignLeader(shard, id)) }
+        )
         guard answers[id] == true else { throw .unconfirmed(target) }
     }
 
@@ -40,13 +42,13 @@ extension NodeAdministrator {
     func drainSelf(_ drains: Bool) async -> [ShardID] {
         context.isDrained.store(drains, ordering: .relaxed)
         context.log.notice(drains ? "this node is drained and declines leadership" : "this node accepts leadership")
-        for index in context.map.placement.indices { decline(ShardID(UInt16(index)), false) }
+        for shard in context.map.shardIDs { decline(shard, false) }
         for attempt in 0..<Self.attempts where context.isDrained.load(ordering: .relaxed) && !context.board.led.isEmpty
         {
-            let connected = zip(members(), context.map.nodes).filter { $0.0.isConnected && !$0.0.isSelf }.map(\.1.id)
+            let connected = members(of: context.map).filter { $0.status.isConnected && !$0.status.isSelf }.map(\.id)
             for (index, shard) in context.board.led.enumerated() {
                 // The first attempt spreads the shards evenly, and later ones let Raft choose.
-                let others = connected.filter { context.map.placement[Int(shard.rawValue)].contains($0) }
+                let others = connected.filter(context.map[shard].voters.contains)
                 if !others.isEmpty { begin(shard, attempt == 0 ? others[index % others.count] : nil) }
             }
             try? await Task.sleep(for: Self.attemptPause)
@@ -56,8 +58,10 @@ extension NodeAdministrator {
 
     /// Every replica of the shard runs this, so whichever leads hands over.
     func yieldLeadership(of shard: ShardID, to target: NodeID) async -> Bool {
-        guard context.map[shard].lists(context.node) else { return false }
-        decline(shard, target != context.node && context.map.placement[Int(shard.rawValue)].first == context.node)
+        guard Int(shard.rawValue) < context.map.shards.count, context.map[shard].lists(context.node) else {
+            return false
+        }
+        decline(shard, target != context.node && context.map[shard].holders.first == context.node)
         for _ in 0..<Self.attempts {
             let leader = context.board.leader(of: shard)
             if leader == target { return true }

@@ -55,7 +55,9 @@ extension NodeAdministrator {
     private func page(_ search: LockSearch, _ shard: ShardID, _ contended: Bool, _ cursor: UInt64) async -> Page? {
         let loop = context.loop(ofShard: shard)
         return try? await loop.loop.submit { () -> Page? in
-            guard let hosted = loop.hosted[Int(shard.rawValue)] else { return nil }
+            guard Int(shard.rawValue) < loop.hosted.count, let hosted = loop.hosted[Int(shard.rawValue)] else {
+                return nil
+            }
             return hosted.replica.state.locks.search(
                 contended: contended,
                 cursor: cursor,
@@ -70,10 +72,10 @@ extension NodeAdministrator {
 extension ShardLoop {
     /// Chooses who is asked for each shard's locks: its leader if possible, and otherwise any replica.
     fileprivate func lockSources() -> [NodeID: [ShardID]] {
-        Dictionary(grouping: context.map.placement.indices.map { ShardID(UInt16($0)) }) { shard in
+        Dictionary(grouping: map.shardIDs) { shard in
             let leader = context.board.leader(of: shard) ?? router.leader(of: shard)
             if let leader, canAsk(leader) { return leader }
-            return context.map.placement[Int(shard.rawValue)].first(where: canAsk) ?? context.node
+            return map[shard].voters.first(where: canAsk) ?? context.node
         }
     }
 }

@@ -15,14 +15,15 @@ extension NodeAdministrator {
         let reports: [NodeID: NodeReport] = await ask(map.nodes.map { ($0.id, .report) })
         let replicas = Dictionary(grouping: reports.values.flatMap(\.replicas), by: \.shard)
         var overview = ClusterOverview()
-        overview.nodes = zip(members(), map.nodes).map { ($0, reports[$1.id]) }
-        overview.shards = map.placement.enumerated().map { index, holders in
-            let shard = ShardID(UInt16(index))
+        overview.nodes = members(of: map).map { ($0.status, reports[$0.id]) }
+        overview.shards = map.shardIDs.map { shard in
+            // Those who vote are shown, because they make the quorum and can lead.
+            let voters = (map[shard].holders + map[shard].leaving).filter(map[shard].voters.contains)
             let term = replicas[shard]?.map(\.term).max()
             return ShardOverview(
                 shard: shard,
                 position: HashRing.position(of: shard),
-                replicas: holders.compactMap { map.name(of: $0) },
+                replicas: map.names(voters),
                 leader: replicas[shard]?.first { $0.term == term && $0.leader != nil }?.leader
             )
         }

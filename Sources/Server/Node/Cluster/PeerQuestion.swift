@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import Gateway
+import PlacementCore
 import Primitives
+import Replica
 
 /// A node asks a peer this for an operator, whose grants it has checked.
 enum PeerQuestion: Sendable, ByteCodable {
@@ -12,8 +14,18 @@ enum PeerQuestion: Sendable, ByteCodable {
     case drain(Bool)
     /// The answer says whether the target leads.
     case assignLeader(ShardID, NodeID)
+    /// The answer has a `ShardLead` for each shard that the node leads.
+    case leads
 
-    var timeout: Interval { if case .report = self { .milliseconds(1_500) } else { .milliseconds(5_000) } }
+    var timeout: Interval {
+        switch self {
+        case .report, .leads: .milliseconds(1_500)
+        case .findLocks, .drain, .assignLeader: .milliseconds(5_000)
+        }
+    }
+
+    /// A peer understands the question from this version of the protocol on.
+    var peerVersion: UInt16 { if case .leads = self { ClusterMap.peerVersion } else { PeerMessage.questionVersion } }
 
     func encode(into writer: inout ByteWriter) {
         switch self {
@@ -21,6 +33,7 @@ enum PeerQuestion: Sendable, ByteCodable {
         case .findLocks(let search, let shards): writer.put(Byte(2), search, shards)
         case .drain(let isDrained): writer.put(Byte(3), isDrained)
         case .assignLeader(let shard, let target): writer.put(Byte(4), shard, target)
+        case .leads: writer.put(Byte(5))
         }
     }
 
@@ -30,6 +43,7 @@ enum PeerQuestion: Sendable, ByteCodable {
         case 2: self = try .findLocks(reader.read(), reader.read())
         case 3: self = try .drain(reader.read())
         case 4: self = try .assignLeader(reader.read(), reader.read())
+        case 5: self = .leads
         case let tag: throw .unknownTag(what: "peer question", value: UInt64(tag))
         }
     }

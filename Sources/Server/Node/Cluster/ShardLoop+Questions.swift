@@ -25,7 +25,7 @@ extension ShardLoop {
 
     /// The answer is empty if the peer is gone, too old or too slow.
     func ask(_ node: NodeID, _ question: PeerQuestion) -> EventLoopFuture<[UInt8]> {
-        guard canAsk(node) else { return loop.makeSucceededFuture([]) }
+        guard peerVersions[node] ?? 0 >= question.peerVersion else { return loop.makeSucceededFuture([]) }
         questions.ticket += 1
         let (ticket, promise) = (questions.ticket, loop.makePromise(of: [UInt8].self))
         questions.waiting[ticket] = promise
@@ -72,6 +72,7 @@ extension NodeAdministrator {
         case .findLocks(let search, let shards): await findOwnLocks(search, in: shards).payload
         case .drain(let isDrained): await drainSelf(isDrained).payload
         case .assignLeader(let shard, let target): await yieldLeadership(of: shard, to: target).payload
+        case .leads: await ownLeads().payload
         }
     }
 }

@@ -40,7 +40,7 @@ final class NodeAdministrator: NodeAdministration {
             shards += (try? await loop.loop.submit { loop.shardStatuses() }.get()) ?? []
         }
         shards.sort { $0.shard < $1.shard }
-        let identity = directory.identity
+        let (identity, map) = (directory.identity, context.map)
         var status = NodeStatus(
             name: identity.nodeName,
             version: SynclineVersion.current,
@@ -48,33 +48,60 @@ final class NodeAdministrator: NodeAdministration {
             incarnation: identity.incarnation,
             uptimeMilliseconds: NodeClock.now().since(startedAt).milliseconds,
             dataDirectory: directory.path,
-            members: members(),
+            members: members(of: map).map(\.status),
             shards: shards,
-            checks: shards.map(Self.check)
+            checks: Self.checks(shards, map, node: context.node, hasLeft: context.hasLeft.load(ordering: .relaxed))
         )
+        status.map = map
         status.unixMilliseconds = WallClock.milliseconds
         status.sealedPrefixes = context.sealer?.prefixes.names ?? []
         status.cacheKeyIDs = context.sealer?.ring.ids ?? []
         return status
     }
 
-    func members() -> [MemberStatus] {
-        context.map.nodes.map { member in
-            let isSelf = member.id == context.node
-            let known = addresses.find(member.id)
-            return MemberStatus(
-                name: member.name,
-                address: member.registration.peerAddress,
-                clientAddress: known?.client,
-                httpAddress: known?.http,
-                isSelf: isSelf,
-                isConnected: isSelf || (known?.isConnected ?? false),
-                served: known?.served
+    var clusterID: String { directory.identity.clusterText }
+
+    func members() -> [MemberStatus] { members(of: context.map).map(\.status) }
+
+    /// A node that was removed may not have seen the map without it, so it leaves itself out.
+    func members(of map: ClusterMap) -> [(id: NodeID, status: MemberStatus)] {
+        var copies: [NodeID: Int] = [:]
+        for holder in map.placement.joined() { copies[holder, default: 0] += 1 }
+        return map.nodes.filter { $0.id != context.node || !context.departure.isRemoved }.map { node in
+            let (known, registered) = (addresses.find(node.id), node.registration)
+            // The map knows a node that this one has never met, once it has registered.
+            let told = registered.incarnation > 0 ? registered : nil
+            var member = MemberStatus(
+                name: map.name(of: node.id) ?? node.name,
+                address: registered.peerAddress,
+                clientAddress: known?.client ?? told?.clientAddress,
+                httpAddress: known?.http ?? told?.httpAddress,
+                isSelf: node.id == context.node,
+                isConnected: node.id == context.node || (known?.isConnected ?? false),
+                served: known?.served ?? told.map { ServiceSet(rawValue: $0.served) }
             )
+            (member.membership, member.copies) = (node.state, copies[node.id] ?? 0)
+            member.level = map.canGrow ? told?.level ?? known?.level : known?.level
+            member.weight = Double(registered.weight) / Double(NodeWeight.one.perMille)
+            return (node.id, member)
         }
     }
 
-    /// Ready: every shard of this node has a leader, is not halted, and has applied what was committed.
+    /// A node is ready when it is a member, and each copy that the cluster counts on has a leader, is not halted, and
+    /// has applied what was committed. Copies that arrive or leave do not count, or every move would take a node out of
+    /// its load balancer.
+    static func checks(_ shards: [ShardStatus], _ map: ClusterMap, node: NodeID, hasLeft: Bool) -> [ReadinessCheck] {
+        guard !hasLeft, let own = map.node(node) else {
+            return [ReadinessCheck(name: "node", failure: "has left the cluster")]
+        }
+        let joining = own.state == .joining ? [ReadinessCheck(name: "node", failure: "is still joining")] : []
+        let counted = shards.filter { shard in
+            let placed = map[shard.shard]
+            return placed.holders.contains(node) && placed.voters.contains(node) && !shard.learners.contains(own.name)
+        }
+        return joining + counted.map(check)
+    }
+
     private static func check(_ shard: ShardStatus) -> ReadinessCheck {
         let failure: String? =
             if shard.role == "halted" {
@@ -100,7 +127,7 @@ final class NodeAdministrator: NodeAdministration {
         }
         let led = context.board.led
         if let shard {
-            guard Int(shard.rawValue) < context.map.placement.count else { throw .unknownShard(shard) }
+            guard Int(shard.rawValue) < context.map.shards.count else { throw .unknownShard(shard) }
             guard led.contains(shard) else {
                 throw .notLeader(shard, leader: context.board.leader(of: shard).flatMap { context.map.name(of: $0) })
             }
@@ -122,7 +149,7 @@ final class NodeAdministrator: NodeAdministration {
         guard let target, !asked.isEmpty else { return asked }
         let name = map.name(of: target) ?? "\(target)"
         guard target != node else { throw .leadsAlready(target: name) }
-        let able = asked.filter { map.placement[Int($0.rawValue)].contains(target) }
+        let able = asked.filter { map[$0].lists(target) && map[$0].voters.contains(target) }
         guard !able.isEmpty else { throw .notReplica(shard, target: name) }
         return able
     }
@@ -149,11 +176,11 @@ extension ShardLoop {
         return hosted.compactMap { hosted in
             guard let replica = hosted?.replica else { return nil }
             let raft = replica.raft
-            return ShardStatus(
+            var status = ShardStatus(
                 shard: replica.shard,
                 role: replica.halted == nil ? "\(raft.role)" : "halted",
                 term: raft.term.rawValue,
-                leader: raft.leader.flatMap { context.map.name(of: $0) },
+                leader: raft.leader.flatMap { map.name(of: $0) },
                 replicas: raft.membership.counted.compactMap { map.name(of: $0.node) },
                 firstIndex: raft.firstIndex.rawValue,
                 lastIndex: raft.lastIndex.rawValue,
@@ -164,6 +191,8 @@ extension ShardLoop {
                 objects: replica.state.locks.objectCount,
                 keys: KeyFigures(replica.state.cache.store, stamp: replica.cacheStamp(NodeClock.now()))
             )
+            status.place(by: map, learners: raft.membership.learners.map(\.node))
+            return status
         }
     }
 }
@@ -184,19 +213,22 @@ final class MemberAddresses: Sendable {
         var http: String?
         var isConnected: Bool
         var served: ServiceSet
+        /// This is as much as the version of the link tells.
+        var level: UInt64
     }
 
     private let table = Mutex<[NodeID: Known]>([:])
 
     func find(_ node: NodeID) -> Known? { table.withLock { $0[node] } }
 
-    func note(_ node: NodeID, client: String, http: String, served: UInt8) {
+    func note(_ node: NodeID, client: String, http: String, served: UInt8, version: UInt16 = ClusterMap.peerVersion) {
         table.withLock {
             $0[node] = Known(
                 client: client.isEmpty ? nil : client,
                 http: http.isEmpty ? nil : http,
                 isConnected: true,
-                served: ServiceSet(rawValue: served)
+                served: ServiceSet(rawValue: served),
+                level: version >= ClusterMap.peerVersion ? ClusterMap.growingLevel : 1
             )
         }
     }

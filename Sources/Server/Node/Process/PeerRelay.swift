@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import PlacementCore
 import Primitives
 import Replica
 import Transport
@@ -17,7 +18,13 @@ final class PeerRelay: PeerTransportDelegate, Sendable {
     func peerMessages(_ messages: [PeerMessage], from peer: NodeID) { loops[0].peerMessages(messages, from: peer) }
 
     func peerConnected(_ peer: NodeID, info: PeerInfo) {
-        addresses.note(peer, client: info.clientAddress, http: info.httpAddress, served: info.served)
+        addresses.note(
+            peer,
+            client: info.clientAddress,
+            http: info.httpAddress,
+            served: info.served,
+            version: info.version
+        )
         loops[0].peerConnected(peer, version: info.version)
         loops[0].membership?.connected(peer, mapVersion: info.mapVersion)
         for loop in loops.dropFirst() { loop.post(.peerConnected(peer, version: info.version)) }
