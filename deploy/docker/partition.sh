@@ -24,7 +24,7 @@ serves() { local list; list=$(variable "${containers[$1]}" SERVE); [[ ${list:-$2
 on() { docker exec ${token:+--env "SYNCLINE_AUTH_TOKEN_FILE=$token"} "${containers[$1]}" syncline "${@:2}"; }
 
 # state N: prints each shard's number, leader, term, applied index, sessions and locks.
-state() { on "$1" cluster shards | awk 'NR > 1 { print $1, $2, $(NF - 5), $(NF - 2), $(NF - 1), $NF }'; }
+state() { on "$1" cluster shards | awk 'NR > 1 { print $1, $2, $4, $7, $8, $9 }'; }
 
 leaders() {
     state "$1" | awk '{ count[$2]++ } END { for (node in count) print node " leads " count[node] " shards." }' | sort

@@ -15,7 +15,7 @@ from certificates import Authority, client_env, flags, linked
 from harness import HOST, Cluster, eventually, run, same
 from machine_faults import faults
 
-CHECKS = "nodes ports links quorum services clocks sync space certificates versions".split()
+CHECKS = "nodes ports links quorum members services clocks sync space certificates versions".split()
 
 
 def doctor(*words, env=None, status=None):

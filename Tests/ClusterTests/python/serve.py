@@ -87,7 +87,7 @@ with Cluster(3, flags=["--shards", 2]) as cluster:
         every_request_is_refused(cluster[number - 1], service, cluster[number])
     assert cluster[0].resp()("CLIENT", "TRACKING", "ON").startswith("NOTSERVED")
     same([node["serve"] for node in cluster[1].http("GET", "/v1/cluster").json["nodes"]], [[s] for s in SERVICES])
-    same([line.split()[-1] for line in tool(cluster, "cluster", "status").stdout.splitlines()[-3:]], SERVICES)
+    same([line.split()[-4] for line in tool(cluster, "cluster", "status").stdout.splitlines()[-3:]], SERVICES)
     strangers_learn_no_address(cluster[0])
     commands_find_their_node(cluster)
     a_service_moves(cluster)

@@ -51,7 +51,7 @@ struct BackupCommand: AsyncParsableCommand {
         let signals = file == "-" ? nil : Signals.terminations()
         let work = Task { [file, withoutQuorum] in
             let writer = try BackupWriter(path: file)
-            let header = try await BackupRun(addresses, withoutQuorum: withoutQuorum).write(to: writer)
+            let header = try await BackupRun.write(to: writer, addresses, withoutQuorum: withoutQuorum)
             try writer.finish()
             return BackupReport(header, writer.totals)
         }

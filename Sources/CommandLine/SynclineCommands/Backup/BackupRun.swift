@@ -7,18 +7,36 @@ import SynclineClient
 struct BackupRun {
     /// An election spoils an attempt, so the attempts together outlast one.
     private static let maxAttempts = 8
+    /// Each move may change a leader, and moves follow one another.
+    private static let maxAttemptsDuringMoves = 40
+    private static let maxRestarts = 3
     private static let attemptPause = Duration.milliseconds(500)
     private static let renewalInterval = Duration.seconds(5)
+
+    /// A node has joined since the backup began, and it may lead a shard. Nothing was written yet.
+    private struct MembersChanged: Error {}
 
     private let id = UInt64.random(in: .min ... .max)
     private let cluster: ClusterView
     private let withoutQuorum: Bool
+    private let mayRestart: Bool
     private var nodes: [BackupNode] = []
 
+    static func write(to writer: BackupWriter, _ addresses: [Endpoint], withoutQuorum: Bool) async throws
+        -> BackupHeader
+    {
+        var (addresses, restarts) = (addresses, 0)
+        while true {
+            let run = try await BackupRun(addresses, withoutQuorum: withoutQuorum, mayRestart: restarts < maxRestarts)
+            do { return try await run.write(to: writer) } catch is MembersChanged { restarts += 1 }
+            addresses += run.nodes.map(\.address).filter { !addresses.contains($0) }
+        }
+    }
+
     /// The given addresses come first, because those that nodes announce may not work from this machine.
-    init(_ addresses: [Endpoint], withoutQuorum: Bool) async throws {
+    private init(_ addresses: [Endpoint], withoutQuorum: Bool, mayRestart: Bool) async throws {
         cluster = try await ClusterRequests.cluster(addresses)
-        self.withoutQuorum = withoutQuorum
+        (self.withoutQuorum, self.mayRestart) = (withoutQuorum, mayRestart)
         await meet(addresses)
         await meet(absent.compactMap { addresses.member(at: $0.httpAddress) })
         for member in absent { Console.error("\(member.name) does not answer, so the backup goes on without it") }
@@ -34,7 +52,7 @@ struct BackupRun {
         }
     }
 
-    func write(to writer: BackupWriter) async throws -> BackupHeader {
+    private func write(to writer: BackupWriter) async throws -> BackupHeader {
         let renewals = Task { [nodes] in
             while (try? await Task.sleep(for: Self.renewalInterval)) != nil {
                 _ = await nodes.concurrently { try await $0.ask("PUT") }
@@ -97,9 +115,15 @@ struct BackupRun {
             let missing = sources.indices.filter { sources[$0] == nil }.map(String.init).joined(separator: ", ")
             if missing.isEmpty { return sources.compactMap(\.self) }
             attempts += 1
-            guard !withoutQuorum, attempts < Self.maxAttempts else { throw failure(missing) }
+            guard !withoutQuorum else { throw failure(missing) }
             // Waiting again for a node that hangs would delay everybody's writes again.
             nodes = zip(nodes, answers).filter { $1 != nil }.map(\.0)
+            let now = (try? await ClusterRequests.cluster(nodes.map(\.address))) ?? cluster
+            if mayRestart, !Set(now.nodes.map(\.name)).isSubset(of: cluster.nodes.map(\.name)) {
+                throw MembersChanged()
+            }
+            let limit = now.mapVersion == cluster.mapVersion ? Self.maxAttempts : Self.maxAttemptsDuringMoves
+            guard attempts < limit else { throw failure(missing) }
             try await Task.sleep(for: Self.attemptPause)
         }
     }

@@ -5,65 +5,13 @@ import SynclineClient
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
-        abstract: "Inspect nodes and shards, or move leadership.",
-        subcommands: [Status.self, Shards.self, Transfer.self]
+        abstract: "Inspect nodes and shards, change the members, or move leadership.",
+        subcommands: [
+            Status.self, Shards.self, Leave.self, Remove.self, Move.self, Configure.self, Upgrade.self, Transfer.self,
+        ]
     )
 
-    struct Status: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            abstract: "Show the nodes of the cluster, as one of them sees it."
-        )
-
-        @OptionGroup var http: HTTPOptions
-        @OptionGroup var connection: ConnectionOptions
-
-        func run() async throws {
-            try await Failure.reporting {
-                let addresses = try http.addresses(connection)
-                let cluster = try await ClusterRequests.cluster(addresses)
-                guard connection.output == .table else { return Console.out(JSONText.encode(cluster)) }
-                let shards = try await ClusterRequests.shards(addresses)
-                let style = Style()
-                let rows = cluster.nodes.map { node in
-                    [
-                        node.name, node.isSelf ? "this node" : node.isConnected ? "connected" : "unreachable",
-                        "\(shards.count { $0.leader == node.name })", node.address, node.clientAddress ?? "-",
-                        node.httpAddress ?? "-", node.serve?.joined(separator: ",") ?? "-",
-                    ]
-                }
-                let state = cluster.isReady ? style.green("ready") : style.red("not ready")
-                Console.out("cluster \(cluster.clusterID), asked \(cluster.node): \(state)")
-                for reason in cluster.notReady { Console.out("  \(reason)") }
-                Console.out(TextTable.render(["NODE", "STATE", "LEADS", "PEERS", "CLIENTS", "HTTP", "SERVES"], rows))
-            }
-        }
-    }
-
-    struct Shards: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            abstract: "Show each shard's leader and log, as one node sees them."
-        )
-
-        @OptionGroup var http: HTTPOptions
-        @OptionGroup var connection: ConnectionOptions
-
-        func run() async throws {
-            try await Failure.reporting {
-                let shards = try await ClusterRequests.shards(try http.addresses(connection))
-                let headers = [
-                    "SHARD", "LEADER", "ROLE HERE", "TERM", "LAST", "COMMITTED", "APPLIED", "SESSIONS", "LOCKS",
-                ]
-                connection.report(shards, headers: headers) { shard in
-                    [
-                        "\(shard.shard)", shard.leader ?? "none", shard.role, "\(shard.term)", "\(shard.lastIndex)",
-                        "\(shard.commitIndex)", "\(shard.appliedIndex)", "\(shard.sessions)", "\(shard.objects)",
-                    ]
-                }
-            }
-        }
-    }
-
-    struct Transfer: AsyncParsableCommand {
+    struct Transfer: ClusterSubcommand {
         static let configuration = CommandConfiguration(
             abstract: "Hand a shard's leadership to another node, for example before maintenance.",
             discussion: "Send this to the leading node with --http. With --shard, any node can find the leader."
@@ -75,17 +23,42 @@ struct ClusterCommand: AsyncParsableCommand {
         @Option(help: ArgumentHelp("Make this node the leader. By default the best one is chosen.", valueName: "node"))
         var to: String?
 
-        @OptionGroup var http: HTTPOptions
-        @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var options: ClusterOptions
 
-        func run() async throws {
-            try await Failure.reporting {
-                let moved = try await ClusterRequests.transfer(shard: shard, to: to, try http.addresses(connection))
-                let list = moved.shards.map { "\($0)" }.joined(separator: ", ")
-                let text = "handing over shard(s) \(list); see the result with: syncline cluster shards"
-                connection.report(list.isEmpty ? "this node leads no shard, so nothing was handed over" : text, moved)
-            }
+        func run(_ addresses: [Endpoint]) async throws {
+            let moved = try await ClusterRequests.transfer(shard: shard, to: to, addresses)
+            let list = moved.shards.map { "\($0)" }.joined(separator: ", ")
+            let text = "handing over shard(s) \(list); see the result with: syncline cluster shards"
+            options.report(list.isEmpty ? "this node leads no shard, so nothing was handed over" : text, moved)
         }
+    }
+}
+
+/// The commands that ask one node about the cluster share these options.
+struct ClusterOptions: ParsableArguments {
+    @Flag(help: "Print JSON, as --output json does.")
+    var json = false
+
+    @OptionGroup var http: HTTPOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    var isJSON: Bool { json || connection.output == .json }
+
+    func report(_ text: @autoclosure () -> String, _ object: some Encodable) {
+        Console.out(isJSON ? JSONText.encode(object) : text())
+    }
+}
+
+/// Such a command works over HTTP. Its failures become a message and an exit status.
+protocol ClusterSubcommand: AsyncParsableCommand {
+    var options: ClusterOptions { get }
+
+    func run(_ addresses: [Endpoint]) async throws
+}
+
+extension ClusterSubcommand {
+    func run() async throws {
+        try await Failure.reporting { try await run(options.http.addresses(options.connection)) }
     }
 }
 
@@ -94,8 +67,38 @@ enum ClusterRequests {
         try await checked(HTTPRequest.send("/v1/cluster", to: addresses)).decoded(ClusterView.self)
     }
 
-    static func shards(_ addresses: [Endpoint]) async throws -> [ShardView] {
-        try await checked(HTTPRequest.send("/v1/cluster/shards", to: addresses)).decoded(ShardsView.self).shards
+    static func shards(_ addresses: [Endpoint], all: Bool = false) async throws -> [ShardView] {
+        let answer = try await HTTPRequest.send("/v1/cluster/shards" + (all ? "?all=true" : ""), to: addresses)
+        return try checked(answer, remedy: answer.status == 400 ? askNewerNode : nil).decoded(ShardsView.self).shards
+    }
+
+    static func upgrade(_ addresses: [Endpoint]) async throws -> UpgradeView {
+        let answer = try await HTTPRequest.send("/v1/cluster/upgrade", to: addresses)
+        return try checked(answer, remedy: remedy(answer)).decoded(UpgradeView.self)
+    }
+
+    /// Every change may be repeated, so it is safe to go on to the next address when one does not answer.
+    static func change(_ method: String, _ path: String, body: String? = nil, _ addresses: [Endpoint]) async throws
+        -> ChangeView
+    {
+        let answer = try await HTTPRequest.send(
+            "/v1/cluster" + path,
+            method: method,
+            body: body ?? (method == "DELETE" ? nil : "{}"),
+            to: addresses,
+            timeout: changeTimeout
+        )
+        return try checked(answer, remedy: remedy(answer)).decoded(ChangeView.self)
+    }
+
+    /// A node without a quorum needs its whole request timeout to say so.
+    private static let changeTimeout = Duration.seconds(15)
+    private static let askNewerNode = "that node runs an older version; ask one with this program's version"
+
+    private static func remedy(_ answer: HTTPResponse) -> String? {
+        let problem = try? answer.decoded(ProblemView.self)
+        if answer.status == 405 || problem?.detail?.hasPrefix("there is no '/") == true { return askNewerNode }
+        return problem?.code == "upgrade_first" ? "see what the upgrade waits for with: syncline cluster upgrade" : nil
     }
 
     static func transfer(shard: Int?, to target: String?, _ addresses: [Endpoint]) async throws -> TransferView {

@@ -61,7 +61,9 @@ final class DemoCluster: Sendable {
 
     /// Runs `body` with one cache for each node. Its client knows no other node, so it reads only there.
     func withCaches(_ body: ([Cache]) async throws -> Void) async throws {
-        let clients = nodes.map { SynclineClient(endpoints: [$0.client]) }
+        var configuration = SynclineClient.Configuration()
+        configuration.followsNodes = false
+        let clients = nodes.map { SynclineClient(endpoints: [$0.client], configuration: configuration) }
         try await ensuring {
             try await body(clients.map(\.cache))
         } cleanUp: {

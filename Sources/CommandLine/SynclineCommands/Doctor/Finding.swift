@@ -3,7 +3,7 @@
 /// A finding is one result of one of the doctor's checks.
 struct Finding: Encodable, Sendable {
     enum Check: String, Encodable, CaseIterable {
-        case nodes, ports, links, quorum, services, clocks, sync, space, certificates, versions
+        case nodes, ports, links, quorum, members, services, clocks, sync, space, certificates, versions
     }
 
     enum Status: String, Encodable {

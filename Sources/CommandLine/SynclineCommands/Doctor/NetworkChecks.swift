@@ -41,7 +41,8 @@ struct NetworkChecks: Sendable {
         let remedy =
             await accepts(member.address)
             ? "Its peer port is open, so the process may be frozen or refused by its peers. Read its log."
-            : "Start the node. If it runs, read its log and check the network to \(member.address)."
+            : "Start the node. If it runs, read its log and check the network to \(member.address). "
+                + "If it is gone for good, run 'syncline cluster remove \(name)'."
         return check.found(.failure, [name], message, remedy: known ?? remedy)
     }
 

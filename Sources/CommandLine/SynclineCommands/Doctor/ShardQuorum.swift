@@ -32,7 +32,9 @@ struct ShardQuorum: Encodable, Sendable {
             // A replica whose disk hangs still applies entries from memory, but it confirms none.
             return (own?.durableIndex ?? own?.appliedIndex ?? .max) < committed ? "behind" : nil
         }
-        (shard, self.leader, replicas) = (number, leader, views[0].replicas)
+        // A copy that arrives or has been given up may know only of earlier voters.
+        let newest = views.max { ($0.commitIndex, $0.term) < ($1.commitIndex, $1.term) } ?? views[0]
+        (shard, self.leader, replicas) = (number, leader, newest.replicas)
         missing = replicas.reduce(into: [:]) { $0[$1] = fault($1) }
         margin = replicas.count - missing.count - (replicas.count / 2 + 1)
     }

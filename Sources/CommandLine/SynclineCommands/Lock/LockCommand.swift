@@ -63,7 +63,7 @@ struct LockCommand: AsyncParsableCommand {
 
     func run() async throws {
         let signals = Signals.terminations()
-        let client = try connection.client(requestTimeout: ttl.duration ?? .seconds(10))
+        let client = try connection.client(requestTimeout: ttl.duration ?? .seconds(10), followsNodes: true)
         try await Failure.reporting {
             // A signal that comes before the command runs ends the wait; afterwards all are the command's.
             let (early, earlySink) = AsyncStream.makeStream(of: Int32.self)

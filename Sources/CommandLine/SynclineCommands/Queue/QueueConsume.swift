@@ -70,6 +70,8 @@ struct QueueConsume: QueueSubcommand {
         _ = try maxRetryDelay.finite("--max-retry-delay")
     }
 
+    var runsForLong: Bool { true }
+
     func run(queue: Queue) async throws {
         let signals = Signals.terminations()
         var options = ConsumeOptions()

@@ -140,9 +140,10 @@ struct ConnectionOptions: ParsableArguments {
         }
     }
 
-    func client(requestTimeout: Duration = .seconds(10)) throws -> SynclineClient {
+    /// Only a command that runs for long needs to follow the members. The others ask the nodes that were named.
+    func client(requestTimeout: Duration = .seconds(10), followsNodes: Bool = false) throws -> SynclineClient {
         var configuration = SynclineClient.Configuration()
-        configuration.requestTimeout = requestTimeout
+        (configuration.requestTimeout, configuration.followsNodes) = (requestTimeout, followsNodes)
         // Somebody sits and waits for the answer.
         configuration.refusalTimeout = .seconds(1)
         return SynclineClient(endpoints: try endpoints(), configuration: configuration)

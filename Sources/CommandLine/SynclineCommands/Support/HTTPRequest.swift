@@ -2,6 +2,7 @@
 import FoundationEssentials
 import NIOCore
 import NIOPosix
+import Secrets
 import SynclineClient
 
 struct HTTPError: Error, Equatable {
@@ -114,6 +115,11 @@ enum HTTPRequest {
         try await channel.writeAndFlush(ByteBuffer(string: request))
         return try await answer.futureResult.get()
     }
+}
+
+extension String {
+    /// This can stand in a path or a query, whatever the text holds.
+    var percentEncoded: String { utf8.map { "%" + [$0].hexadecimal }.joined() }
 }
 
 /// Collects one answer and closes.

@@ -5,13 +5,18 @@ import SynclineClient
 /// A command that works through a client. Its failures become a message and an exit status.
 protocol ClientSubcommand: AsyncParsableCommand {
     var connection: ConnectionOptions { get }
+    var runsForLong: Bool { get }
 
     func run(client: SynclineClient) async throws
 }
 
 extension ClientSubcommand {
+    var runsForLong: Bool { false }
+
     func run() async throws {
-        try await Failure.reporting { try await connection.client().closing(after: run(client:)) }
+        try await Failure.reporting {
+            try await connection.client(followsNodes: runsForLong).closing(after: run(client:))
+        }
     }
 }
 

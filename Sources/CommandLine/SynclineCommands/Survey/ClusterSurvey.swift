@@ -38,12 +38,18 @@ struct ClusterSurvey: Sendable {
 
     subscript(name: String) -> NodeSample? { samples.first { $0.name == name } }
 
+    /// This node has the newest map.
+    var newest: NodeSample? { samples.max { $0.status.mapVersion ?? 0 < $1.status.mapVersion ?? 0 } }
+
     /// Each member is described by a node that is linked to it, or else by one that has met it.
     var members: [ClusterView.Member] {
-        (samples.first?.status.nodes ?? []).map { member in
+        (newest?.status.nodes ?? []).map { member in
             let views = samples.compactMap { $0.member(member.name) }
-            return views.first { $0.isConnected && $0.serve != nil } ?? views.first(where: \.isConnected)
+            var view =
+                views.first { $0.isConnected && $0.serve != nil } ?? views.first(where: \.isConnected)
                 ?? views.first { $0.httpAddress != nil } ?? member
+            (view.membership, view.copies) = (member.membership, member.copies)
+            return view
         }
     }
 

@@ -4,7 +4,7 @@ import SynclineClient
 
 /// This is what one node said about itself at one moment.
 struct NodeSample: Sendable {
-    /// This is a part of `GET /status`. Older versions do not tell their time.
+    /// This is a part of `GET /status`. Older versions tell neither their time nor their map.
     struct Status: Decodable, Sendable {
         var node: String
         var version: String
@@ -14,9 +14,14 @@ struct NodeSample: Sendable {
         var ready: Bool
         var nodes: [ClusterView.Member]
         var shards: [ShardView]
+        var mapVersion, level: UInt64?
+        var missingCopies: Int?
+        var settings: ClusterView.Settings?
 
         enum CodingKeys: String, CodingKey {
-            case node, version, incarnation, ready, nodes, shards
+            case node, version, incarnation, ready, nodes, shards, level, settings
+            case mapVersion = "map_version"
+            case missingCopies = "missing_copies"
             case cluster = "cluster_id"
             case time = "time_ms"
         }

@@ -47,7 +47,9 @@ struct TopFrame: SnakeCaseReport {
 
 extension TopFrame.NodeRow {
     init(_ node: NodeSample, earlier: ClusterSurvey?) {
-        self.init(name: node.name, state: node.status.ready ? "ready" : "not ready")
+        let membership = node.member(node.name)?.membership ?? "active"
+        let readiness = node.status.ready ? "ready" : "not ready"
+        self.init(name: node.name, state: membership == "active" ? readiness : membership)
         leads = node.status.shards.count { $0.role == "leader" }
         connections = node.metrics.sum("gateway_connections")
         memoryBytes = node.metrics["process_resident_memory_bytes"]

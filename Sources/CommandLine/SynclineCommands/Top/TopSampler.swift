@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import Gateway
-import Secrets
 import SynclineClient
 
 /// The sampler reads the cluster once for each frame, and keeps what the next frame's rates need.
@@ -36,6 +35,8 @@ struct TopSampler: Sendable {
         let (earlier, current) = (survey, await ClusterSurvey(given + learned.values, timeout: timeout))
         survey = current
         for node in current.samples { learned[node.name] = node.address }
+        let members = Set(current.members.map(\.name))
+        if !members.isEmpty { learned = learned.filter { members.contains($0.key) } }
         var frame = TopFrame(timeMs: WallClock.milliseconds)
         frame.nodes = current.members.map { member in
             current[member.name].map { TopFrame.NodeRow($0, earlier: earlier) }
@@ -51,7 +52,7 @@ struct TopSampler: Sendable {
         if let pages = await list("queues", "", at: address, &frame.notes) {
             frame.queues = rated(pages.flatMap { $0.queues ?? [] })
         }
-        frame.locks = await list("locks", "&namespace=\(Self.encoded(namespace))", at: address, &frame.notes)?
+        frame.locks = await list("locks", "&namespace=\(namespace.percentEncoded)", at: address, &frame.notes)?
             .flatMap { $0.locks ?? [] }.filter { $0.waiterCount > 0 }
             .sorted { ($0.waiterCount, $0.longestWait) > ($1.waiterCount, $1.longestWait) }
         return frame
@@ -79,7 +80,7 @@ struct TopSampler: Sendable {
             return nil
         }
         let path =
-            "/v1/\(what)?limit=\(Self.pageSize)\(query)" + (prefix.isEmpty ? "" : "&prefix=\(Self.encoded(prefix))")
+            "/v1/\(what)?limit=\(Self.pageSize)\(query)" + (prefix.isEmpty ? "" : "&prefix=\(prefix.percentEncoded)")
         var (pages, position) = ([Page](), "")
         while pages.count < Self.maxPages {
             do throws(HTTPError) {
@@ -87,7 +88,7 @@ struct TopSampler: Sendable {
                 let page = try ClusterRequests.checked(answer).decoded(Page.self)
                 pages.append(page)
                 guard page.next != nil || page.cursor ?? 0 > 0 else { return pages }
-                position = page.next.map { "&after=\(Self.encoded($0))" } ?? "&cursor=\(page.cursor ?? 0)"
+                position = page.next.map { "&after=\($0.percentEncoded)" } ?? "&cursor=\(page.cursor ?? 0)"
             } catch {
                 notes.append("The \(what) cannot be listed: \(error.cause ?? error.message).")
                 if error.isDenial { denials[what] = notes.last }
@@ -96,9 +97,5 @@ struct TopSampler: Sendable {
         }
         notes.append("Only the first \(Self.maxPages) pages of \(what) were read. Choose fewer with --prefix.")
         return pages
-    }
-
-    private static func encoded(_ text: String) -> String {
-        text.utf8.map { "%" + [$0].hexadecimal }.joined()
     }
 }

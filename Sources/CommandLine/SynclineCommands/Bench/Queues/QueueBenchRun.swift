@@ -127,7 +127,7 @@ struct QueueBenchRun {
     private func client(_ endpoint: Endpoint, seconds: Int = 60) -> SynclineClient {
         var configuration = SynclineClient.Configuration()
         (configuration.attemptTimeout, configuration.requestTimeout) = (.seconds(seconds), .seconds(seconds))
-        configuration.refusalTimeout = .zero
+        (configuration.refusalTimeout, configuration.followsNodes) = (.zero, false)
         return SynclineClient(endpoints: [endpoint], configuration: configuration)
     }
 }

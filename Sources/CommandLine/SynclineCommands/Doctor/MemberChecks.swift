@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+import PlacementCore
+
+/// These checks judge the cluster's map.
+enum MemberChecks {
+    static func findings(_ status: NodeSample.Status) -> [Finding] {
+        let check = Finding.Check.members
+        guard let level = status.level, let missing = status.missingCopies, let settings = status.settings else {
+            return [check.found(.skipped, [], "The nodes run a version whose members cannot change.")]
+        }
+        func named(_ state: String) -> [String] { status.nodes.filter { $0.membership == state }.map(\.name) }
+        let (down, draining) = (named("down"), named("draining"))
+        let hasRoom = named("active").count >= settings.replicas
+        let remedy =
+            hasRoom
+            ? "Follow the moves with 'syncline cluster status', and stop no other node until they have ended."
+            : "Bring the nodes back or add others, because too few are active to take the copies."
+        var findings: [Finding] = []
+        if !down.isEmpty {
+            findings.append(check.found(.warning, down, "The cluster counts \(down.listed) as down.", remedy: remedy))
+        }
+        if missing > 0 {
+            let message = missing == 1 ? "1 copy of a shard is missing." : "\(missing) copies of shards are missing."
+            findings.append(check.found(.warning, [], message, remedy: remedy))
+        }
+        if !draining.isEmpty, !hasRoom {
+            let message = "No node is free to take the copies of \(draining.listed)."
+            let next = "Add a node, or call it back with 'syncline cluster leave --cancel'."
+            findings.append(check.found(.warning, draining, message, remedy: next))
+        }
+        if level < ClusterMap.newestLevel {
+            let message = "The cluster is at level \(level), so its upgrade is not finished."
+            let next = "Run 'syncline cluster upgrade' to see what the next level waits for."
+            findings.append(check.found(.warning, [], message, remedy: next))
+        }
+        return findings.or(check.ok("The cluster is at level \(level), no member is down, and no copy is missing."))
+    }
+}
