@@ -7,7 +7,7 @@ package typealias PeerChannel = (channel: any Channel, certificate: PeerCertific
 extension TLSIdentity? {
     /// Connects to a peer in the way that the setting `tls` asks for. `connect` opens a TCP connection on one loop.
     package func dial(
-        _ peer: String,
+        _ peer: String?,
         within timeout: TimeAmount,
         connect: @escaping @Sendable () -> EventLoopFuture<any Channel>
     ) -> EventLoopFuture<PeerChannel> {

@@ -14,7 +14,8 @@ final class TLSSession: ChannelDuplexHandler {
     enum Role: Equatable {
         case acceptingClient
         case acceptingPeer
-        case dialling(peer: String)
+        /// Without a name, the caller must check whom the certificate names.
+        case dialling(peer: String?)
     }
 
     private let role: Role
@@ -66,7 +67,7 @@ final class TLSSession: ChannelDuplexHandler {
             identity.noteRefused(peer, because: reason)
             return .failure(.certificateRefused(reason))
         }
-        if case .dialling(let name) = role, !identity.allows(peer, toBe: name) {
+        if case .dialling(let name?) = role, !identity.allows(peer, toBe: name) {
             return .failure(.certificateRefused("the certificate does not name \(name)"))
         }
         return .success(peer)

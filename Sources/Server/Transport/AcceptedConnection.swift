@@ -12,8 +12,10 @@ final class AcceptedConnection: ChannelInboundHandler {
     typealias OutboundOut = ByteBuffer
 
     private enum State {
-        /// → open, closed
+        /// → open, asked, closed
         case handshaking
+        /// → closed: by the asker once it has its answer, or when the time for a handshake is up.
+        case asked
         /// → closed
         case open(NodeID)
         case closed
@@ -25,7 +27,7 @@ final class AcceptedConnection: ChannelInboundHandler {
     private let transport: PeerTransport
     private var state = State.handshaking
     private var clock = LinkClock(now: .current)
-    private var splitter = FrameSplitter(maxFrameBytes: Handshake.maxFrameBytes)
+    private var splitter: FrameSplitter
     /// Decoded in this pass of reading.
     private var received: [PeerMessage] = []
     /// Of the peer's process.
@@ -34,6 +36,7 @@ final class AcceptedConnection: ChannelInboundHandler {
     init(_ opened: PeerChannel, transport: PeerTransport) {
         (channel, certificate) = opened
         self.transport = transport
+        splitter = FrameSplitter(maxFrameBytes: transport.configuration.maxFirstFrameBytes)
     }
 
     private var peer: NodeID? { if case .open(let peer) = state { peer } else { nil } }
@@ -51,6 +54,9 @@ final class AcceptedConnection: ChannelInboundHandler {
         do throws(WireError) {
             while let frame = try splitter.next() {
                 switch state {
+                case .handshaking where frame.header.type == .inquiry:
+                    answer(try InquiryFrame.decodeInquiry(frame.header, body: frame.body))
+                case .asked: throw .unexpectedFrame(frame.header.type)
                 case .handshaking: transport.received(try Handshake.decodeHello(frame.header, body: frame.body), self)
                 case .open:
                     let messages = try PeerFrame.decode(frame.header, body: frame.body)
@@ -86,8 +92,25 @@ final class AcceptedConnection: ChannelInboundHandler {
         write(.accepted(version: version, own))
     }
 
+    private func answer(_ question: (name: String, inquiry: Inquiry)) {
+        state = .asked
+        let own = transport.policy.own.nodeName
+        func reply(_ answer: InquiryAnswer) {
+            guard case .asked = state, let bytes = try? InquiryFrame.encode(answer, from: own) else { return }
+            write(bytes)
+        }
+        if let certificate, transport.configuration.tls?.allows(certificate, toBe: question.name) != true {
+            reply(.declined("\(HandshakeRefusal.notCertified(name: question.name))"))
+            return close(.refused(.notCertified(name: question.name)))
+        }
+        guard let onInquiry = transport.onInquiry else { return reply(.declined("it is starting or stopping")) }
+        onInquiry(question.name, question.inquiry, reply)
+    }
+
     /// Tells the peer why before closing. A node that joins learns its cluster's id from such a refusal.
     func refuse(_ hello: Hello, _ refusal: HandshakeRefusal) {
+        // An empty node has nothing against the member that dials it. It is just not there yet.
+        if refusal == .wrongCluster(own: Handshake.noCluster) { return close(.shutdown) }
         if case .wrongCluster(let id) = refusal, hello.clusterID == Handshake.noCluster {
             write(.refused(transport.configuration.restoreID.map { .restored(cluster: id, restoreID: $0) } ?? refusal))
             return close(.clusterAsked)

@@ -38,6 +38,8 @@ package struct TransportConfiguration: Sendable {
     package var urgentReserveBytes = 1 << 20
     /// The largest body of a frame that is sent or accepted.
     package var maxFrameBytes = PeerFrame.defaultMaxFrameBytes
+    /// The first frame comes from a stranger, and may have this many bytes.
+    package var maxFirstFrameBytes = Handshake.maxFrameBytes
     /// Inbound connections that have not finished their handshake.
     package var maxPendingHandshakes = 64
     /// This is nil if the setting `tls` is off.

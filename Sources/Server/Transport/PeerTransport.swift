@@ -24,6 +24,8 @@ package final class PeerTransport {
     package let eventLoop: any EventLoop
     package let configuration: TransportConfiguration
     package weak var delegate: (any PeerTransportDelegate)?
+    /// This is given the asker's name, its question, and the way to answer once, now or later.
+    package var onInquiry: ((String, Inquiry, @escaping (InquiryAnswer) -> Void) -> Void)?
     let metrics: TransportMetrics
     let logger: Logger
     /// This is told of each peer's new incarnation, before anything is sent to it or taken from it.
@@ -171,6 +173,7 @@ package final class PeerTransport {
     package func shutdown() -> EventLoopFuture<Void> {
         eventLoop.preconditionInEventLoop()
         delegate = nil
+        onInquiry = nil
         isStopped = true
         timer?.cancel()
         var closings = links.flatMap { $0.stop() }

@@ -34,6 +34,12 @@ struct RestoreCommand: AsyncParsableCommand {
 
     func run() async throws {
         let settings = try SettingsLoading.resolve(flags)
+        guard !settings.startsBySeeds else {
+            throw ExitStatus.usage.reporting(
+                "with seeds alone, each restored node would be a cluster of its own"
+                    + "\n  → name the nodes to be restored with --peers; they may start with their seeds afterwards"
+            )
+        }
         let now = UInt64(clamping: WallClock.milliseconds / 1_000)
         guard let time = time ?? (settings.peers.count > 1 ? nil : now), time <= now + Self.maxLead,
             time + Self.maxAge >= now

@@ -7,7 +7,8 @@ struct ClusterCommand: AsyncParsableCommand {
         commandName: "cluster",
         abstract: "Inspect nodes and shards, change the members, or move leadership.",
         subcommands: [
-            Status.self, Shards.self, Leave.self, Remove.self, Move.self, Configure.self, Upgrade.self, Transfer.self,
+            Status.self, Shards.self, Join.self, Leave.self, Remove.self, Move.self, Configure.self, Upgrade.self,
+            Transfer.self,
         ]
     )
 

@@ -37,8 +37,14 @@ struct ConfigCommand: ParsableCommand {
             } catch {
                 throw ExitStatus.failure.reporting("\(error)")
             }
-            let nodes = settings.peers.isEmpty ? "a cluster of one" : "one of \(settings.peers.count) nodes"
-            Console.out("the settings of \(settings.nodeID), \(nodes), are valid")
+            let role =
+                switch (settings.startsBySeeds, settings.bootstrapExpect) {
+                case (true, let count?): "which joins the cluster of its seeds or founds one of \(count) or more"
+                case (true, nil): "which joins the cluster of its seeds and founds none"
+                case (false, _): settings.peers.isEmpty ? "a cluster of one" : "one of \(settings.peers.count) nodes"
+                }
+            let name = settings.dataPool.map { "a node in \($0)" } ?? settings.nodeID
+            Console.out("the settings of \(name), \(role), are valid")
         }
     }
 

@@ -29,7 +29,10 @@ struct NodeCommand: AsyncParsableCommand {
             Console.raw(SettingsReport.help())
             return
         }
-        let settings = try SettingsLoading.resolve(flags)
+        var settings = try SettingsLoading.resolve(flags)
+        let claim: AnyObject?
+        do { claim = try settings.claimFromPool() } catch { throw ExitStatus.failure.reporting(text(error, settings)) }
+        defer { withExtendedLifetime(claim) {} }
         bootstrapLogging(
             format: format(settings.logFormat),
             level: Logger.Level(rawValue: settings.logLevel) ?? .info,

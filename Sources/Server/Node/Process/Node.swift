@@ -235,6 +235,7 @@ struct Node: Sendable {
                 logger: context.log
             )
             transport.delegate = relay
+            transport.onInquiry = Reception(context: context, directory: directory, address: hello.peerAddress).answer
             context.transport = transport
             let keeper = MembershipKeeper(
                 first,

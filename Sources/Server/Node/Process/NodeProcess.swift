@@ -73,6 +73,8 @@ package struct NodeProcess: Sendable {
             node = built
             try await built.start(tls: tls)
             door.open(built.http)
+            let search = MemberSearch.start(built.context, built.store, tls: tls)
+            defer { search?.cancel() }
             try await built.handOver.run(door: door)
         } catch {
             await door.stop()

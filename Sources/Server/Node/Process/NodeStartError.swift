@@ -14,6 +14,15 @@ package struct NodeStartError: Error, CustomStringConvertible {
             + "restore for it too. If it lost its disk later, rebuild it from its peers with --accept-data-loss."
     )
 
+    static let needsPeers = NodeStartError(
+        description: "this data directory is at level 1, where only peers says who the members are. Start it with its "
+            + "peers until the upgrade is finished; see syncline cluster upgrade."
+    )
+
+    static func notAdmitted(_ reason: String) -> NodeStartError {
+        NodeStartError(description: "the cluster does not take this node: \(reason).")
+    }
+
     static func settingsDiffer(_ differences: [String]) -> NodeStartError {
         NodeStartError(
             description: "the settings differ from those of the cluster's first start, which cannot change: "

@@ -10,7 +10,6 @@ import RaftCore
 import Storage
 import TLS
 import Telemetry
-import Transport
 import Wire
 
 /// A node reads this from its disk before anything runs.
@@ -56,24 +55,11 @@ struct NodeStore {
         metrics: SynclineMetrics,
         logger: Logger
     ) async throws -> NodeStore {
-        if DataDirectory.isRestoreUnfinished(given.dataDirectory) { throw NodeStartError.unfinishedRestore }
-        let found = try await discover(given, group, door, tls, logger)
-        // Empty nodes could form a majority and elect each other over the restored ones.
-        if found?.restoreID != nil, !given.acceptDataLoss { throw NodeStartError.notRestored }
-        door.tells("reads its data")
-        let directory = try DataDirectory.open(
-            path: given.dataDirectory,
-            nodeName: given.nodeID,
-            clusterID: given.clusterID ?? found?.clusterID,
-            restoreID: found?.restoreID,
-            shardCount: UInt32(given.shards),
-            configuration: ClusterConfiguration(given),
-            acceptsLoss: given.acceptDataLoss
-        )
+        let admission = Admission(settings: given, loop: group.next(), tls: tls, metrics: metrics, log: logger)
+        let directory = try await admission.open(door: door)
         let identity = directory.identity
         let settings = try given.adopting(shards: Int(identity.shardCount), quotas: identity.configuration.quotas)
-        let own = settings.peers.first { $0.name == settings.nodeID }.map { HostPort(host: $0.host, port: $0.port) }
-        let address = settings.advertise ?? own ?? HostPort(host: settings.host, port: settings.peerPort)
+        let address = await admission.address(with: directory.storedMap)
         Logger.auditOpening(incarnation: identity.incarnation, acceptsDataLoss: settings.acceptDataLoss)
         if settings.acceptDataLoss {
             logger.warning(
@@ -145,38 +131,6 @@ struct NodeStore {
             replay: replay,
             recovered: recovered
         )
-    }
-
-    /// Asks the peers which cluster an empty directory joins. Returns nil if the directory or this node decides that.
-    private static func discover(
-        _ settings: Settings,
-        _ group: any EventLoopGroup,
-        _ door: HTTPDoor,
-        _ tls: TLSIdentity?,
-        _ logger: Logger
-    ) async throws -> ClusterDiscovery.Found? {
-        let members = settings.firstMembers
-        let decides = settings.clusterID != nil || members[0].name == settings.nodeID && !settings.acceptDataLoss
-        guard !DataDirectory.isBound(settings.dataDirectory) else { return nil }
-        let hello = Hello(
-            clusterID: Handshake.noCluster,
-            nodeName: settings.nodeID,
-            incarnation: 0,
-            nonce: 0,
-            configuration: 0,
-            clientAddress: "",
-            httpAddress: "",
-            shardCount: UInt32(settings.shards)
-        )
-        return try await ClusterDiscovery(
-            hello: hello,
-            members: members,
-            group: group,
-            door: door,
-            tls: tls,
-            log: logger
-        )
-        .ask(decides: decides)
     }
 }
 

@@ -8,7 +8,7 @@ package import Wire
 extension Settings {
     static let defaultReplicas = 3
     /// The order is part of the identity file and of the handshake.
-    private static let quotaKeys = ["virtual-nodes", "max-sessions", "max-locks", "max-waiters", "max-message-bytes"]
+    static let quotaKeys = ["virtual-nodes", "max-sessions", "max-locks", "max-waiters", "max-message-bytes"]
 
     var quotas: [UInt64] {
         Self.quotaKeys.map { UInt64(values.integer($0)) }

@@ -27,6 +27,23 @@ package enum SettingsReport {
         `wal-segment-bytes`. A node that has used 85 % of its memory (less, if it has little) refuses new work as busy.
         It still serves reads and every request that ends or releases something.
 
+        ## How an empty node finds its cluster
+
+        | Settings | What a node with an empty data directory does |
+        |---|---|
+        | Neither `peers` nor `seeds` | It starts a cluster of its own, which others can join. |
+        | `peers` | It starts the cluster of exactly those nodes, or joins it if it has reached level 2. |
+        | `seeds` | It waits until a member answers at one of their addresses, and joins that cluster. |
+        | `seeds` and `bootstrap-expect` | It joins likewise, or founds a cluster if every address answers as empty. |
+
+        Founders need the same `bootstrap-expect`, `replicas` and fixed settings. They refuse to found when they find
+        twice `bootstrap-expect` nodes that may found, because only so many could found two clusters. A joining node
+        takes over the fixed settings that it has left at their defaults, and ends with an error if another one
+        differs. While a node waits, `/readyz` and its log say for what.
+
+        A member keeps the members' addresses on its disk, so it starts without `peers` and `seeds`. It asks its
+        `seeds` again while a member is missing, so all nodes may come back with other addresses at the same time.
+
         ## Common settings
 
         \(markdownTable(SettingDefinition.all.filter { !$0.isAdvanced }))

@@ -86,12 +86,22 @@ struct SettingsResolution {
         if integer("replicas") > nodes, !startsBySeeds {
             replaceDefault("replicas", with: .integer(nodes), text: "\(nodes)", from: "peers")
         }
-        if text("data-pool") != nil { replaceDefault("rejoin", with: .boolean(true), text: "true", from: "data-pool") }
+        if let pool = text("data-pool"), !isWritten("node-id") {
+            // This stands for the directory that the node will claim when it starts.
+            take("node-1", fromPool: pool)
+            replaceDefault("rejoin", with: .boolean(true), text: "true", from: "data-pool")
+        }
         if boolean("leave-on-stop") {
             replaceDefault("rejoin", with: .boolean(true), text: "true", from: "leave-on-stop")
         }
         if !addresses("seeds").isEmpty, peers.isEmpty, text("data-pool") == nil, let name = NodeName.ofHost {
             replaceDefault("node-id", with: .text(name), text: name, from: "the host's name")
+        }
+    }
+
+    mutating func take(_ name: String, fromPool pool: String) {
+        for (key, text) in [("node-id", name), ("data-dir", "\(pool)/\(name)")] {
+            replace(key, with: .text(text), text: text, from: "data-pool")
         }
     }
 
