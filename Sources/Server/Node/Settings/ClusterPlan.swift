@@ -20,13 +20,35 @@ package struct ClusterPlan {
         do throws(SettingValueError) {
             let peers = try PeerAddress.parse(text)
             try Self.check(peers)
-            nodes = peers.map { peer in
-                let endpoint = HostPort.text(peer.host, peer.port - 2)
-                return Member(name: peer.name, host: peer.host, endpoint: endpoint, settings: Self.file(peer, peers))
-            }
+            nodes = peers.map { Self.member($0, "peers = \(peers.map(\.text).joined(separator: ","))") }
         } catch {
             throw SettingsError([SettingProblem("--peers", error.cause, error.remedy)])
         }
+    }
+
+    /// Plans nodes that join the cluster of the nodes that have these settings.
+    package init(adding text: String, to members: [Settings]) throws(SettingsError) {
+        let present = members.compactMap { member in
+            member.statedAddress.map { PeerAddress(name: member.nodeID, host: $0.host, port: $0.port) }
+        }
+        let seeds = present.map { HostPort.text($0.host, $0.port) }.joined(separator: ",")
+        do throws(SettingValueError) {
+            let added = try PeerAddress.parse(text)
+            try Self.check(added)
+            // Together they too must have names and ports of their own.
+            try Self.check(PeerAddress.parse((present + added).map(\.text).joined(separator: ",")))
+            nodes = added.map { node in
+                let address = HostPort.text(node.host, node.port)
+                return Self.member(node, "seeds = \(seeds)\nadvertise = \(address)\npeer.port = \(node.port)")
+            }
+        } catch {
+            throw SettingsError([SettingProblem("--add", error.cause, error.remedy)])
+        }
+    }
+
+    private static func member(_ node: PeerAddress, _ membership: String) -> Member {
+        let endpoint = HostPort.text(node.host, node.port - 2)
+        return Member(name: node.name, host: node.host, endpoint: endpoint, settings: file(node, membership))
     }
 
     private static func check(_ peers: [PeerAddress]) throws(SettingValueError) {
@@ -42,12 +64,12 @@ package struct ClusterPlan {
         }
     }
 
-    private static func file(_ node: PeerAddress, _ peers: [PeerAddress]) -> String {
+    private static func file(_ node: PeerAddress, _ membership: String) -> String {
         // The address under which others know a machine need not be one of its own.
         let everywhere = node.host.contains(":") ? "::" : "0.0.0.0"
         return """
             node.id = \(node.name)
-            peers = \(peers.map(\.text).joined(separator: ","))
+            \(membership)
             host = \(Loopback.contains(node.host) ? node.host : everywhere)
             client.port = \(node.port - 2)
             http.port = \(node.port - 1)

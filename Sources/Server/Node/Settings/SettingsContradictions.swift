@@ -149,7 +149,9 @@ struct SettingsContradictions {
         if settings.tlsCertificate == nil, settings.adminToken == nil {
             let peers = settings.peers.map(\.text).joined(separator: ",")
             return [
-                "make certificates and a token with: syncline init DIR --peers "
+                (settings.startsBySeeds && settings.bootstrapExpect == nil
+                    ? "add this node to the cluster's folder with: syncline init DIR --add "
+                    : "make certificates and a token with: syncline init DIR --peers ")
                     + (peers.isEmpty ? "\(node)=HOST:\(settings.peerPort)" : peers),
                 "and start this node with: syncline node --config DIR/\(node)/node.conf",
             ]
