@@ -136,13 +136,14 @@ extension RealProcesses {
         func disagreement() throws {
             let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings) { cluster in
+                try cluster.waitForLevelTwo()
                 let victim = cluster.nodes[1]
                 let settings = victim.settings
                 try victim.kill()
                 victim.settings = []
                 try cluster.start(victim)
                 try eventually("it ends") { !victim.isRunning }
-                #expect(victim.log.contains("memory redis"), "\(victim.log.suffix(800))")
+                #expect(victim.log.contains("memory is cluster here and redis"), "\(victim.log.suffix(800))")
                 victim.settings = settings
                 try cluster.start(victim)
                 try victim.waitUntilReady()

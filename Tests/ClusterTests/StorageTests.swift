@@ -117,23 +117,29 @@ extension RealProcesses {
             }
         }
 
-        @Test("a node whose disk is lost is kept out until its operator accepts the loss; then it gets everything back")
-        func lostDisk() throws {
+        @Test("a node with older data is kept out until its operator accepts the loss; then it gets everything back")
+        func olderDisk() throws {
             try withCluster { cluster in
-                let held = try HeldLocks(cluster.nodes[0], count: 5, ttlMilliseconds: 120_000)
-                // Not the first by name, which would found a cluster of its own.
+                try cluster.waitForLevelTwo()
                 let victim = cluster.nodes[2]
-                let others = cluster.others(than: victim)
                 try victim.kill()
-                try require(["rm", "-rf", victim.dataDirectory])
+                try require(["cp", "-a", victim.dataDirectory, victim.dataDirectory + "-copy"])
+                // The copy's next start must be older than one that the others have met.
+                for _ in 0..<2 {
+                    try cluster.startAll()
+                    try victim.kill()
+                }
+                let held = try HeldLocks(cluster.nodes[0], count: 5, ttlMilliseconds: 120_000)
+                victim.dataDirectory += "-copy"
                 try cluster.start(victim)
                 try eventually("it is told why it is kept out, and how to go on") {
                     victim.log.contains("newer data") && victim.log.contains("--accept-data-loss")
                 }
                 #expect(!victim.isReady)
-                try held.verify(on: others)
+                try held.verify(on: cluster.others(than: victim))
 
                 try victim.kill()
+                try require(["rm", "-rf", victim.dataDirectory])
                 victim.settings.append("--accept-data-loss")
                 try cluster.start(victim)
                 try victim.waitUntilReady()
@@ -143,24 +149,53 @@ extension RealProcesses {
             }
         }
 
-        @Test("other members, copies or quotas than the data's are refused: two majorities could not see each other")
-        func otherMembers() throws {
+        @Test("a node whose disk is lost waits until its name is free, joins anew and gets everything back")
+        func lostDisk() throws {
             try withCluster { cluster in
+                try cluster.waitForLevelTwo()
+                let held = try HeldLocks(cluster.nodes[0], count: 5, ttlMilliseconds: 120_000)
+                // The first by name must not found a cluster of its own.
+                let victim = cluster.nodes[0]
+                try victim.kill()
+                try require(["rm", "-rf", victim.dataDirectory])
+                try cluster.start(victim)
+                try eventually("it says why it waits") { victim.log.contains("its name to become free") }
+                #expect(!victim.isReady)
+                try held.verify(on: cluster.others(than: victim))
+                try victim.waitUntilReady(within: .seconds(30))
+                try cluster.waitUntilEqual()
+                try held.verify(on: cluster.nodes)
+            }
+        }
+
+        @Test("other quotas than the data's are refused, and other copies until the map says how many there are")
+        func otherMembers() throws {
+            try withCluster(start: false) { cluster in
+                // The cluster stays at level 1 while its third node is missing.
+                for node in cluster.nodes.prefix(2) { try cluster.start(node) }
+                for node in cluster.nodes.prefix(2) { try node.waitUntilReady() }
                 let held = try HeldLocks(cluster.nodes[0], count: 5, ttlMilliseconds: 120_000)
                 let victim = cluster.nodes[1]
                 let settings = victim.settings
-                try victim.kill()
+                func refusal(of flags: String...) throws -> String {
+                    try victim.kill()
+                    let before = victim.log.utf8.count
+                    victim.settings = settings + flags
+                    try cluster.start(victim)
+                    #expect(try victim.waitForEnd() == .exited(1))
+                    victim.settings = settings
+                    return String(victim.log.utf8.dropFirst(before)) ?? ""
+                }
+                let copies = try refusal(of: "--replicas", "1")
+                #expect(copies.contains("3 copies") && copies.contains("1 copies"), "\(copies)")
+                #expect(try refusal(of: "--max-locks", "17").contains("quotas"))
+
+                try cluster.startAll()
+                try cluster.waitForLevelTwo()
+                #expect(try refusal(of: "--max-locks", "17").contains("max-locks is 17 here"))
                 victim.settings = settings + ["--replicas", "1"]
-                try cluster.start(victim)
-                try eventually("it ends") { !victim.isRunning }
-                #expect(victim.log.contains("3 copies") && victim.log.contains("1 copies"), "\(victim.log.suffix(500))")
-                victim.settings = settings + ["--max-locks", "17"]
-                try cluster.start(victim)
-                try eventually("it ends") { !victim.isRunning }
-                #expect(victim.log.contains("quotas"), "\(victim.log.suffix(500))")
-                victim.settings = settings
-                try cluster.start(victim)
-                try victim.waitUntilReady()
+                try cluster.startAll()
+                try cluster.waitUntilEqual()
                 try held.verify(on: cluster.nodes)
             }
         }

@@ -10,6 +10,7 @@ import time
 
 from backups import backup, backup_command, fencing_token, next_time, restore, restore_command, restore_node
 from certificates import logged
+from growth import begun
 from harness import DEADLINE, HOST, Cluster, eventually, run, same, spawn
 from nodes import fields
 from redis_server import redis_server
@@ -112,18 +113,25 @@ def check_lost_majority(cluster):
             cluster.write("node-2.log", "")
             third.start(wait=False)
     assert "Run syncline restore" in run(*third.command(), status=1).stderr
+    # The first node would otherwise found an empty cluster.
+    cluster[0].kill()
+    assert "Run syncline restore" in run(*cluster[0].command(), "--data-dir", cluster.path("empty"), status=1).stderr
+    cluster[0].start()
     for more in [], ["--cluster-id", report["cluster"]]:
         third.flags = ["--accept-data-loss", *more]
         third.start()
         check(third, "second")
+        begun(cluster)
         incarnation = third.http("GET", "/status").json["incarnation"]
         third.kill()
         shutil.rmtree(third.data)
         eventually("a rebuilt node gets a later incarnation", lambda met=incarnation: time.time() > met + 1)
-    # The first node would otherwise found an empty cluster.
+    # At level 2 it wants to join instead, which the one node that is left cannot grant.
     cluster[0].kill()
     shutil.rmtree(cluster[0].data)
-    assert "Run syncline restore" in run(*cluster[0].command(), status=1).stderr
+    cluster[0].start(wait=False)
+    logged(cluster[0], "waiting for its cluster to take it in")
+    same(cluster[0].http("GET", "/readyz").status, 503)
 
 
 def check_newer_redis(folder):
