@@ -59,6 +59,9 @@ extension Raft {
     // MARK: Candidates
 
     mutating func startElection(_ now: Instant, _ effects: inout RaftEffects) {
+        #if PLANTED_BUGS
+            if configuration.plantedMembershipBug == .outsiderNeverStands, !isVoter { return }
+        #endif
         guard now >= votePromise || !configuration.leaseReads else {
             electionDeadline = votePromise
             return

@@ -29,6 +29,9 @@ extension Raft {
     /// This is due whenever the log's latest membership may have changed.
     mutating func followMembership(_ now: Instant) {
         quorum = Quorum(log.membership, own: own)
+        #if PLANTED_BUGS
+            defer { plantInQuorum() }
+        #endif
         guard role == .leader else { return }
         let known = followers
         followers = log.membership.members.filter { $0.node != configuration.id }.map { member in
@@ -55,7 +58,7 @@ extension Raft {
     ///
     /// - Parameter commitBefore: a learner is ready when it has this much of the log.
     mutating func changeMembership(commitBefore: LogIndex, _ now: Instant, _ effects: inout RaftEffects) {
-        guard isReadyLeader, isMembershipCommitted else { return }
+        guard isReadyLeader || changesBeforeNoOp, isMembershipCommitted else { return }
         let membership = log.membership
         if !membership.voters.contains(own) {
             guard membership.isJoint else { return resign(now, &effects) }
@@ -67,14 +70,34 @@ extension Raft {
         // A replica that has not been told a goal still ends a joint membership.
         let goal = goal ?? MembershipGoal(holders: membership.voters.map(\.node), version: 0)
         guard handover.transfer == nil, membership.isJoint || !membership.meets(goal),
-            let next = membership.next(towards: goal, circumstances(commitBefore, now))
+            let next = step(from: membership, goal, circumstances(goal, commitBefore, now))
         else { return }
         appendOwn(.configuration, next.payload)
         followMembership(now)
     }
 
-    private mutating func circumstances(_ commitBefore: LogIndex, _ now: Instant) -> Membership.Circumstances {
-        let number = ReplicaNumber(term: term, index: log.lastIndex.next)
+    private func step(from membership: Membership, _ goal: MembershipGoal, _ known: Membership.Circumstances)
+        -> Membership?
+    {
+        #if PLANTED_BUGS
+            plantedStep(from: membership, towards: goal, known)
+        #else
+            membership.next(towards: goal, known)
+        #endif
+    }
+
+    private var changesBeforeNoOp: Bool {
+        #if PLANTED_BUGS
+            configuration.plantedMembershipBug == .changeBeforeNoOp
+        #else
+            false
+        #endif
+    }
+
+    private mutating func circumstances(_ goal: MembershipGoal, _ commitBefore: LogIndex, _ now: Instant)
+        -> Membership.Circumstances
+    {
+        let number = ReplicaNumber(term: term, index: log.lastIndex.next, goal: goal.version)
         var known = Membership.Circumstances(leader: configuration.id, nextNumber: number)
         if let stalled = change.stalled, now >= stalled.until { change.stalled = nil }
         if let learner = log.membership.learners.first, let position = followerPosition(learner.node) {

@@ -70,7 +70,7 @@ extension Raft {
 
     /// Sends one follower what it lacks and its window has room for.
     mutating func feed(_ position: Int, _ now: Instant, _ batch: inout OutgoingBatch, _ effects: inout RaftEffects) {
-        guard followers[position].connected else { return }
+        guard followers[position].connected, mayFeed else { return }
         if followers[position].state != .snapshot && followers[position].next <= log.baseIndex {
             guard let snapshot else { invariantFailure("the log was compacted without a snapshot") }
             followers[position].becomeSnapshot(snapshot, now: now)
@@ -85,6 +85,15 @@ extension Raft {
         case .replicate: pipeline(position, now, &batch, &effects)
         case .snapshot: feedSnapshot(position, now, &effects)
         }
+    }
+
+    /// A lone voter leads before its term is on disk. If it crashed then, it would use the term again, and a learner
+    /// would take the entries that it had been sent for the other ones at the same positions.
+    private var mayFeed: Bool {
+        #if PLANTED_BUGS
+            if configuration.plantedMembershipBug == .fedBeforeTermIsDurable { return true }
+        #endif
+        return persistence.hardStateDurable || !quorum.isAlone
     }
 
     private mutating func pipeline(
@@ -195,6 +204,10 @@ extension Raft {
         if first <= log.lastIndex {
             bytesSinceSnapshot -= log.cost(first, through: log.lastIndex)
             persistence.truncate(from: first, precedingTerm: log.term(at: first.previous) ?? .zero)
+            #if PLANTED_BUGS
+                let latest = log.membership
+                defer { if configuration.plantedMembershipBug == .membershipNotTruncated { log.keep(latest) } }
+            #endif
             log.truncate(from: first)
             matchedIndex = min(matchedIndex, first.previous)
         }
@@ -283,6 +296,10 @@ extension Raft {
     /// Any answer of the current term shows that the follower is there. Returns its position, or nil for an answer of
     /// another copy on its node, which vouches for nothing that this one has.
     mutating func hear(_ sender: ReplicaID, _ now: Instant) -> Int? {
+        #if PLANTED_BUGS
+            let isAnyCopy = configuration.plantedMembershipBug == .numberIgnored
+            let sender = followers.first { isAnyCopy && $0.id == sender.node }?.replica ?? sender
+        #endif
         guard role == .leader, let position = followerPosition(sender.node), followers[position].replica == sender
         else { return nil }
         followers[position].lastHeard = now
@@ -301,6 +318,13 @@ extension Raft {
         let agreed = quorum.agreed { [followers, own = quorum.own, durable = persistence.durableIndex] id in
             followers.position(of: id).map { followers[$0].match } ?? (id == own ? durable : .zero)
         }
+        #if PLANTED_BUGS
+            if configuration.plantedMembershipBug == .absentVoterIsLeader {
+                let own = persistence.durableIndex
+                let agreed = quorum.agreed { id in followers.position(of: id).map { followers[$0].match } ?? own }
+                if log.term(at: agreed) == term { advanceCommit(to: agreed, &effects) }
+            }
+        #endif
         guard agreed > commitIndex, commitHeldUntil == nil else { return }
         #if PLANTED_BUGS
             if configuration.plantedBug == .commitOldTermByCounting { return advanceCommit(to: agreed, &effects) }

@@ -39,6 +39,7 @@ package struct RaftConfiguration: Sendable {
     #if PLANTED_BUGS
         /// The classic mistake this replica makes, for the simulator to find.
         package var plantedBug: PlantedRaftBug?
+        package var plantedMembershipBug: PlantedMembershipBug?
     #endif
 
     package init(id: NodeID, founders: [NodeID]) {

@@ -103,6 +103,11 @@ struct RaftLog: Sendable {
         memberships.removeAll { $0.index >= index }
     }
 
+    #if PLANTED_BUGS
+        /// Lets a membership go on counting that the log no longer has.
+        mutating func keep(_ membership: Membership) { memberships.append((lastIndex, membership)) }
+    #endif
+
     /// Drops the entries up to and including `index` from memory.
     mutating func compact(through index: LogIndex) {
         guard index > baseIndex, let term = term(at: index) else { return }

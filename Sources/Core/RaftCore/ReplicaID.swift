@@ -10,8 +10,13 @@ package struct ReplicaNumber: ByteCodable, Comparable, Sendable, CustomStringCon
 
     package let term: Term
     package let index: LogIndex
+    /// This is the version of the goal for which the copy was wanted. A node whose map is older does not begin it,
+    /// because the maps in between may say that it should have none.
+    package let goal: UInt64
 
-    package init(term: Term, index: LogIndex) { (self.term, self.index) = (term, index) }
+    package init(term: Term, index: LogIndex, goal: UInt64 = 0) {
+        (self.term, self.index, self.goal) = (term, index, goal)
+    }
 
     package static func < (left: ReplicaNumber, right: ReplicaNumber) -> Bool {
         (left.term, left.index) < (right.term, right.index)
@@ -19,10 +24,10 @@ package struct ReplicaNumber: ByteCodable, Comparable, Sendable, CustomStringCon
 
     package var description: String { "\(term).\(index)" }
 
-    package func encode(into writer: inout ByteWriter) { writer.put(term, index) }
+    package func encode(into writer: inout ByteWriter) { writer.put(term, index, goal) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        try self.init(term: reader.read(), index: reader.read())
+        try self.init(term: reader.read(), index: reader.read(), goal: reader.read())
     }
 }
 

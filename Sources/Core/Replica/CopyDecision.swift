@@ -32,7 +32,7 @@ package enum CopyDecision: Equatable, Sendable {
         acceptsLoss: Bool = false
     ) -> CopyDecision {
         if let record, number <= record.number { return record.isHeld && number == record.number ? .deliver : .drop }
-        guard message.feeds || acceptsLoss, map.version >= record?.mapVersion ?? 0,
+        guard message.feeds || acceptsLoss, map.version >= max(number.goal, record?.mapVersion ?? 0),
             acceptsLoss ? map[shard].lists(node) : map[shard].holders.contains(node)
         else { return .drop }
         // A leader gives a node a newer number only after a membership without its older copy is committed.

@@ -79,10 +79,18 @@ extension Replica {
         return SnapshotJob(
             index: state.applied,
             term: term,
-            membership: raft.membership(at: state.applied),
+            membership: raft.membership(at: namesLatestMembership ? raft.lastIndex : state.applied),
             state: state.encodable,
             entries: raft.entries(after: raft.snapshotIndex, through: state.applied)
         )
+    }
+
+    private var namesLatestMembership: Bool {
+        #if PLANTED_BUGS
+            configuration.raft.plantedMembershipBug == .latestInSnapshot
+        #else
+            false
+        #endif
     }
 
     mutating func install(

@@ -84,6 +84,9 @@ extension Replica {
     mutating func noteLink(to node: NodeID, version: UInt16?, _ now: Instant) {
         guard shard == .system else { return }
         office.upgradedSince[node] = version ?? 0 >= ClusterMap.peerVersion ? now : nil
+        #if PLANTED_BUGS
+            if configuration.limits.plantedBug == .earlyLevel, version != nil { office.upgradedSince[node] = now }
+        #endif
         if version == nil { office.driver?.lost(node) }
     }
 
@@ -94,7 +97,10 @@ extension Replica {
         var commands: [ClusterCommand] = []
         if let map = state.cluster.map {
             var driver = office.driver.take() ?? PlacementDriver(timing: configuration.driver, now: now)
-            let view = state.cache.view
+            #if PLANTED_BUGS
+                driver.plantedBug = configuration.limits.plantedBug
+            #endif
+            let view = state.leaseholders
             commands = driver.step(map, stamp: stampBase.stamp(at: now), hasLease: { view.member($0) != nil }, now: now)
             effects.uninformed += driver.uninformed(of: map, now: now)
             office.driver = driver

@@ -133,6 +133,15 @@ package struct ShardLimits: Sendable, Equatable {
     package var queues = QueueLimits()
     /// The cache's backing store is Redis: the state holds what is to be written back.
     package var isCacheWrittenBack = false
+    #if PLANTED_BUGS
+        private(set) var plantedBug: PlantedClusterBug?
+
+        package func planting(_ bug: PlantedClusterBug?) -> ShardLimits {
+            var limits = self
+            limits.plantedBug = bug
+            return limits
+        }
+    #endif
 
     package init(
         locks: LockLimits = LockLimits(),

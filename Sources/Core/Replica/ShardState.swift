@@ -26,12 +26,18 @@ package struct ShardState: Sendable {
     package private(set) var stamp: UInt64 = 0
     package private(set) var applied: LogIndex = .zero
     private var history: UInt64 = 0
+    #if PLANTED_BUGS
+        private var plantedBug: PlantedClusterBug?
+    #endif
 
     package init(shard: ShardID, limits: ShardLimits, index: IndexLayout = IndexLayout()) {
         locks = LockState(limits: limits.locks)
         queues = QueueState(shard: shard, limits: limits.queues, index: index)
         cache = CacheState(isWrittenBack: limits.isCacheWrittenBack)
         queues.rules = rules
+        #if PLANTED_BUGS
+            plantedBug = limits.plantedBug
+        #endif
     }
 
     /// A hash of everything applied so far; equal on all replicas at the same index.
@@ -113,7 +119,7 @@ package struct ShardState: Sendable {
             finish(id, .cache(response), into: &effects)
         case .access(let command): finish(id, .access(access.apply(command)), into: &effects)
         case .cluster(let command):
-            let answer = cluster.apply(command, stamp: stamp) { [view = cache.view] in view.member($0) != nil }
+            let answer = cluster.apply(command, stamp: stamp) { [view = leaseholders] in view.member($0) != nil }
             finish(id, .cluster(answer), into: &effects)
         case .placement(let table):
             if table.version == (placement?.version ?? 0) &+ 1 { placement = table }
@@ -155,6 +161,14 @@ package struct ShardState: Sendable {
         requests = RequestTable()
         placement = nil
         cluster = ClusterState()
+    }
+
+    /// The nodes of this view stay in the map.
+    var leaseholders: CacheView {
+        #if PLANTED_BUGS
+            if plantedBug == .removedWithLease { return CacheView() }
+        #endif
+        return cache.view
     }
 
     /// A copy for nothing but `encoded`, while this state goes on.
@@ -224,6 +238,9 @@ extension ShardState {
             cluster = try ClusterState(map: reader.read())
         }
         queues.rules = rules
+        #if PLANTED_BUGS
+            plantedBug = limits.plantedBug
+        #endif
         try reader.expectEnd()
     }
 }

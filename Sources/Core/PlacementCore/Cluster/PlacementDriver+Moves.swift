@@ -25,6 +25,13 @@ extension PlacementDriver {
     }
 
     mutating func placements(_ map: ClusterMap, stamp: UInt64, _ now: Instant) -> [ClusterCommand] {
+        #if PLANTED_BUGS
+            var map = map
+            if plantedBug == .plannerByLoad {
+                let loads = map.nodes.map { node in map.shards.count { $0.voters.contains(node.id) } }
+                if let busiest = loads.firstIndex(of: loads.max() ?? 0) { map.nodes[busiest].registration.weight = 1 }
+            }
+        #endif
         let avoided = map.nodes.map(\.id).filter { unfitness(of: $0, now) != nil }
         let grounds = Plan.Grounds(
             nodes: map.nodes.map(\.id),

@@ -36,6 +36,9 @@ package struct PlacementDriver: Sendable {
     /// The plan is kept while its grounds stay, so that the moves that are made do not change those that are to come.
     var plan: Plan?
     private var nextReminder = Instant.zero
+    #if PLANTED_BUGS
+        package var plantedBug: PlantedClusterBug?
+    #endif
 
     package init(timing: Timing = Timing(), now: Instant) { (self.timing, began) = (timing, now) }
 

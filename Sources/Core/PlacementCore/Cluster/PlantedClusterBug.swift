@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#if PLANTED_BUGS
+    /// Only test builds have these mistakes about the map, and the simulator must find each of them.
+    package enum PlantedClusterBug: String, Sendable {
+        /// A node's copy takes the messages for any number.
+        case numberIgnored
+        /// A node deletes its copy as soon as it is no holder.
+        case deletedBeforeSettled
+        /// A map from before a copy began deletes it.
+        case olderMapObeyed
+        /// A copy begins by a map that is older than the goal for which it is wanted.
+        case begunByOlderMap
+        /// The planner relieves the node that has most copies, so each plan changes the grounds of the next.
+        case plannerByLoad
+        /// A node is removed from the map while it is in the cache's view.
+        case removedWithLease
+        /// Level 2 begins when all nodes are connected, whatever their programs understand.
+        case earlyLevel
+    }
+#endif
