@@ -139,6 +139,41 @@ struct ScenarioTests {
         for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
     }
 
+    @Test("nodes and copies come and go under all kinds of fault, and every way of a member is taken")
+    func membership() throws {
+        let probes = try run("membership", seeds: 1..<31)
+        let expected: [Probe] = [
+            .learnerAdded, .learnerDropped, .jointCommitted, .membershipTruncated, .trapSprung, .snapshotInstalled,
+            .copyBegun, .copyDeleted, .copyCameBack, .nodeJoined, .joinRepeated, .nameTakenOver, .changeRefused,
+            .nodeCalledDown, .nodeRemoved, .nodeEnded, .lostNodeReturned,
+        ]
+        for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
+    }
+
+    @Test("three nodes become nine and three again, and lose nothing")
+    func growth() throws {
+        let probes = try run("growth", seeds: 1..<5)
+        #expect(probes[.nodeJoined] == 24 && probes[.nodeEnded] == 24)
+    }
+
+    @Test("the driver of a hundred nodes comes to rest after twenty changes")
+    func hundred() throws {
+        let probes = try run("hundred", seeds: 1..<3)
+        #expect(probes[.nodeJoined] > 0 && probes[.nodeRemoved] > 0 && probes[.copyBegun] > 0)
+    }
+
+    @Test("an old program is sent nothing that it cannot read, and level 2 begins after the last one has gone")
+    func rollingUpgrade() throws {
+        let probes = try run("rolling-upgrade", seeds: 1..<13)
+        #expect(probes[.levelRaised] == 12 && probes[.upgradeTakenBack] > 0 && probes[.oldNodeGivenUp] > 0)
+    }
+
+    @Test("empty directories found exactly one cluster")
+    func founding() throws {
+        let probes = try run("founding", seeds: 1..<201)
+        #expect(probes[.clusterFounded] == 200 && probes[.charterTakenOver] > 0 && probes[.foundedClusterJoined] > 0)
+    }
+
     @Test("every scenario has a test")
     func coverage() {
         let tested = [
@@ -146,6 +181,7 @@ struct ScenarioTests {
             "slow-disk", "full-disk", "clock-drift", "transfers", "leases", "stale-read", "figure-8", "deposed-expiry",
             "sessions", "old-disk", "damage", "snapshots", "owner-deadlock", "queues", "queue-snapshots",
             "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together", "tokens",
+            "membership", "growth", "hundred", "rolling-upgrade", "founding",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

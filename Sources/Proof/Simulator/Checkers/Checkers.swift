@@ -9,6 +9,8 @@ struct Checkers {
     var electionSafety = ElectionSafety()
     var logMatching: [LogMatching]
     var durableVote = DurableVote()
+    var memberships: [MembershipRules]
+    var maps = MapRules()
     var locks: [LockModel]
     var deadlocks: DeadlockCheck
     var queues: [QueueModel]
@@ -18,7 +20,8 @@ struct Checkers {
     var cache: CacheModel
     var committedCount: UInt64 = 0
 
-    init(swarm: Swarm, limits: ShardLimits) {
+    init(swarm: Swarm, founders: [[NodeID]], limits: ShardLimits) {
+        memberships = founders.enumerated().map(MembershipRules.init)
         witnesses = (0..<swarm.shards).map { Witness(shard: $0, limits: limits) }
         logMatching = Array(repeating: LogMatching(), count: swarm.shards)
         locks = (0..<swarm.shards).map { LockModel(shard: $0) }

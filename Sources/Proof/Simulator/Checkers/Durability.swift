@@ -51,16 +51,16 @@ enum Durability {
     static func commits(
         _ index: LogIndex,
         _ term: Term,
-        copies: Int,
-        nodes: Int,
+        by membership: Membership,
+        isDurable: (ReplicaID) -> Bool,
         shard: Int,
         _ violations: inout ViolationLog
     ) {
         violations.expect(
-            copies > nodes / 2,
+            membership.hasQuorum(isDurable),
             .durability,
-            "entry \(index) of term \(term) of shard \(shard) was committed with \(copies) durable "
-                + "copies among \(nodes) nodes"
+            "entry \(index) of term \(term) of shard \(shard) was committed while only "
+                + "\(membership.counted.filter(isDurable)) of \(membership) had it on disk"
         )
     }
 }

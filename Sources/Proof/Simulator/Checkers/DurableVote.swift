@@ -7,7 +7,8 @@ import RaftCore
 struct DurableVote {
     private struct Key: Hashable {
         var shard: Int
-        var node: Int
+        /// A later copy on the same node is another voter.
+        var voter: NodeID
         /// A disk that was set back has forgotten its votes.
         var generation: Int
         var term: Term
@@ -15,17 +16,23 @@ struct DurableVote {
 
     private var votes = LookupTable<Key, NodeID>()
 
+    /// Returns for whom a voter has voted whose disk was never set back.
+    func vote(of voter: ReplicaID, shard: Int, term: Term) -> NodeID? {
+        votes[Key(shard: shard, voter: voter.ballot, generation: 0, term: term)]
+    }
+
     /// A granted vote leaves the node.
     mutating func sends(
         grant term: Term,
         to candidate: NodeID,
+        voter: ReplicaID,
         node: Int,
         shard: Int,
         durable: HardState,
         generation: Int,
         _ violations: inout ViolationLog
     ) {
-        let key = Key(shard: shard, node: node, generation: generation, term: term)
+        let key = Key(shard: shard, voter: voter.ballot, generation: generation, term: term)
         if let earlier = votes[key] {
             violations.expect(
                 earlier == candidate,

@@ -21,6 +21,9 @@ struct LogMatching {
     private var first: [Fact] = []
     private var others = LookupTable<Key, Fact>()
 
+    /// Nobody has the entries from this index on any more.
+    mutating func forget(from index: LogIndex) { first.removeLast(max(0, first.count + 1 - Int(index.rawValue))) }
+
     /// `log` already holds the entries.
     mutating func appended(_ entries: [Entry], node: Int, shard: Int, log: ShadowLog, _ violations: inout ViolationLog)
     {

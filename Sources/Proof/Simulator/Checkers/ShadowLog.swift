@@ -11,6 +11,11 @@ struct ShadowLog {
     /// Index of the first of `entries`, less one. Behind `snapshot` until dead entries are dropped in bulk.
     private var base = LogIndex.zero
     private(set) var hardState = HardState()
+    /// This is the last record of a copy's beginning or end. A founder has none at first.
+    private(set) var copy: CopyRecord?
+
+    /// Whether this is the log of the copy with this number.
+    func isOf(_ number: ReplicaNumber) -> Bool { (copy ?? .founder).isHeld && (copy ?? .founder).number == number }
 
     var last: LogIndex { base + UInt64(entries.count) }
 
@@ -37,7 +42,9 @@ struct ShadowLog {
     mutating func apply(_ operation: PersistOperation) {
         switch operation {
         case .hardState(let state): hardState = state
-        case .copy: self = ShadowLog()
+        case .copy(let record):
+            self = ShadowLog()
+            copy = record
         case .entries(let new):
             guard let first = new.first else { return }
             if first.index <= base {

@@ -29,6 +29,11 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case cacheLines = "cache-lines"
     case cacheHistory = "cache-history"
     case cacheDurability = "cache-durability"
+    case members = "members"
+    case copies = "copies"
+    case map = "map"
+    case founding = "founding"
+    case oldFormats = "old-formats"
     case liveness = "liveness"
 }
 

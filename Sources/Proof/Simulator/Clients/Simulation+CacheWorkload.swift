@@ -243,7 +243,7 @@ extension Simulation {
     }
 
     private func moveCacheClient(_ index: Int) {
-        cacheClients[index].node = Int(cacheClients[index].random.below(UInt64(nodes.count)))
+        cacheClients[index].node = present[Int(cacheClients[index].random.below(UInt64(present.count)))]
     }
 
     // MARK: The end

@@ -58,7 +58,7 @@ extension Simulation {
     private func clientLatency() -> Interval { random.interval(from: .microseconds(30), to: .microseconds(600)) }
 
     func arrive(_ operation: Int, at node: SimNode, _ incarnation: UInt32) {
-        guard node.isUp, node.incarnation == incarnation else {
+        guard node.isUp, node.incarnation == incarnation, !node.member.isDone else {
             answer(operation, .connectionLost)
             return
         }
@@ -122,6 +122,7 @@ extension Simulation {
         guard caller != Self.nobody else { return }
         guard caller != Self.leaseCaller else { return leaseAnswered(response, node) }
         guard !Self.accessCallers.contains(caller.rawValue) else { return accessAnswered(response, caller) }
+        guard !Self.errandCallers.contains(caller.rawValue) else { return errandAnswered(response, caller) }
         complete(Int(caller.rawValue), response, node)
     }
 
@@ -217,9 +218,9 @@ extension Simulation {
 
     /// Connects to another node.
     func moveAway(_ client: Int) {
-        guard nodes.count > 1 else { return }
-        let step = 1 + Int(clients[client].random.below(UInt64(nodes.count - 1)))
-        clients[client].node = (clients[client].node + step) % nodes.count
+        let step = 1 + Int(clients[client].random.below(UInt64(present.count - 1)))
+        let place = present.firstIndex(of: clients[client].node) ?? 0
+        clients[client].node = present[(place + step) % present.count]
     }
 
     /// The client has waited long enough for this node: whatever it asked there may or may not be done.

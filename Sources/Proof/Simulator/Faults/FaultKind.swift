@@ -42,9 +42,35 @@ package enum FaultKind: Int, Sendable, CaseIterable {
     /// The host pauses a leader's virtual machine, and the machine's clock leaves the pause out.
     case hostPause
 
+    /// A node with an empty directory asks to be let in.
+    case joinNode
+    /// An operator asks a node to leave, and sometimes calls it back.
+    case leaveNode
+    /// A node dies for good, and an operator removes it or the driver replaces it.
+    case removeNode
+    /// A node comes back with its old name and an empty disk.
+    case wipeNode
+    case changeAddress
+    /// An operator moves a copy, and sometimes moves it back.
+    case moveShard
+    /// An operator changes the number of copies.
+    case changeReplicas
+    /// The system shard's leader is killed.
+    case killDriver
+    /// This one and the next two lie in wait for a change of members.
+    case killLearner
+    case killInJoint
+    /// A voter that is to go is cut off while the membership is joint.
+    case isolateOutgoing
+    /// A node comes back with an older file `map`.
+    case oldMap
+    case upgradeNode
+
     package var name: String { "\(self)" }
 
     /// What the default mix draws from. Damage and old disks cost a node for good and have scenarios of their own,
     /// but a few seeds of the mix have them too.
-    static let mix: [FaultKind] = allCases.filter { $0 != .hostPause }
+    static let mix: [FaultKind] = allCases.filter { $0.rawValue < hostPause.rawValue }
+    /// These need a cluster whose members can change.
+    static let changes: [FaultKind] = allCases.filter { $0.rawValue >= joinNode.rawValue }
 }

@@ -36,6 +36,11 @@ extension Simulation {
         SimDisk.Tear.allCases[Int(nemesis.random.below(UInt64(SimDisk.Tear.allCases.count)))]
     }
 
+    func killForAWhile(_ node: SimNode) {
+        kill(node)
+        scheduleRestart(node)
+    }
+
     func scheduleRestart(_ node: SimNode) {
         let wait = nemesis.random.interval(from: .milliseconds(20), to: .milliseconds(2_500))
         queue.schedule(.restart(node: node.index), at: now + wait)

@@ -6,17 +6,23 @@ extension Simulation {
     func nemesisActs() {
         guard phase == .chaos else { return }
         if now >= nemesis.quietUntil, nemesis.activeCount < swarm.maxConcurrentFaults, !swarm.faults.isEmpty {
-            let kind = swarm.faults[Int(nemesis.random.below(UInt64(swarm.faults.count)))]
-            if inflict(kind) {
-                nemesis.tally.hit(kind)
-                trace.note(12, UInt64(kind.rawValue), now.nanoseconds)
-                noteWorld("fault: \(kind.name)")
-            }
+            _ = strike(swarm.faults[Int(nemesis.random.below(UInt64(swarm.faults.count)))])
         }
         queue.schedule(.nemesis, at: now + nemesis.random.interval(from: swarm.calmMin, to: swarm.calmMax))
     }
 
-    private func anyNode() -> SimNode { nodes[Int(nemesis.random.below(UInt64(nodes.count)))] }
+    /// Returns false if the fault makes no sense now.
+    func strike(_ kind: FaultKind) -> Bool {
+        guard inflict(kind) else { return false }
+        nemesis.tally.hit(kind)
+        trace.note(12, UInt64(kind.rawValue), now.nanoseconds)
+        noteWorld("fault: \(kind.name)")
+        return true
+    }
+
+    func anyNode() -> SimNode { nodes[present[Int(nemesis.random.below(UInt64(present.count)))]] }
+
+    func isolate(_ node: Int, _ kind: FaultKind) { _ = cut(kind, pairs { $0 == node || $1 == node }) }
 
     private func anyLeader() -> SimNode {
         let shard = Int(nemesis.random.below(UInt64(swarm.shards)))
@@ -35,15 +41,17 @@ extension Simulation {
     private func cut(_ kind: FaultKind, _ pairs: [(from: Int, to: Int)]) -> Bool {
         guard !pairs.isEmpty else { return false }
         let holds = nemesis.random.chance(1, in: 2)
-        for (from, to) in pairs { network.cut(from: from, to: to, holding: holds) }
+        for (from, to) in pairs { cutLink(from: from, to: to, holding: holds) }
         begin(ActiveFault(kind: kind, cuts: pairs))
         return true
     }
 
-    /// False when the fault makes no sense now.
     private func inflict(_ kind: FaultKind) -> Bool {
         switch kind {
         case .partition, .isolateNode, .isolateLeader, .oneWay, .bridge, .swizzle: return inflictCut(kind)
+        case .joinNode, .leaveNode, .removeNode, .wipeNode, .changeAddress, .moveShard, .changeReplicas, .killDriver,
+            .killLearner, .killInJoint, .isolateOutgoing, .oldMap, .upgradeNode:
+            return inflictChange(kind)
         case .flapping: return flap()
         case .loss, .delay, .duplication, .reordering: return changeWeather(kind)
         case .connectionReset: return resetConnections()
@@ -105,7 +113,7 @@ extension Simulation {
             // Swizzle-clog: links stop one after the other, each for a time of its own.
             var isAny = false
             for pair in pairs({ _, _ in true }) where nemesis.random.chance(1, in: 2) {
-                network.cut(from: pair.from, to: pair.to, holding: true)
+                cutLink(from: pair.from, to: pair.to, holding: true)
                 begin(ActiveFault(kind: kind, cuts: [pair]))
                 isAny = true
             }
@@ -174,7 +182,7 @@ extension Simulation {
         guard fault.isCut != isCut else { return }
         fault.isCut = isCut
         for (from, to) in fault.cuts {
-            if isCut { network.cut(from: from, to: to, holding: false) } else { heal(from: from, to: to) }
+            if isCut { cutLink(from: from, to: to, holding: false) } else { heal(from: from, to: to) }
         }
     }
 

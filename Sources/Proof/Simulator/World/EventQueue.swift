@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import Primitives
+import RaftCore
 import Replica
 
 /// What happens at one moment of the simulated world.
@@ -15,7 +16,7 @@ enum Event {
     case diskDone(node: Int, incarnation: UInt32, batch: UInt64)
     case snapshotWritten(node: Int, incarnation: UInt32, shard: Int)
     case snapshotInPlace(node: Int, incarnation: UInt32, shard: Int)
-    case bodiesRead(node: Int, incarnation: UInt32, shard: Int, BodyRead)
+    case bodiesRead(node: Int, incarnation: UInt32, shard: Int, ReplicaNumber, BodyRead)
     case restart(node: Int)
     case resume(node: Int)
     case client(Int)
@@ -26,6 +27,13 @@ enum Event {
     case cacheCall(node: Int, incarnation: UInt32, call: Int)
     /// Nil: the node died, or does not answer.
     case cacheAnswer(call: Int, CacheCallResult?)
+    case errand(Int)
+    case scriptStep
+    case kill(node: Int)
+    /// A node that was taken for dead is back.
+    case revive(node: Int)
+    /// A node has found itself among the removed ones of its map.
+    case end(node: Int)
     case nemesis
     case faultEnds(Int)
     case phaseCheck

@@ -2,6 +2,7 @@
 #if PLANTED_BUGS
     import CacheCore
     import LockCore
+    import PlacementCore
     import QueueCore
     import RaftCore
 #endif
@@ -45,6 +46,24 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "one-answer-for-all", scenario: "cache-together", checker: .cacheHistory, seeds: 5),
         PlantedBug(name: "answer-before-acknowledgements", scenario: "cache", checker: .cacheLines, seeds: 60),
         PlantedBug(name: "forgotten-verdicts", scenario: "cache", checker: .cacheHistory, seeds: 60),
+        PlantedBug(name: "change-before-no-op", scenario: "membership", checker: .members, seeds: 20),
+        PlantedBug(name: "joint-by-one-majority", scenario: "membership", checker: .durability, seeds: 20),
+        PlantedBug(name: "absent-voter-is-leader", scenario: "membership", checker: .durability, seeds: 20),
+        PlantedBug(name: "number-ignored", scenario: "membership", checker: .members, seeds: 20),
+        PlantedBug(name: "membership-not-truncated", scenario: "membership", checker: .members, seeds: 20),
+        PlantedBug(name: "latest-in-snapshot", scenario: "membership", checker: .members, seeds: 20),
+        PlantedBug(name: "promoted-unready", scenario: "membership", checker: .members, seeds: 20),
+        PlantedBug(name: "outsider-never-stands", scenario: "membership", checker: .liveness, seeds: 20),
+        PlantedBug(name: "older-goal-obeyed", scenario: "membership", checker: .map, seeds: 20),
+        PlantedBug(name: "fed-before-term-is-durable", scenario: "membership", checker: .logMatching, seeds: 20),
+        PlantedBug(name: "deleted-before-settled", scenario: "membership", checker: .copies, seeds: 20),
+        PlantedBug(name: "begun-by-older-map", scenario: "membership", checker: .copies, seeds: 20),
+        PlantedBug(name: "dead-removed-first", scenario: "membership", checker: .copies, seeds: 20),
+        PlantedBug(name: "older-map-obeyed", scenario: "membership", checker: .map, seeds: 20),
+        PlantedBug(name: "planner-by-load", scenario: "membership", checker: .map, seeds: 20),
+        PlantedBug(name: "removed-with-lease", scenario: "membership", checker: .cacheLines, seeds: 20),
+        PlantedBug(name: "early-level", scenario: "rolling-upgrade", checker: .oldFormats, seeds: 20),
+        PlantedBug(name: "promise-not-synced", scenario: "founding", checker: .founding, seeds: 20),
     ]
 
     package static func named(_ name: String) -> PlantedBug? { all.first { $0.name == name } }
@@ -80,9 +99,18 @@ package struct PlantedBug: Sendable {
             }
         }
 
-        var plantedCacheBug: PlantedCacheBug? {
-            guard let planted else { return nil }
-            return PlantedCacheBug.allCases.first { $0.name == planted }
+        var plantedCacheBug: PlantedCacheBug? { bug() }
+
+        var plantedMembershipBug: PlantedMembershipBug? { bug() }
+
+        var plantedClusterBug: PlantedClusterBug? { bug() }
+
+        /// The command line says `keep-lines` for `keepLines`.
+        private func bug<Bug: RawRepresentable<String>>() -> Bug? {
+            guard let words = planted?.split(separator: "-"), let first = words.first else { return nil }
+            return Bug(
+                rawValue: words.dropFirst().reduce(String(first)) { $0 + $1.prefix(1).uppercased() + $1.dropFirst() }
+            )
         }
 
         var plantedQueueBug: PlantedQueueBug? {
@@ -96,15 +124,6 @@ package struct PlantedBug: Sendable {
             case "priority-inverted": .priorityInverted
             default: nil
             }
-        }
-    }
-
-    extension PlantedCacheBug {
-        /// In the words of the command line: `keepLines` is `keep-lines`.
-        var name: String {
-            var name = ""
-            for letter in rawValue { name += letter.isUppercase ? "-" + letter.lowercased() : String(letter) }
-            return name
         }
     }
 #endif

@@ -24,6 +24,12 @@ package enum Probe: Int, Sendable, CaseIterable {
     case cacheHit, cacheFilled, cacheWritten, cacheConditionFailed, cacheSilentWrite, cacheExpired
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether
     case principalChanged, principalsRead
+
+    case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung
+    case copyBegun, copyDeleted, copyCameBack
+    case nodeJoined, joinRepeated, nameTakenOver, changeRefused, nodeCalledDown, nodeRemoved, nodeEnded
+    case lostNodeReturned, levelRaised, upgradeTakenBack, oldNodeGivenUp
+    case clusterFounded, charterTakenOver, foundedClusterJoined
 }
 
 /// How often each probe, or fault, was hit.

@@ -26,7 +26,9 @@ package struct Scenario: Sendable {
         swarm.patience = [1, 2, 8, 8][Int(random.below(4))]
     }
 
-    package static let all: [Scenario] = [
+    package static let all: [Scenario] = fixed + growing
+
+    private static let fixed: [Scenario] = [
         mix,
         Scenario("calm", "no faults at all") { swarm, _ in swarm.faults = [] },
         only("partitions", "full, one-way, partial and flapping partitions") {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import PlacementCore
 import Primitives
 import RaftCore
 import Wire
@@ -42,6 +43,8 @@ struct SimDisk {
     var receiving: [Receiving?]
     /// Rises with each start; synced at once.
     var starts: UInt64 = 0
+    /// This file is replaced atomically, and synced at once.
+    var map: ClusterMap?
     /// What is synced, as the observer knows it.
     private(set) var durable: [ShadowLog]
     /// Operations written and not yet synced.
@@ -71,11 +74,14 @@ struct SimDisk {
             switch operation {
             case .snapshot(let recorded), .reset(let recorded):
                 files[shard].removeAll { $0.metadata.index < recorded.index }
-            case .hardState, .entries, .copy: break
+            case .copy(let record): if !record.isHeld { removeFiles(shard) }
+            case .hardState, .entries: break
             }
         }
         written.removeAll(keepingCapacity: true)
     }
+
+    private mutating func removeFiles(_ shard: Int) { (files[shard], receiving[shard]) = ([], nil) }
 
     /// A snapshot file was written, synced and renamed into its place.
     mutating func install(_ snapshot: Snapshot, shard: Int) {
@@ -164,7 +170,8 @@ struct SimDisk {
             shadows[shard].apply(operation)
             switch operation {
             case .snapshot(let metadata), .reset(let metadata): bases[shard] = metadata
-            case .hardState, .entries, .copy: break
+            case .copy: bases[shard] = nil
+            case .hardState, .entries: break
             }
         }
         recovered.shards = shadows.indices.map { shard in
@@ -175,10 +182,11 @@ struct SimDisk {
             )
         }
         segment.truncate(to: contents.validLength)
+        durable = shadows
+        for shard in shadows.indices where shadows[shard].copy?.isHeld == false { removeFiles(shard) }
         if segment.count > 64 << 10 { beginSegment(recovered.shards, salt: salt) }
         synced = segment.count
         lastBatchStart = min(lastBatchStart, synced)
-        durable = shadows
         return recovered
     }
 
@@ -190,7 +198,12 @@ struct SimDisk {
             node: node,
             salt: salt,
             checkpoint: shards.enumerated().map { shard, found in
-                ShardCheckpoint(shard: ShardID(UInt16(shard)), hardState: found.hardState, snapshot: found.snapshot)
+                ShardCheckpoint(
+                    shard: ShardID(UInt16(shard)),
+                    hardState: found.hardState,
+                    snapshot: found.snapshot,
+                    copy: durable[shard].copy
+                )
             },
             entries: shards.map(\.entries)
         )

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 import LockCore
+import PlacementCore
 import Primitives
 import RaftCore
 import Replica
+import Wire
 
 /// What waits in a node's mailbox.
 enum NodeInput {
     case tick
     case frame(from: Int, [PeerMessage])
-    case peerConnected(Int)
+    case peerConnected(Int, version: UInt16)
     case peerDisconnected(Int)
     case batchSynced(UInt64)
     case snapshotWritten(shard: Int, SimDisk.Snapshot)
@@ -21,14 +23,15 @@ enum NodeInput {
     case clientRequest(Int)
     case clientCancel(Int)
     case cacheCall(Int)
+    case errand(Int)
 }
 
 extension NodeInput {
     /// Inputs of one source keep their order; peers have the numbers from 0 on.
     var source: Int {
         switch self {
-        case .frame(let peer, _), .peerConnected(let peer), .peerDisconnected(let peer): peer
-        case .tick, .transferLeadership, .stoodStill: -1
+        case .frame(let peer, _), .peerConnected(let peer, _), .peerDisconnected(let peer): peer
+        case .tick, .transferLeadership, .stoodStill, .errand: -1
         case .batchSynced, .snapshotWritten, .snapshotRead, .snapshotStored, .snapshotInstalled, .bodiesRead: -2
         case .clientRequest(let operation), .clientCancel(let operation): 1000 + operation
         case .cacheCall(let call): 1_000_000_000 + call
@@ -43,6 +46,8 @@ enum NodeCondition {
     case down
     /// Its disk is damaged: it refuses to start until somebody replaces it.
     case lost
+    /// It has learned that it was removed.
+    case gone
 }
 
 /// One node's replica of one shard, and what the observer knows of it.
@@ -51,6 +56,7 @@ enum NodeCondition {
 /// lives on one thread, and no property is read while it is changed.
 final class SimReplica {
     let shard: Int
+    let number: ReplicaNumber
     @exclusivity(unchecked) var replica: Replica
     @exclusivity(unchecked) var effects = ReplicaEffects()
     @exclusivity(unchecked) var shadow: ReplicaShadow
@@ -63,6 +69,7 @@ final class SimReplica {
 
     init(shard: Int, replica: Replica, shadow: ReplicaShadow) {
         self.shard = shard
+        number = replica.raft.configuration.number
         self.replica = replica
         self.shadow = shadow
     }
@@ -71,7 +78,16 @@ final class SimReplica {
 /// One simulated node: the shell's duties in miniature around real replicas and a real router.
 final class SimNode {
     let index: Int
-    let id: NodeID
+    let name: String
+    /// This is zero until the node has joined.
+    var id = NodeID(0)
+    /// Its program speaks this version of the peer protocol.
+    var version = HandshakePolicy.maxVersion
+    /// Its address has changed this often.
+    var moves = 0
+    var weight = NodeWeight.one.perMille
+    /// The node has never had an older map.
+    var firstMapVersion: UInt64 = 1
     var condition = NodeCondition.down
     /// Counts process starts; events of earlier processes are void.
     var incarnation: UInt32 = 0
@@ -84,13 +100,16 @@ final class SimNode {
     var isDiskFull = false
     /// Its log was damaged on purpose: it must refuse to start.
     var isDamaged = false
-    /// After healing: one of the minority that is left dead.
+    /// Nobody starts it: it is left dead after healing, is lost for good, or has not joined yet.
     var staysDead = false
     /// Counts the times its disk was set back to an older image, which forgets promises.
     var diskGeneration = 0
 
     // The process; empty while it is down.
-    @exclusivity(unchecked) var replicas: [SimReplica] = []
+    @exclusivity(unchecked) private(set) var replicas: [SimReplica?]
+    /// These are the replicas that there are, in the order of their shards.
+    @exclusivity(unchecked) private(set) var hosted: [SimReplica] = []
+    @exclusivity(unchecked) var member = SimMember()
     @exclusivity(unchecked) var router: Router?
     /// Nil too where nobody uses the cache.
     @exclusivity(unchecked) var cache: SimCache?
@@ -100,23 +119,52 @@ final class SimNode {
     @exclusivity(unchecked) var log = LogQueue(shards: 0)
     /// Messages gathered in this turn, per node.
     @exclusivity(unchecked) var outgoing: [[PeerMessage]]
+    /// These nodes have something in `outgoing`.
+    @exclusivity(unchecked) var addressees: [Int] = []
     /// What `carryOut` works on while the replica's own effects gather anew.
     @exclusivity(unchecked) var spareEffects = ReplicaEffects()
 
-    init(index: Int, swarm: Swarm, clock: SimClock) {
+    init(index: Int, name: String?, swarm: Swarm, peers: Int, clock: SimClock) {
         self.index = index
-        id = NodeID(UInt64(index + 1))
+        self.name = name ?? Self.name(at: index)
         self.clock = clock
-        disk = SimDisk(node: id, shards: swarm.shards)
-        outgoing = Array(repeating: [], count: swarm.nodes)
+        disk = SimDisk(node: Self.fixedID(at: index), shards: swarm.shards)
+        replicas = Array(repeating: nil, count: swarm.shards)
+        outgoing = Array(repeating: [], count: peers)
     }
+
+    static func name(at index: Int) -> String { "node-\(index)" }
+
+    static func address(at index: Int, moves: Int) -> String { "10.0.\(moves).\(index):7702" }
+
+    /// Where no map gives out the ids, they are numbers that are easy to read.
+    static func fixedID(at index: Int) -> NodeID { NodeID(UInt64(index + 1)) }
+
+    static func firstID(at index: Int) -> NodeID { NodeID(name: name(at: index)) }
 
     var isUp: Bool { condition == .running || condition == .paused }
 
-    static func index(of id: NodeID) -> Int { Int(id.rawValue) - 1 }
+    var address: String { Self.address(at: index, moves: moves) }
+
+    var registration: Registration {
+        var registration = Registration()
+        (registration.incarnation, registration.peerAddress, registration.weight) = (disk.starts, address, weight)
+        return registration
+    }
 
     /// Whether this node leads the shard, as far as it knows.
-    func leads(_ shard: Int) -> Bool { isUp && replicas[shard].replica.raft.role == .leader }
+    func leads(_ shard: Int) -> Bool { replicas[shard]?.replica.raft.role == .leader }
+
+    func host(_ replica: SimReplica?, shard: Int) {
+        replicas[shard] = replica
+        hosted.removeAll { $0.shard == shard }
+        if let replica { hosted.insert(replica, at: hosted.count { $0.shard < shard }) }
+    }
+
+    func send(_ message: PeerMessage, to peer: Int) {
+        if outgoing[peer].isEmpty { addressees.append(peer) }
+        outgoing[peer].append(message)
+    }
 }
 
 /// The node's one write-ahead log: at most one batch is on its way to the disk, the next gathers meanwhile, and
@@ -125,8 +173,7 @@ struct LogQueue {
     struct Held {
         var batch: UInt64
         var to: Int
-        var shard: Int
-        var message: RaftMessage
+        var message: PeerMessage
     }
 
     var open: [(shard: Int, operation: PersistOperation)] = []
@@ -141,7 +188,7 @@ struct LogQueue {
 
     init(shards: Int) { lastBatch = Array(repeating: 0, count: shards) }
 
-    private var openBatch: UInt64 { (inFlight ?? completed) + 1 }
+    var openBatch: UInt64 { (inFlight ?? completed) + 1 }
 
     mutating func append(_ operations: [PersistOperation], mark: UInt64?, shard: Int) {
         for operation in operations { open.append((shard, operation)) }
@@ -152,8 +199,8 @@ struct LogQueue {
     /// Whether everything the shard has persisted so far is durable.
     func isDurable(_ shard: Int) -> Bool { lastBatch[shard] <= completed }
 
-    mutating func hold(_ message: RaftMessage, to: Int, shard: Int) {
-        held.append(Held(batch: lastBatch[shard], to: to, shard: shard, message: message))
+    mutating func hold(_ message: PeerMessage, to: Int, shard: Int) {
+        held.append(Held(batch: lastBatch[shard], to: to, message: message))
     }
 
     /// The records to write now, if nothing is on its way.

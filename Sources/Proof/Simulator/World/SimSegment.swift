@@ -91,6 +91,7 @@ struct SimSegment {
         case .reset(let shard, let metadata): operations.append((Int(shard.rawValue), .reset(metadata)))
         case .checkpoint(let shards):
             for shard in shards {
+                if let record = shard.copy { operations.append((Int(shard.shard.rawValue), .copy(record))) }
                 operations.append((Int(shard.shard.rawValue), .hardState(shard.hardState)))
                 if let snapshot = shard.snapshot { operations.append((Int(shard.shard.rawValue), .snapshot(snapshot))) }
             }

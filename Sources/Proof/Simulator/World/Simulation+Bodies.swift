@@ -96,19 +96,21 @@ extension Simulation {
             )
             let delay = random.interval(from: .microseconds(50), to: .milliseconds(20)) + node.syncDelay
             queue.schedule(
-                .bodiesRead(node: node.index, incarnation: node.incarnation, shard: host.shard, read),
+                .bodiesRead(node: node.index, incarnation: node.incarnation, shard: host.shard, host.number, read),
                 at: now + delay
             )
         }
     }
 
-    func bodiesRead(_ node: SimNode, _ incarnation: UInt32, _ shard: Int, _ read: BodyRead) {
-        guard node.incarnation == incarnation, node.isUp else { return }
+    func bodiesRead(_ node: SimNode, _ incarnation: UInt32, _ shard: Int, _ number: ReplicaNumber, _ read: BodyRead) {
+        guard node.incarnation == incarnation, node.replicas[shard]?.number == number else { return }
         post(.bodiesRead(shard: shard, read), to: node)
     }
 
     /// A message may have gone since the answer was made; one that is there has to have its body.
     func answerRead(_ read: BodyRead, _ node: SimNode, _ shard: Int, _ local: Instant) {
+        // The bodies went with a deleted copy, and the router asks the next leader.
+        guard let host = node.replicas[shard] else { return }
         var answer = read.answer
         for missing in read.missing {
             let file = node.disk.newestSnapshot(of: shard) { _ in true }
@@ -123,25 +125,12 @@ extension Simulation {
             probes.hit(.bodyGoneMeanwhile)
             let id = MessageID(rawValue: missing.message)
             violations.expect(
-                !node.replicas[shard].replica.state.queues.isLive(id),
+                !host.replica.state.queues.isLive(id),
                 .queueBodies,
                 "node \(node.index) has lost the body of message \(id) of shard \(shard)"
             )
         }
-        let reply = RoutedReply.answer(.queue(answer))
-        let shardID = ShardID(UInt16(shard))
-        if read.to == node.id {
-            node.router?.receive(
-                reply,
-                shard: shardID,
-                id: read.id,
-                from: node.id,
-                now: local,
-                into: &node.routerEffects
-            )
-        } else {
-            node.outgoing[SimNode.index(of: read.to)].append(.reply(shardID, read.id, reply))
-        }
+        deliver(.reply(ShardID(UInt16(shard)), read.id, .answer(.queue(answer))), to: read.to, from: node, local)
     }
 }
 

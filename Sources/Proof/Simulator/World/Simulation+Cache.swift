@@ -49,7 +49,7 @@ extension Simulation {
                 } else {
                     let message = PeerMessage.cacheRequest(stripe.shard, from: from, epoch, request)
                     note(node.index, "to \(home): \(message)")
-                    node.outgoing[SimNode.index(of: home)].append(message)
+                    send(message, to: home, from: node)
                 }
             }
         }
@@ -105,7 +105,7 @@ extension Simulation {
             if envelope.to.node == node.id {
                 receive(envelope, shard, from: node.id, node, local)
             } else {
-                node.outgoing[SimNode.index(of: envelope.to.node)].append(.cacheNotice(shard, envelope))
+                send(.cacheNotice(shard, envelope), to: envelope.to.node, from: node)
             }
         }
         for member in effects.suspects {
@@ -113,12 +113,12 @@ extension Simulation {
             ask(.suspect(member), Self.nobody, node, local)
         }
         if let view = effects.cacheView {
-            for other in nodes where other !== node { node.outgoing[other.index].append(.cacheView(view)) }
+            for other in nodes where other !== node { node.send(.cacheView(view), to: other.index) }
             learn(view, node, local)
         }
     }
 
-    private func ask(_ inquiry: CacheInquiry, _ caller: CallerToken, _ node: SimNode, _ local: Instant) {
+    func ask(_ inquiry: CacheInquiry, _ caller: CallerToken, _ node: SimNode, _ local: Instant) {
         _ = node.router?.submit(
             .cache(inquiry),
             to: .system,
@@ -182,7 +182,9 @@ extension Simulation {
 
     /// The log says that a member is gone. Its node may be stopped and not know it.
     func cacheMemberRemoved(_ member: CacheMember) {
-        guard let cache = nodes[SimNode.index(of: member.node)].cache, cache.keeper.member == member else { return }
+        guard let node = positions[member.node], let cache = nodes[node].cache, cache.keeper.member == member else {
+            return
+        }
         losesLines(cache)
     }
 
@@ -202,8 +204,8 @@ extension Simulation {
         for stripe in cache.stripes {
             step(stripe, node, local) { $0.membership(view, own: own, leaseEnd: end, now: local, into: &$1) }
         }
-        for host in node.replicas {
-            step(.cache(.membership(view, own: own, leaseEnd: end)), node, host.shard, local)
+        for host in node.hosted {
+            step(.cache(.membership(view, own: own, leaseEnd: end)), host, node, local)
         }
     }
 

@@ -11,7 +11,9 @@ extension Simulation {
 
     /// Sends what the turn has gathered, one frame per peer.
     func sendFrames(_ node: SimNode) {
-        for peer in node.outgoing.indices where !node.outgoing[peer].isEmpty {
+        node.addressees.sort()
+        defer { node.addressees.removeAll(keepingCapacity: true) }
+        for peer in node.addressees {
             let frame = node.outgoing[peer]
             node.outgoing[peer].removeAll(keepingCapacity: false)
             inspect(frame, from: node, to: peer)
@@ -65,33 +67,52 @@ extension Simulation {
             {
                 probes.hit(.cacheTogether)
             }
-            guard case .raft(let id, let raft) = message else { continue }
-            let shard = Int(id.rawValue)
-            switch raft {
-            case .heartbeat, .heartbeatReply: continue
-            default: note(node.index, "sends to \(peer), shard \(shard): \(Self.summary(raft))")
+            if node.member.links[peer] == OldFormats.peerVersion, !OldFormats.reads(message) {
+                violations.report(.oldFormats, "node \(node.index) sends the old program on node \(peer) \(message)")
             }
-            switch raft {
-            case .voteReply(let reply) where reply.granted:
-                checkers.durableVote.sends(
-                    grant: reply.term,
-                    to: nodes[peer].id,
-                    node: node.index,
-                    shard: shard,
-                    durable: node.disk.durable[shard].hardState,
-                    generation: node.diskGeneration,
-                    &violations
-                )
-            case .appendReply(let reply):
-                Durability.acknowledges(
-                    reply,
-                    durable: node.disk.durable[shard],
-                    node: node.index,
-                    shard: shard,
-                    &violations
-                )
+            switch message {
+            case .raft(let shard, let raft): inspect(raft, Int(shard.rawValue), from: (node, .zero), to: (peer, .zero))
+            case .member(let shard, let from, let to, let raft):
+                inspect(raft, Int(shard.rawValue), from: (node, from), to: (peer, to))
             default: break
             }
+        }
+    }
+
+    private func inspect(
+        _ message: RaftMessage,
+        _ shard: Int,
+        from: (node: SimNode, number: ReplicaNumber),
+        to: (peer: Int, number: ReplicaNumber)
+    ) {
+        let node = from.node
+        switch message {
+        case .heartbeat, .heartbeatReply: return
+        default: note(node.index, "sends to \(to.peer), shard \(shard): \(Self.summary(message))")
+        }
+        // The batch that held this message's promise may have deleted the copy too.
+        guard node.member.copies[shard]?.isHeld == true else { return }
+        switch message {
+        case .voteReply(let reply) where reply.granted:
+            checkers.durableVote.sends(
+                grant: reply.term,
+                to: ReplicaID(nodes[to.peer].id, to.number).ballot,
+                voter: ReplicaID(node.id, from.number),
+                node: node.index,
+                shard: shard,
+                durable: node.disk.durable[shard].hardState,
+                generation: node.diskGeneration,
+                &violations
+            )
+        case .appendReply(let reply):
+            Durability.acknowledges(
+                reply,
+                durable: node.disk.durable[shard],
+                node: node.index,
+                shard: shard,
+                &violations
+            )
+        default: break
         }
     }
 
@@ -124,7 +145,8 @@ extension Simulation {
         network.connections[pair].isPending = false
         // A stopped process does not answer the handshake; its kernel would only hold it back.
         guard nodes[low].condition == .running, nodes[high].condition == .running,
-            !network.isCut(from: low, to: high), !network.isCut(from: high, to: low)
+            !network.isCut(from: low, to: high), !network.isCut(from: high, to: low),
+            shakeHands(nodes[low], nodes[high])
         else {
             if nodes[low].isUp && nodes[high].isUp {
                 network.connections[pair].isPending = true
@@ -137,9 +159,19 @@ extension Simulation {
         network.heard(from: low, to: high, at: now)
         network.heard(from: high, to: low, at: now)
         trace.note(6, UInt64(pair), now.nanoseconds)
-        post(.peerConnected(high), to: nodes[low])
-        post(.peerConnected(low), to: nodes[high])
-        scheduleIdleCheck(pair)
+        let version = min(nodes[low].version, nodes[high].version)
+        post(.peerConnected(high, version: version), to: nodes[low])
+        post(.peerConnected(low, version: version), to: nodes[high])
+        if !hasPings { scheduleIdleCheck(pair) }
+    }
+
+    /// Nodes that share no shard say little to each other. Their pings are not simulated one by one, so only a link
+    /// that is cut falls silent.
+    private var hasPings: Bool { firstMap != nil }
+
+    func cutLink(from: Int, to: Int, holding: Bool) {
+        network.cut(from: from, to: to, holding: holding)
+        if hasPings { scheduleIdleCheck(network.pair(from, to)) }
     }
 
     private func scheduleIdleCheck(_ pair: Int) {
@@ -150,6 +182,7 @@ extension Simulation {
     func checkIdle(_ pair: Int, _ generation: UInt32) {
         guard network.connections[pair].isUp, network.connections[pair].generation == generation else { return }
         let (low, high) = network.ends(ofPair: pair)
+        guard !hasPings || network.isCut(from: low, to: high) || network.isCut(from: high, to: low) else { return }
         let silence = max(
             now.since(network.lastHeard(from: low, to: high)),
             now.since(network.lastHeard(from: high, to: low))

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import LockCore
+import PlacementCore
 import Primitives
 import QueueCore
 import RaftCore
 import Replica
+import Wire
 
 /// Processes start, die, stop and go on.
 extension Simulation {
@@ -29,17 +31,19 @@ extension Simulation {
         node.condition = .running
         node.disk.starts += 1
         let local = node.clock.local(now)
-        node.replicas.removeAll()
-        for (shard, found) in recovered.shards.enumerated() {
-            guard let replica = makeReplica(node, shard, found, local) else { return }
-            let shadow = makeShadow(node, shard, replica)
-            node.replicas.append(SimReplica(shard: shard, replica: replica, shadow: shadow))
-        }
         node.log = LogQueue(shards: swarm.shards)
+        node.member = SimMember(links: Array(repeating: nil, count: network.nodeCount))
+        for (shard, found) in recovered.shards.enumerated() {
+            let placed = ShardPlacement(founders: founders(of: shard))
+            node.member.copies.append(CopyDecision.atStart(node.disk.durable[shard].copy, placed, node: node.id))
+            guard node.member.copies[shard]?.isHeld == true else { continue }
+            guard host(node, shard, found, node.disk.durable[shard], local) != nil else { return }
+        }
         node.router = Router(configuration: routerConfiguration(node))
         startCache(node)
         node.inbox.removeAll()
         node.isTurnScheduled = false
+        if let map = node.disk.map { adopt(map, node, local) }
         trace.note(1, UInt64(node.index), now.nanoseconds)
         note(node.index, "starts, incarnation \(node.disk.starts)")
         queue.schedule(.tick(node: node.index, incarnation: node.incarnation), at: now)
@@ -75,18 +79,24 @@ extension Simulation {
         }
     }
 
-    private func makeShadow(_ node: SimNode, _ shard: Int, _ replica: Replica) -> ReplicaShadow {
+    /// Starts the node's copy of a shard from what its disk holds.
+    func host(_ node: SimNode, _ shard: Int, _ found: RecoveredLog, _ log: ShadowLog, _ local: Instant) -> SimReplica? {
+        guard let replica = makeReplica(node, shard, found, local) else { return nil }
         var shadow = ReplicaShadow()
-        shadow.log = node.disk.durable[shard]
+        shadow.log = log
         shadow.term = replica.raft.term
         shadow.commit = replica.raft.commitIndex
         shadow.verified = replica.raft.commitIndex
         shadow.applied = replica.state.applied
-        return shadow
+        let host = SimReplica(shard: shard, replica: replica, shadow: shadow)
+        node.host(host, shard: shard)
+        checkMembership(node, host)
+        return host
     }
 
     private func replicaConfiguration(_ node: SimNode, _ shard: Int) -> ReplicaConfiguration {
-        var raft = RaftConfiguration(id: node.id, founders: nodes.map(\.id))
+        var raft = RaftConfiguration(id: node.id, founders: founders(of: shard))
+        raft.number = node.member.copies[shard]?.number ?? .zero
         raft.heartbeatInterval = swarm.heartbeat
         raft.electionMin = swarm.electionMin
         raft.electionMax = swarm.electionMax
@@ -99,9 +109,11 @@ extension Simulation {
         raft.maxUncommittedBytes = swarm.maxUncommittedBytes
         raft.snapshotChunkBytes = swarm.snapshotChunkBytes
         raft.compactionTailEntries = swarm.compactionTailEntries
-        if swarm.preferLeaders { raft.preferredLeader = nodes[shard % nodes.count].id }
+        if swarm.preferLeaders { raft.preferredLeader = raft.founders[firstMap == nil ? shard % nodes.count : 0] }
+        if let growth = swarm.growth { raft.learnerPatience = growth.learnerPatience }
         #if PLANTED_BUGS
             raft.plantedBug = options.plantedRaftBug
+            raft.plantedMembershipBug = options.plantedMembershipBug
         #endif
         var configuration = ReplicaConfiguration(shard: ShardID(UInt16(shard)), raft: raft)
         configuration.limits = Self.limits(swarm, options)
@@ -109,6 +121,10 @@ extension Simulation {
         configuration.digestInterval = swarm.digestInterval
         configuration.cacheLease = swarm.cache.lease
         configuration.home.connectedPatience = swarm.patience
+        if let growth = swarm.growth, node.version >= ClusterMap.peerVersion {
+            configuration.firstMap = growth.origin == .seeds ? firstMap?.begun() : firstMap
+            (configuration.upgradeDelay, configuration.driver) = (growth.upgradeDelay, growth.timing)
+        }
         #if PLANTED_BUGS
             configuration.home.plantedBug = options.plantedCacheBug
         #endif
@@ -126,7 +142,11 @@ extension Simulation {
         #if PLANTED_BUGS
             queueLimits.plantedBug = options.plantedQueueBug
         #endif
-        return ShardLimits(locks: limits, queues: queueLimits)
+        #if PLANTED_BUGS
+            return ShardLimits(locks: limits, queues: queueLimits).planting(options.plantedClusterBug)
+        #else
+            return ShardLimits(locks: limits, queues: queueLimits)
+        #endif
     }
 
     private func routerConfiguration(_ node: SimNode) -> RouterConfiguration {
@@ -134,7 +154,7 @@ extension Simulation {
         var configuration = RouterConfiguration(
             node: node.id,
             origin: origin,
-            placement: Array(repeating: nodes.map(\.id), count: swarm.shards)
+            placement: firstMap?.placement ?? Array(repeating: nodes.map(\.id), count: swarm.shards)
         )
         configuration.requestTimeout = swarm.requestTimeout
         configuration.resendInterval = swarm.resendInterval
@@ -169,7 +189,7 @@ extension Simulation {
         note(node.index, why)
         node.condition = .down
         node.incarnation += 1
-        node.replicas.removeAll()
+        for host in node.hosted { node.host(nil, shard: host.shard) }
         node.inbox.removeAll()
         node.router = nil
         if let cache = node.cache { losesLines(cache) }
@@ -234,10 +254,10 @@ extension Simulation {
     }
 
     func snapshotWritten(_ node: SimNode, _ incarnation: UInt32, _ shard: Int) {
-        guard node.incarnation == incarnation, node.isUp, let snapshot = node.replicas[shard].snapshotJob else {
+        guard node.incarnation == incarnation, node.isUp, let snapshot = node.replicas[shard]?.snapshotJob else {
             return
         }
-        node.replicas[shard].snapshotJob = nil
+        node.replicas[shard]?.snapshotJob = nil
         node.disk.install(snapshot, shard: shard)
         post(.snapshotWritten(shard: shard, snapshot), to: node)
     }
@@ -254,7 +274,7 @@ extension Simulation {
         )
     }
 
-    private var tickInterval: Interval { min(swarm.heartbeat / 2, .milliseconds(20)) }
+    private var tickInterval: Interval { min(swarm.heartbeat / 2, swarm.longestTick) }
 
     func post(_ input: NodeInput, to node: SimNode) {
         node.inbox.append(input)

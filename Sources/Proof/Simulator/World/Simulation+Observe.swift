@@ -29,6 +29,8 @@ extension Simulation {
     private func observeWrites(_ node: SimNode, _ host: SimReplica) {
         let shard = host.shard
         let count = host.effects.persist.count
+        var mayChangeMembers = false
+        defer { if mayChangeMembers { checkMembership(node, host) } }
         while host.shadow.persistSeen < count {
             let operation = host.effects.persist[host.shadow.persistSeen]
             host.shadow.persistSeen += 1
@@ -40,6 +42,12 @@ extension Simulation {
                 shard: shard,
                 &violations
             )
+            if hasOldReplica(shard), !OldFormats.reads(operation) {
+                violations.report(
+                    .oldFormats,
+                    "node \(node.index) writes what an old replica of shard \(shard) cannot read"
+                )
+            }
             switch operation {
             case .hardState(let state):
                 checkers.durableVote.persists(
@@ -51,30 +59,35 @@ extension Simulation {
                 )
                 host.shadow.log.apply(operation)
             case .entries(let entries):
-                LeaderAppendOnly.persists(
-                    entries,
-                    shadow: host.shadow,
-                    node: node.index,
-                    shard: shard,
-                    &violations
-                )
-                if let first = entries.first, first.index <= host.shadow.log.last {
-                    probes.hit(.logConflictTruncated)
-                }
+                if observeEntries(entries, node, host) { mayChangeMembers = true }
+            case .snapshot, .reset, .copy:
                 host.shadow.log.apply(operation)
-                // A node alone may use a term again that it lost before its first sync: nobody else has seen it.
-                if nodes.count > 1 {
-                    checkers.logMatching[shard].appended(
-                        entries,
-                        node: node.index,
-                        shard: shard,
-                        log: host.shadow.log,
-                        &violations
-                    )
-                }
-            case .snapshot, .reset, .copy: host.shadow.log.apply(operation)
+                mayChangeMembers = true
             }
         }
+    }
+
+    /// Returns whether the entries may have brought or removed a membership.
+    private func observeEntries(_ entries: [Entry], _ node: SimNode, _ host: SimReplica) -> Bool {
+        guard let first = entries.first?.index else { return false }
+        let shard = host.shard
+        LeaderAppendOnly.persists(entries, shadow: host.shadow, node: node.index, shard: shard, &violations)
+        let truncates = first <= host.shadow.log.last
+        if truncates {
+            probes.hit(.logConflictTruncated)
+            if checkers.memberships[shard].latest(in: host.shadow.log).index >= first {
+                probes.hit(.membershipTruncated)
+            }
+        }
+        let hasMembership = entries.contains { $0.kind == .configuration }
+        if hasMembership, host.shadow.role == .leader { observeProposals(entries, node, host) }
+        host.shadow.log.apply(.entries(entries))
+        // A lone voter may use a term again that it lost before its first sync, because nobody else has seen it.
+        if host.shadow.role == .leader, node.disk.durable[shard].hardState.term < host.shadow.term {
+            checkers.logMatching[shard].forget(from: first)
+        }
+        checkers.logMatching[shard].appended(entries, node: node.index, shard: shard, log: host.shadow.log, &violations)
+        return truncates || hasMembership
     }
 
     private func observeRole(_ node: SimNode, _ host: SimReplica, _ role: Role, _ term: Term) {
@@ -98,6 +111,7 @@ extension Simulation {
             "node \(node.index) was elected for shard \(shard) in term \(term) although no leader was cut off"
         )
         checkers.electionSafety.leads(node: node.index, shard: shard, term: term, &violations)
+        if firstMap != nil { checkVotes(node, host, term) }
         LeaderCompleteness.elected(
             log: host.shadow.log,
             verified: old.verified,
@@ -133,7 +147,7 @@ extension Simulation {
             if let first = shadow.log.term(at: checkers.witnesses[shard].last.next), first < shadow.term {
                 probes.hit(.oldTermEntryCommitted)
             }
-            checkCopies(of: commit, in: shadow.log, shard)
+            checkCopies(of: commit, host)
             advanceWitness(shard, to: commit, from: shadow, node.index)
         }
         guard violations.isClean else { return }
@@ -147,11 +161,17 @@ extension Simulation {
         )
     }
 
-    private func checkCopies(of index: LogIndex, in log: ShadowLog, _ shard: Int) {
-        guard let term = log.term(at: index) else { return }
-        var copies = 0
-        for node in nodes where node.disk.durable[shard].contains(index, term) { copies += 1 }
-        Durability.commits(index, term, copies: copies, nodes: nodes.count, shard: shard, &violations)
+    /// The leader may not have written its latest membership yet, so this takes the one that it counts by.
+    private func checkCopies(of index: LogIndex, _ host: SimReplica) {
+        guard let term = host.shadow.log.term(at: index) else { return }
+        Durability.commits(
+            index,
+            term,
+            by: host.replica.raft.membership,
+            isDurable: { durableLog(of: $0, host.shard)?.contains(index, term) ?? false },
+            shard: host.shard,
+            &violations
+        )
     }
 
     /// Entries are committed for the first time anywhere: the observer applies them.
@@ -169,6 +189,7 @@ extension Simulation {
             let outcome = checkers.witnesses[shard].apply(entry, committedIn: shadow.term, &violations)
             trace.note(9, UInt64(shard) << 48 | index.rawValue, checkers.witnesses[shard].digest(at: index) ?? 0)
             if let outcome { committed(outcome, shard) }
+            if let membership = Membership(entry) { committed(membership, at: index, shard, by: nodes[node]) }
         }
     }
 
@@ -191,6 +212,7 @@ extension Simulation {
         noteWorld(Self.summary(outcome, shard))
         checkers.queues[shard].apply(outcome, checkers.witnesses[shard].state.queues, &violations)
         checkQueueClients(outcome, shard)
+        if shard == 0 { observeMap(after: outcome.envelope.command) }
         if case .cache(.remove(let member)) = outcome.envelope.command { cacheMemberRemoved(member) }
         guard case .lock = outcome.envelope.command else { return }
         checkers.locks[shard].apply(outcome, &violations)

@@ -11,15 +11,18 @@ extension Simulation {
     func beginChaos() {
         queue.schedule(.nemesis, at: now + .milliseconds(500) + nemesis.random.interval(from: .zero, to: swarm.calmMax))
         queue.schedule(.phaseCheck, at: .zero + swarm.chaos)
+        if let gap = swarm.growth?.scriptGap { queue.schedule(.scriptStep, at: now + gap) }
     }
 
     func checkPhase() {
         switch phase {
-        case .chaos: heal()
+        case .chaos: if !isScriptRunning { heal() }
         case .healing:
+            removeDeadNodes()
             if isAtRest() {
                 checkFinalStates()
                 checkFinalCache()
+                checkFinalPlacement()
                 phase = .finished
             } else {
                 violations.expect(
@@ -64,19 +67,22 @@ extension Simulation {
 
     private var living: [SimNode] { nodes.filter { $0.condition == .running } }
 
+    private func replicas(of shard: Int) -> [(node: Int, host: SimReplica)] {
+        living.compactMap { node in node.replicas[shard].map { (node.index, $0) } }
+    }
+
     private func isAtRest() -> Bool {
         guard
             clients.allSatisfy({
                 $0.outstanding.isEmpty && $0.active.isEmpty && $0.agent?.active.isEmpty ?? true
             })
         else { return false }
-        guard isCacheAtRest else { return false }
-        let living = living
-        guard living.count > nodes.count / 2 else { return false }
+        guard isCacheAtRest, whatIsMissingInCluster == nil else { return false }
+        guard firstMap != nil || living.count > nodes.count / 2 else { return false }
         for shard in 0..<swarm.shards {
             let last = checkers.witnesses[shard].last
-            guard living.contains(where: { $0.replicas[shard].replica.isReadyLeader }) else { return false }
-            for node in living where node.replicas[shard].replica.state.applied < last { return false }
+            guard replicas(of: shard).contains(where: { $0.host.replica.isReadyLeader }) else { return false }
+            for (_, host) in replicas(of: shard) where host.replica.state.applied < last { return false }
             guard checkers.witnesses[shard].state.locks.sessionCount == 0 else { return false }
             let queues = checkers.witnesses[shard].state.queues
             guard queues.messageCount == 0, queues.consumerCount == 0, queues.waiterCount == 0 else { return false }
@@ -92,16 +98,17 @@ extension Simulation {
             }
         }
         missing += whatIsMissingInCache
+        if let cluster = whatIsMissingInCluster { missing.append(cluster) }
         for client in clients where !client.active.isEmpty {
             missing.append("client \(client.index) has \(client.active.count) open sessions")
         }
         for shard in 0..<swarm.shards {
             let witness = checkers.witnesses[shard]
-            if !living.contains(where: { $0.replicas[shard].replica.isReadyLeader }) {
+            if !replicas(of: shard).contains(where: { $0.host.replica.isReadyLeader }) {
                 missing.append("shard \(shard) has no leader")
             }
-            for node in living where node.replicas[shard].replica.state.applied < witness.last {
-                missing.append("node \(node.index) is behind in shard \(shard)")
+            for (node, host) in replicas(of: shard) where host.replica.state.applied < witness.last {
+                missing.append("node \(node) is behind in shard \(shard)")
             }
             let queues = witness.state.queues
             if queues.messageCount + queues.consumerCount + queues.waiterCount > 0 {
@@ -126,11 +133,11 @@ extension Simulation {
                 "shard \(shard) keeps \(witness.state.locks.waiterCount) waiting requests of sessions that have ended"
             )
             let expected = witness.state.encoded()
-            for node in living where node.replicas[shard].replica.state.applied == witness.last {
+            for (node, host) in replicas(of: shard) where host.replica.state.applied == witness.last {
                 violations.expect(
-                    node.replicas[shard].replica.state.encoded() == expected,
+                    host.replica.state.encoded() == expected,
                     .replicaDigest,
-                    "the state of shard \(shard) on node \(node.index) has other bytes than the other replicas'"
+                    "the state of shard \(shard) on node \(node) has other bytes than the other replicas'"
                 )
             }
         }

@@ -18,9 +18,19 @@ extension Simulation {
                 size: UInt64(bytes.count),
                 checksum: Checksum.crc32c(bytes)
             )
+            violations.expect(
+                job.membership == checkers.memberships[shard].committed(at: job.index),
+                .members,
+                "snapshot \(job.index) of shard \(shard) on node \(node.index) names another membership than its entry had"
+            )
+            violations.expect(
+                !hasOldReplica(shard) || OldFormats.reads(state: bytes),
+                .oldFormats,
+                "node \(node.index) writes a snapshot that an old replica of shard \(shard) cannot read"
+            )
             let bodies = gatherBodies(job, node, shard)
             remember(bodies, of: metadata, shard, node)
-            node.replicas[shard].snapshotJob = SimDisk.Snapshot(metadata: metadata, bytes: bytes, bodies: bodies)
+            node.replicas[shard]?.snapshotJob = SimDisk.Snapshot(metadata: metadata, bytes: bytes, bodies: bodies)
             let delay = random.interval(from: .milliseconds(1), to: .milliseconds(60)) + node.syncDelay
             queue.schedule(
                 .snapshotWritten(node: node.index, incarnation: node.incarnation, shard: shard),
@@ -50,7 +60,7 @@ extension Simulation {
     }
 
     func storeChunk(_ store: SnapshotStore, _ node: SimNode, _ shard: Int, _ local: Instant) {
-        guard node.replicas[shard].installing == nil else { return }
+        guard let host = node.replicas[shard], host.installing == nil else { return }
         let chunk = store.chunk
         probes.hit(.snapshotChunkStored)
         if node.disk.receiving[shard]?.metadata != chunk.snapshot {
@@ -83,17 +93,17 @@ extension Simulation {
             bytes: bytes,
             bodies: bodies(of: chunk.snapshot, shard)
         )
-        node.replicas[shard].installing = (store.from, snapshot)
+        node.replicas[shard]?.installing = (store.from, snapshot)
         // On the helper thread, behind whatever else is there: much may change meanwhile.
         let delay = random.interval(from: .milliseconds(1), to: .milliseconds(400)) + node.syncDelay
         queue.schedule(.snapshotInPlace(node: node.index, incarnation: node.incarnation, shard: shard), at: now + delay)
     }
 
     func snapshotInPlace(_ node: SimNode, _ incarnation: UInt32, _ shard: Int) {
-        guard node.incarnation == incarnation, node.isUp, let (from, snapshot) = node.replicas[shard].installing else {
+        guard node.incarnation == incarnation, node.isUp, let (from, snapshot) = node.replicas[shard]?.installing else {
             return
         }
-        node.replicas[shard].installing = nil
+        node.replicas[shard]?.installing = nil
         node.disk.install(snapshot, shard: shard)
         post(.snapshotInstalled(shard: shard, from: from, snapshot), to: node)
     }

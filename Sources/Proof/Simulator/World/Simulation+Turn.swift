@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import LockCore
+import PlacementCore
 import Primitives
 import RaftCore
 import Replica
-import Wire
 
 /// One turn of a node: step everything that waits, flush, hand one batch to the log, then send.
 extension Simulation {
@@ -33,20 +33,23 @@ extension Simulation {
     private func dispatch(_ input: NodeInput, _ node: SimNode, _ local: Instant) {
         switch input {
         case .tick:
-            for shard in node.replicas.indices {
-                step(.date(Self.epoch + local.nanoseconds / 1_000_000), node, shard, local)
-                step(.tick, node, shard, local)
+            for host in node.hosted {
+                step(.date(Self.epoch + local.nanoseconds / 1_000_000), host, node, local)
+                step(.tick, host, node, local)
             }
+            tickMember(node, local)
             node.router?.tick(now: local, into: &node.routerEffects)
             tickCache(node, local)
             tickAccess(node, local)
         case .frame(let from, let messages):
             for message in messages { receive(message, from: from, node, local) }
-        case .peerConnected(let peer):
-            let input = ReplicaInput.peerConnected(nodes[peer].id, version: HandshakePolicy.maxVersion)
-            for shard in node.replicas.indices { step(input, node, shard, local) }
+        case .peerConnected(let peer, let version):
+            node.member.links[peer] = version
+            for host in node.hosted { step(.peerConnected(nodes[peer].id, version: version), host, node, local) }
+            linkCameUp(to: peer, node)
         case .peerDisconnected(let peer):
-            for shard in node.replicas.indices { step(.peerDisconnected(nodes[peer].id), node, shard, local) }
+            node.member.links[peer] = nil
+            for host in node.hosted { step(.peerDisconnected(nodes[peer].id), host, node, local) }
             node.router?.peerDisconnected(nodes[peer].id, now: local, into: &node.routerEffects)
         case .batchSynced(let batch): batchSynced(batch, node, local)
         case .snapshotWritten(let shard, let snapshot):
@@ -58,27 +61,39 @@ extension Simulation {
             step(.snapshotInstalled(from: from, snapshot.metadata, bytes: snapshot.bytes), node, shard, local)
         case .bodiesRead(let shard, let read): answerRead(read, node, shard, local)
         case .stoodStill:
-            for shard in node.replicas.indices { step(.stoodStill, node, shard, local) }
+            for host in node.hosted { step(.stoodStill, host, node, local) }
             leaseGivenUp(node, local)
         case .transferLeadership(let shard): step(.transferLeadership(to: nil), node, shard, local)
         case .clientRequest(let operation): submit(operation, node, local)
         case .clientCancel(let operation): cancelAbandoned(operation, node, local)
         case .cacheCall(let call): begin(call, node, local)
+        case .errand(let position): submitErrand(position, node, local)
         }
     }
 
     private func receive(_ message: PeerMessage, from sender: Int, _ node: SimNode, _ local: Instant) {
         let from = nodes[sender].id
         switch message {
-        case .raft(let shard, let message): step(.message(from: from, message), node, Int(shard.rawValue), local)
+        case .raft(let shard, let message):
+            receive(message, from: ReplicaID(from), to: .zero, node, Int(shard.rawValue), local)
+        case .member(let shard, let sender, let number, let message):
+            receive(message, from: ReplicaID(from, sender), to: number, node, Int(shard.rawValue), local)
+        case .map(let map): adopt(map, node, local)
+        case .report(let report): step(.cluster(.report(from: from, report)), node, 0, local)
         case .digest(let shard, let index, let hash):
             probes.hit(.digestCompared)
             step(.digest(from: from, index: index, hash: hash), node, Int(shard.rawValue), local)
+        case .request(let request) where node.replicas[Int(request.shard.rawValue)] == nil:
+            deliver(.reply(request.shard, request.id, .notLeader(hint: nil)), to: from, from: node, local)
         case .request(let request):
             step(.request(from: from, request), node, Int(request.shard.rawValue), local)
         case .reply(let shard, let id, let reply):
             node.router?.receive(reply, shard: shard, id: id, from: from, now: local, into: &node.routerEffects)
         case .ownerWaits(let shard, let term, let waits):
+            // The detector could not otherwise find the leader of a shard of which its node has no copy.
+            if node.replicas[Int(shard.rawValue)] == nil {
+                node.router?.leaderChanged(shard, to: from, now: local, into: &node.routerEffects)
+            }
             step(.ownerWaits(from: from, shard, term, waits), node, 0, local)
         case .waitsConfirmed(let shard, let query, let requests):
             step(.waitsConfirmed(shard, query: query, requests), node, 0, local)
@@ -93,21 +108,23 @@ extension Simulation {
         case .cacheNotice(let shard, let envelope): receive(envelope, shard, from: from, node, local)
         case .cacheView(let view): learn(view, node, local)
         case .watch, .events, .inspectLine, .lineInspected, .flushLines, .linesFlushed, .question, .answer: break
-        case .member, .map, .report: break
         }
     }
 
+    /// What is meant for a shard of which the node has no copy is dropped.
     func step(_ input: ReplicaInput, _ node: SimNode, _ shard: Int, _ local: Instant) {
-        let host = node.replicas[shard]
+        if let host = node.replicas[shard] { step(input, host, node, local) }
+    }
+
+    func step(_ input: ReplicaInput, _ host: SimReplica, _ node: SimNode, _ local: Instant) {
         host.isTouched = true
         host.replica.step(input, now: local, into: &host.effects)
         observe(node, host)
     }
 
     private func batchSynced(_ batch: UInt64, _ node: SimNode, _ local: Instant) {
-        for held in node.log.finish(batch) {
-            node.outgoing[held.to].append(.raft(ShardID(UInt16(held.shard)), held.message))
-        }
+        for held in node.log.finish(batch) { node.send(held.message, to: held.to) }
+        node.member.deleting.removeAll { $0.batch <= batch }
         for (shard, mark) in node.log.inFlightMarks { step(.persisted(mark: mark), node, shard, local) }
     }
 
@@ -115,65 +132,51 @@ extension Simulation {
     private func settle(_ node: SimNode, _ local: Instant) {
         for _ in 0..<64 {
             var isQuiet = true
-            for host in node.replicas where host.isTouched {
+            for host in node.hosted where host.isTouched {
                 host.isTouched = false
                 isQuiet = false
                 host.replica.flush(now: local, into: &host.effects)
                 observe(node, host)
                 carryOut(node, host, local)
+                if host.shard == 0 { followSystemShard(node, host, local) }
             }
             drainRouter(node, local)
             if isQuiet || !violations.isClean { return }
         }
     }
 
-    private func carryOut(_ node: SimNode, _ host: SimReplica, _ local: Instant) {
+    func carryOut(_ node: SimNode, _ host: SimReplica, _ local: Instant) {
         // What is carried out may step this replica again, whose new effects must not mix with these.
         var effects = ReplicaEffects()
         swap(&effects, &node.spareEffects)
         swap(&effects, &host.effects)
         host.shadow.persistSeen = 0
         host.shadow.repliesSeen = 0
-        carryOut(effects, node, host.shard, local)
+        carryOut(effects, node, host, local)
         carryOutReads(effects, node, host)
         effects.removeAll()
         swap(&effects, &node.spareEffects)
     }
 
-    private func carryOut(_ effects: ReplicaEffects, _ node: SimNode, _ shard: Int, _ local: Instant) {
-        let id = ShardID(UInt16(shard))
+    private func carryOut(_ effects: ReplicaEffects, _ node: SimNode, _ host: SimReplica, _ local: Instant) {
+        let (shard, id) = (host.shard, ShardID(UInt16(host.shard)))
         if !effects.persist.isEmpty { node.log.append(effects.persist, mark: effects.persistMark, shard: shard) }
         for envelope in effects.sendNow {
-            node.outgoing[SimNode.index(of: envelope.to)].append(.raft(id, envelope.message))
+            send(PeerMessage(envelope, of: id, from: host.number), to: envelope.to, from: node)
         }
         let isDurable = node.log.isDurable(shard)
         for envelope in effects.sendAfterPersist {
-            let to = SimNode.index(of: envelope.to)
-            if isDurable {
-                node.outgoing[to].append(.raft(id, envelope.message))
-            } else {
-                node.log.hold(envelope.message, to: to, shard: shard)
-            }
+            guard let to = positions[envelope.to] else { continue }
+            let message = PeerMessage(envelope, of: id, from: host.number)
+            if isDurable { node.send(message, to: to) } else { node.log.hold(message, to: to, shard: shard) }
         }
-        for reply in effects.replies {
-            if reply.to == node.id {
-                node.router?.receive(
-                    reply.reply,
-                    shard: id,
-                    id: reply.id,
-                    from: node.id,
-                    now: local,
-                    into: &node.routerEffects
-                )
-            } else {
-                node.outgoing[SimNode.index(of: reply.to)].append(.reply(id, reply.id, reply.reply))
-            }
-        }
+        for reply in effects.replies { deliver(.reply(id, reply.id, reply.reply), to: reply.to, from: node, local) }
         for (index, hash) in effects.digests {
-            for other in nodes where other !== node {
-                node.outgoing[other.index].append(.digest(id, index: index, hash: hash))
+            for member in host.replica.raft.membership.members where member.node != node.id {
+                send(.digest(id, index: index, hash: hash), to: member.node, from: node)
             }
         }
+        inform(effects.uninformed, node)
         if let change = effects.roleChange {
             node.router?.leaderChanged(id, to: change.leader, now: local, into: &node.routerEffects)
         }
@@ -203,30 +206,49 @@ extension Simulation {
     }
 
     /// To another node, or straight back in.
-    private func deliver(_ message: PeerMessage, to id: NodeID, from node: SimNode, _ local: Instant) {
+    func deliver(_ message: PeerMessage, to id: NodeID, from node: SimNode, _ local: Instant) {
         if id == node.id {
             receive(message, from: node.index, node, local)
         } else {
-            node.outgoing[SimNode.index(of: id)].append(message)
+            send(message, to: id, from: node)
         }
+    }
+
+    /// The map may name a node that has not heard yet that it has joined.
+    func send(_ message: PeerMessage, to id: NodeID, from node: SimNode) {
+        if let peer = positions[id] { node.send(message, to: peer) }
+    }
+
+    private func route(_ request: RoutedRequest, to id: NodeID, from node: SimNode, _ local: Instant) {
+        if id != node.id {
+            let version = positions[id].flatMap { node.member.links[$0] }
+            let isLeader = node.router?.leader(of: request.shard) == id
+            if firstMap != nil, let reply = request.request.replyInPlaceOfPeer(version: version, isLeader: isLeader) {
+                let shard = request.shard
+                node.router?.receive(
+                    reply,
+                    shard: shard,
+                    id: request.id,
+                    from: id,
+                    now: local,
+                    into: &node.routerEffects
+                )
+                return
+            }
+            probes.hit(.requestForwarded)
+        }
+        deliver(.request(request), to: id, from: node, local)
     }
 
     private func drainRouter(_ node: SimNode, _ local: Instant) {
         while true {
             node.router?.flush(now: local, into: &node.routerEffects) { shard, publish in
-                node.replicas[Int(shard.rawValue)].replica.surelyTakes(publish)
+                node.replicas[Int(shard.rawValue)]?.replica.surelyTakes(publish) ?? false
             }
             guard !node.routerEffects.send.isEmpty || !node.routerEffects.completed.isEmpty else { return }
             let effects = node.routerEffects
             node.routerEffects.removeAll()
-            for (to, request) in effects.send {
-                if to == node.id {
-                    step(.request(from: node.id, request), node, Int(request.shard.rawValue), local)
-                } else {
-                    probes.hit(.requestForwarded)
-                    node.outgoing[SimNode.index(of: to)].append(.request(request))
-                }
-            }
+            for (to, request) in effects.send { route(request, to: to, from: node, local) }
             for (caller, response) in effects.completed { complete(caller, response, node) }
         }
     }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import LockCore
+import PlacementCore
 package import Primitives
 import RaftCore
 import Replica
+import Wire
 
 package struct SimulationOptions: Sendable {
     package var seed: UInt64
@@ -49,10 +51,16 @@ package final class Simulation {
     let swarm: Swarm
     let names: NameTable
     let lanes: LaneTable
+    /// This is the founders' map of level 1. It is nil where the members are fixed and every node holds every shard.
+    let firstMap: ClusterMap?
     @exclusivity(unchecked) var now = WorldTime.zero
     @exclusivity(unchecked) var queue = EventQueue()
     @exclusivity(unchecked) var network: SimNetwork
     @exclusivity(unchecked) var nodes: [SimNode] = []
+    /// Clients and the nemesis know these nodes. The others have not joined yet, have left or are lost.
+    @exclusivity(unchecked) var present: [Int] = []
+    @exclusivity(unchecked) var positions = LookupTable<NodeID, Int>()
+    var changes = Operator()
     @exclusivity(unchecked) var clients: [SimClient] = []
     @exclusivity(unchecked) var operations: [Operation] = []
     @exclusivity(unchecked) var cacheClients: [CacheClient] = []
@@ -80,8 +88,9 @@ package final class Simulation {
         swarm = options.scenario.configure(&swarmRandom)
         names = NameTable(swarm: swarm)
         lanes = LaneTable(swarm: swarm)
+        firstMap = swarm.growth?.firstMap(founders: swarm.nodes, shards: swarm.shards)
         network = SimNetwork(
-            nodeCount: swarm.nodes,
+            nodeCount: swarm.nodes + (swarm.growth?.spare ?? 0),
             random: SeededRandom(seed: seeds.next()),
             latencyMin: swarm.latencyMin,
             latencyMax: swarm.latencyMax
@@ -89,12 +98,12 @@ package final class Simulation {
         random = SeededRandom(seed: seeds.next())
         diskRandom = SeededRandom(seed: seeds.next())
         nemesis = Nemesis(random: SeededRandom(seed: seeds.next()), swarm: swarm)
-        checkers = Checkers(swarm: swarm, limits: Self.limits(swarm, options))
+        let ids = firstMap == nil ? (0..<swarm.nodes).map(SimNode.fixedID) : (0..<swarm.nodes).map(SimNode.firstID)
+        let founders = firstMap?.shards.map(\.founders) ?? Array(repeating: ids, count: swarm.shards)
+        checkers = Checkers(swarm: swarm, founders: founders, limits: Self.limits(swarm, options))
         cacheRandom = SeededRandom(seed: StableHash.combine(options.seed, 7))
-        if options.verbose { eventLog = EventLog(nodes: swarm.nodes + 1) }
-        for index in 0..<swarm.nodes {
-            nodes.append(SimNode(index: index, swarm: swarm, clock: makeClock()))
-        }
+        if options.verbose { eventLog = EventLog(nodes: network.nodeCount + 1) }
+        for id in ids { addFounder(id) }
         for index in 0..<swarm.clients {
             clients.append(
                 SimClient(
@@ -119,6 +128,21 @@ package final class Simulation {
         }
     }
 
+    private func addFounder(_ id: NodeID) {
+        let node = makeNode(named: nil)
+        (node.id, positions[id]) = (id, node.index)
+        present.append(node.index)
+        if swarm.growth?.origin == .seeds { node.disk.map = firstMap?.begun() }
+        if swarm.growth?.origin == .oldProgram { node.version = OldFormats.peerVersion }
+    }
+
+    func makeNode(named name: String?) -> SimNode {
+        let node = SimNode(index: nodes.count, name: name, swarm: swarm, peers: network.nodeCount, clock: makeClock())
+        if swarm.growth?.hasWeights == true { node.weight = [500, 1_000, 1_000, 3_000][Int(random.below(4))] }
+        nodes.append(node)
+        return node
+    }
+
     private func makeClock() -> SimClock {
         let permille = 1000 - swarm.clockSpread + random.below(2 * swarm.clockSpread + 1)
         let origin = Instant(nanoseconds: 1_000_000_000 + random.below(1_000_000_000_000))
@@ -127,19 +151,7 @@ package final class Simulation {
 
     /// Runs to the end, or to the first violation.
     package func run() -> SimulationResult {
-        for node in nodes { start(node) }
-        for client in clients.indices {
-            queue.schedule(.client(client), at: now + random.interval(from: .zero, to: .milliseconds(500)))
-        }
-        wakeCacheClients()
-        beginChaos()
-        while violations.isClean, phase != .finished, let (time, event) = queue.next() {
-            now = time
-            violations.now = time
-            eventCount += 1
-            handle(event)
-        }
-        if violations.isClean && phase != .finished { violations.report(.liveness, "nothing is left to happen") }
+        if let quorum = swarm.foundingQuorum { Founding(self, quorum: quorum).run() } else { runCluster() }
         return SimulationResult(
             seed: options.seed,
             violation: violations.first,
@@ -155,6 +167,22 @@ package final class Simulation {
         )
     }
 
+    private func runCluster() {
+        for node in nodes { start(node) }
+        for client in clients.indices {
+            queue.schedule(.client(client), at: now + random.interval(from: .zero, to: .milliseconds(500)))
+        }
+        wakeCacheClients()
+        beginChaos()
+        while violations.isClean, phase != .finished, let (time, event) = queue.next() {
+            now = time
+            violations.now = time
+            eventCount += 1
+            handle(event)
+        }
+        if violations.isClean && phase != .finished { violations.report(.liveness, "nothing is left to happen") }
+    }
+
     private func handle(_ event: Event) {
         switch event {
         case .turn(let node, let incarnation): turn(nodes[node], incarnation)
@@ -165,8 +193,8 @@ package final class Simulation {
         case .diskDone(let node, let incarnation, let batch): diskDone(nodes[node], incarnation, batch)
         case .snapshotWritten(let node, let incarnation, let shard): snapshotWritten(nodes[node], incarnation, shard)
         case .snapshotInPlace(let node, let incarnation, let shard): snapshotInPlace(nodes[node], incarnation, shard)
-        case .bodiesRead(let node, let incarnation, let shard, let read):
-            bodiesRead(nodes[node], incarnation, shard, read)
+        case .bodiesRead(let node, let incarnation, let shard, let number, let read):
+            bodiesRead(nodes[node], incarnation, shard, number, read)
         case .restart(let node): restart(nodes[node])
         case .resume(let node): resume(nodes[node])
         case .client(let client): wake(client)
@@ -177,6 +205,11 @@ package final class Simulation {
         case .cacheClient(let client): wakeCacheClient(client)
         case .cacheCall(let node, let incarnation, let call): arriveCacheCall(call, at: nodes[node], incarnation)
         case .cacheAnswer(let call, let result): cacheAnswered(call, result)
+        case .errand(let position): runErrand(position)
+        case .scriptStep: followScript()
+        case .kill(let node): killForAWhile(nodes[node])
+        case .revive(let node): revive(nodes[node])
+        case .end(let node): end(nodes[node])
         case .nemesis: nemesisActs()
         case .faultEnds(let fault): endFault(fault)
         case .phaseCheck: checkPhase()
@@ -189,5 +222,5 @@ package final class Simulation {
     }
 
     /// For what concerns no single node.
-    func noteWorld(_ line: @autoclosure () -> String) { note(nodes.count, line()) }
+    func noteWorld(_ line: @autoclosure () -> String) { note(network.nodeCount, line()) }
 }

@@ -43,6 +43,8 @@ package struct Swarm: Sendable {
     package var syncMax = Interval.milliseconds(2)
     /// A node's mailbox is drained this long after the first input.
     package var turnDelay = Interval.microseconds(20)
+    /// A node ticks twice for each heartbeat, and at least this often.
+    package var longestTick = Interval.milliseconds(20)
     /// Inputs taken in one turn; the rest waits for the next.
     package var turnInputs = Int.max
     /// Clocks run at 1000 plus or minus this many permille.
@@ -75,6 +77,10 @@ package struct Swarm: Sendable {
 
     package var queues = QueueSwarm()
     package var cache = CacheSwarm()
+    /// This is nil where the members are fixed.
+    var growth: GrowthSwarm?
+    /// With this `bootstrap-expect` the nodes are empty directories, and the run ends when they have a cluster.
+    var foundingQuorum: Int?
 }
 
 /// Relative weights of what clients do.

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+import PlacementCore
+import Primitives
+import RaftCore
+
+/// One process of a node knows this about the cluster.
+struct SimMember {
+    /// This is nil at level 1.
+    var map: ClusterMap?
+    /// This holds the last record of each shard, whether or not it is durable.
+    var copies: [CopyRecord?] = []
+    /// The files of these shards stay until the batch with their deletion is durable.
+    var deleting: [(shard: Int, batch: UInt64)] = []
+    /// This holds the peer protocol version of each link that stands.
+    var links: [UInt16?] = []
+    var nextReport = Instant.zero
+    /// These moves were complete at the last tick.
+    var complete: [MoveReport] = []
+    /// The system shard's leader has sent this version to everybody.
+    var announced: UInt64 = 0
+    var nextAnnouncement = Instant.zero
+    /// The node is draining and holds nothing, so it only waits to be removed.
+    var isDone = false
+}
+
+/// An operator or a joining node wants this of the cluster, and asks until it has an answer.
+struct Errand {
+    var command: ClusterCommand
+    /// A refusal that may pass is no answer.
+    var insists = false
+    /// This node has no identity before the answer comes.
+    var joiner: Int?
+    /// An earlier answer, which was lost, gave the joiner this id.
+    var lostAnswer: NodeID?
+    /// This process has the request.
+    var asked: (node: Int, incarnation: UInt32)?
+    var isOpen = true
+}
+
+/// Remembers how far a run has come with its changes.
+struct Operator {
+    var errands: [Errand] = []
+    /// This many steps of the script are done.
+    var steps = 0
+    var lastStep = WorldTime.zero
+    var hasPeaked = false
+    var hasGoneBack = false
+}
