@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import CacheCore
 import LockCore
 import PlacementCore
-import Primitives
+package import Primitives
 import QueueCore
 import RaftCore
 
@@ -10,6 +11,26 @@ extension Replica {
     /// How often waits across namespaces are reported anew while there are any: the detector forgets them when the
     /// system shard's leader changes.
     static let waitReportInterval = Interval.milliseconds(250)
+
+    /// A leader's repetitions and expiries of lines wait no longer than this, and a follower's date is no older.
+    private static let leaderRest = Interval.milliseconds(75)
+    private static let followerRest = Interval.milliseconds(500)
+
+    /// Whether a tick may have something to do. A node with hundreds of idle shards saves most of its work by asking.
+    ///
+    /// This is mutating only in name, as `reply` is.
+    package mutating func wantsTick(now: Instant) -> Bool {
+        guard halted == nil else { return false }
+        if now >= raft.nextDeadline { return true }
+        guard raft.role == .leader else { return now.since(lastTick) >= Self.followerRest }
+        let timers = min(
+            timekeeper.nextDeadline ?? .distantFuture,
+            queueTimekeeper.nextDeadline(now: now, stamp: stampBase.stamp(at: now)) ?? .distantFuture
+        )
+        return now >= timers || now.since(lastTick) >= Self.leaderRest || shard == .system
+            || home.wantsConfirmation(now: now) || reportedWaits != state.locks.ownerWaitsVersion
+            || !clearCallers.isEmpty || !storeWaiters.isEmpty
+    }
 
     mutating func keepTime(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard isLeading else { return }

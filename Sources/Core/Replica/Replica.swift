@@ -59,6 +59,7 @@ package struct Replica: Sendable {
     /// The newest peer protocol version of each node that this one has met since its start.
     var peerVersions = LookupTable<NodeID, UInt16>()
     var office = ClusterOffice()
+    var lastTick = Instant.zero
     var snapshotInProgress = false
     var snapshotPause = SnapshotPause()
     /// Messages in the newest snapshot: when most of them are gone, another lets their bodies go.
@@ -126,6 +127,7 @@ package struct Replica: Sendable {
         }
         switch input {
         case .tick:
+            lastTick = now
             drive(.tick, now, &effects)
             keepTime(now, &effects)
         case .date(let milliseconds): wallClock = (milliseconds, now)

@@ -136,11 +136,14 @@ package final class ShardLoop: @unchecked Sendable {
     }
 
     private func tick() {
-        let timersMayFire = pace.tick(leaseTime())
+        let now = leaseTime()
+        let timersMayFire = pace.tick(now)
         let date = UInt64(max(0, WallClock.milliseconds))
         for case .some(let replica) in hosted where timersMayFire || replica.isLeader {
-            replica.replica.step(.date(date), now: NodeClock.now(), into: &replica.gathered)
-            replica.replica.step(.tick, now: NodeClock.now(), into: &replica.gathered)
+            guard replica.replica.wantsTick(now: now) else { continue }
+            let moment = NodeClock.now()
+            replica.replica.step(.date(date), now: moment, into: &replica.gathered)
+            replica.replica.step(.tick, now: moment, into: &replica.gathered)
             markDirty(replica)
         }
         router.tick(now: NodeClock.now(), into: &routerEffects)

@@ -17,7 +17,7 @@ struct MapJournal {
 
     mutating func note(_ old: ClusterMap, _ new: ClusterMap, now: Instant) {
         publish(new)
-        if new.level != old.level { log.notice("the cluster reached a level", metadata: ["level": "\(new.level)"]) }
+        if new.level != old.level { log.notice("the cluster has reached level \(new.level)") }
         let before = Dictionary(uniqueKeysWithValues: old.nodes.map { ($0.id, $0.state) })
         for node in new.nodes where before[node.id] != node.state { tell(new.name(of: node.id), "\(node.state)") }
         for id in new.removed.dropFirst(old.removed.count) { tell(old.name(of: id), "removed") }
