@@ -21,8 +21,9 @@ extension Request {
     /// Returns the reply that stands in for a peer's if the request must not be sent there, because a peer that cannot
     /// read a request closes the link. The version is nil while the peer is not connected.
     package func replyInPlaceOfPeer(version: UInt16?, isLeader: @autoclosure () -> Bool) -> RoutedReply? {
-        guard version ?? RuleSet.first.peerVersion < peerVersion else { return nil }
-        guard version != nil else { return .notLeader(hint: nil) }
+        // Without a link the request would be lost, and its caller would wait a second for it to be sent again.
+        guard let version else { return .notLeader(hint: nil) }
+        guard version < peerVersion else { return nil }
         let answer: AccessResponse
         switch self {
         case .access: answer = .refused(.olderNode)
