@@ -37,12 +37,17 @@ struct HandOverService {
         }
         // Only now may the service manager learn of the start, because it may answer with a signal at once.
         let reports = Task { [administrator] in await ServiceNotifier.shared?.follow(administrator) }
+        // When all nodes are stopped together, some are left half drained. Whoever starts them again wants them back.
+        let returns = settings.leaveOnStop && context.map.node(context.node)?.state == .draining
+        let recall = returns ? Task { await callBack() } : nil
         await departure.wait { $0.signals > 0 || $0.isDrained || $0.isRemoved }
+        recall?.cancel()
+        await recall?.value
         // A restart policy would start a node that has left, and `rejoin` would then bring it back.
-        let lingers = settings.rejoin && departure.signals == 0
-        if !lingers { ServiceNotifier.shared?.stopping() }
+        let lingers = settings.rejoin && departure.signals == 0 && !returns
         defer { reports.cancel() }
         if !lingers {
+            ServiceNotifier.shared?.stopping()
             reports.cancel()
             await reports.value
         }
@@ -57,6 +62,7 @@ struct HandOverService {
         guard departure.isDrained else { return }
         if !lingers { await door.stop() }
         try await leave(isFlushed: isFlushed)
+        if returns, departure.signals == 0 { throw removal }
         guard lingers, departure.isRemoved else { return }
         logger.notice("this node stays idle until it is stopped, and joins anew at its next start")
         await departure.wait { $0.signals > 0 }
@@ -66,22 +72,38 @@ struct HandOverService {
         context.hasLeft.store(true, ordering: .relaxed)
         await resp.stop()
         try directory.markRemoved()
-        throw NodeStartError(
+        throw removal
+    }
+
+    private var removal: NodeStartError {
+        NodeStartError(
             description: "this node was removed from its cluster, which has made other copies of its shards. "
                 + (settings.rejoin ? "Start it again" : "Empty its data directory and start it again")
                 + " to let it join as a new member."
         )
     }
 
-    /// Asks to leave, and waits until the copies are gone. Another signal ends the wait.
-    private func drain() async {
-        let response = await withCheckedContinuation { continuation in
+    private func submit(_ command: ClusterCommand) async -> Response {
+        await withCheckedContinuation { continuation in
             context.loops[0].post(
-                .perform { [node = context.node] in
-                    $0.submit(.cluster(.leave(node)), to: .system, timeout: nil) { continuation.resume(returning: $0) }
+                .perform {
+                    $0.submit(.cluster(command), to: .system, timeout: nil) { continuation.resume(returning: $0) }
                 }
             )
         }
+    }
+
+    /// Asks until the cluster has answered. It refuses if the node has nothing left.
+    private func callBack() async {
+        while !Task.isCancelled {
+            if case .cluster = await submit(.cancelLeave(context.node)) { return }
+            try? await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
+    /// Asks to leave, and waits until the copies are gone. Another signal ends the wait.
+    private func drain() async {
+        let response = await submit(.leave(context.node))
         guard case .cluster(.done) = response else {
             var reason = "the cluster did not answer"
             if case .cluster(.refused(_, let refusal)) = response { reason = refusal }
@@ -91,7 +113,7 @@ struct HandOverService {
         // When the whole cluster is being stopped, nobody is left to take them.
         await poll(within: Self.drainLimit) { departure.isDrained || departure.signals > 1 || !hasHeirs }
         guard !departure.isDrained else { return }
-        logger.warning("this node stops before it has left, and goes on leaving at its next start")
+        logger.warning("this node stops before it has left; start it again, or remove it with syncline cluster remove")
     }
 
     private var hasHeirs: Bool {
