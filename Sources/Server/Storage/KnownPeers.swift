@@ -25,7 +25,8 @@ package final class KnownPeers: Sendable {
 
     /// The note is durable on return.
     package func note(_ peer: PeerIncarnation) throws(StorageError) {
-        let incarnations = incarnations.filter { $0.node != peer.node } + [peer]
+        // Members come and go without end, so those that were met longest ago are forgotten.
+        let incarnations = Array((incarnations.filter { $0.node != peer.node } + [peer]).suffix(Self.maxPeers))
         let bytes = Self.encode(incarnations)
         try io { () throws(FileFailure) in try files.replaceFile(path, with: bytes) }
         known.withLock { $0 = incarnations }

@@ -23,7 +23,8 @@ package struct CapacityMetrics: Sendable {
         ]
     }
 
-    private static func disk(_ path: String) -> (free: Double, size: Double)? {
+    /// Returns the bytes of the file system that has the path.
+    package static func disk(_ path: String) -> (free: Double, size: Double)? {
         var facts = statvfs()
         guard statvfs(path, &facts) == 0 else { return nil }
         return (Double(facts.f_bavail) * Double(facts.f_frsize), Double(facts.f_blocks) * Double(facts.f_frsize))

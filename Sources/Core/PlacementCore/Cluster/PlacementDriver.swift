@@ -14,7 +14,7 @@ package struct PlacementDriver: Sendable {
         package var answering: Interval = .milliseconds(3_000)
         /// After this much silence a node gets no more copies, and another disk may take its name.
         package var silence: Interval = .milliseconds(10_000)
-        /// A node whose learner made no progress gets no copies for this long.
+        /// A node that could not take a copy gets no copies for this long.
         package var avoidance: Interval = .milliseconds(600_000)
         /// Only a node that has been active for this long gets the system shard for the sake of balance.
         package var probation: Interval = .milliseconds(60_000)
@@ -47,10 +47,16 @@ package struct PlacementDriver: Sendable {
             return
         }
         contacts[node] = Contact(heardAt: now, report: report, avoidedUntil: contacts[node]?.avoidedUntil ?? .zero)
+        // The room comes back when the copy is called off, and the next one would fill it again.
+        if !report.hasRoom, map.shards.contains(where: { $0.arriving.contains(node) }) { avoid(node, now) }
         for move in report.moves where Int(move.shard.rawValue) < map.shards.count {
             guard let stalled = move.stalled, map[move.shard].arriving.contains(stalled) else { continue }
-            contacts.modify(stalled) { [end = now + timing.avoidance] in $0.avoidedUntil = end }
+            avoid(stalled, now)
         }
+    }
+
+    private mutating func avoid(_ node: NodeID, _ now: Instant) {
+        contacts.modify(node) { [end = now + timing.avoidance] in $0.avoidedUntil = end }
     }
 
     /// What a node has said may not hold once its link is gone.
@@ -160,6 +166,6 @@ package struct PlacementDriver: Sendable {
         guard let contact = contacts[node] else { return nil }
         if now.since(contact.heardAt) >= timing.silence { return "it does not answer" }
         if contact.report?.hasRoom == false { return "its disk or memory is full" }
-        return now < contact.avoidedUntil ? "its last copy made no progress" : nil
+        return now < contact.avoidedUntil ? "it could not take its last one" : nil
     }
 }

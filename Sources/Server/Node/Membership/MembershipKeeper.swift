@@ -169,11 +169,16 @@ final class MembershipKeeper {
         }
     }
 
+    /// A snapshot that arrives could take the room of the log's next segment long before the log notices.
+    private var hasRoom: Bool {
+        loop.shortage == nil && CapacityMetrics.disk(directory.path)?.free ?? .infinity >= Double(context.segmentBytes)
+    }
+
     /// Every copy of the system shard is told, so that this node need not know which of them leads.
     private func report(_ moves: [MoveReport], _ now: Instant) {
         var report = MemberReport()
         (report.mapVersion, report.registration) = (loop.map.version, registration)
-        (report.hasRoom, report.isDone, report.moves) = (loop.shortage == nil, isDone, moves)
+        (report.hasRoom, report.isDone, report.moves) = (hasRoom, isDone, moves)
         (reportedMoves, nextReport) = (moves, now + MemberReport.interval)
         loop.step(.system, .cluster(.report(from: context.node, report)))
         for node in loop.map[.system].holders + loop.map[.system].leaving { send(.report(report), to: node) }

@@ -9,6 +9,9 @@ import Transport
 /// Who may use how many of the process' file descriptors. Clients share what the log, the snapshots and the other nodes
 /// leave: a node without a descriptor for its log takes no new work, however many clients it has.
 struct DescriptorPlan: Equatable {
+    /// Room is kept for this many peers that the settings do not name, if the limit is high enough.
+    private static let mostPeers = 128
+
     /// Connections of the Redis protocol.
     let clients: Int
     /// Connections of HTTP have places of their own, so that a health check finds one when clients have taken theirs.
@@ -26,16 +29,18 @@ struct DescriptorPlan: Equatable {
         let mostHandshakes = TransportConfiguration(seed: 0).maxPendingHandshakes
         let mostHTTP = HTTPConfiguration().maximumConnections
         bodyFiles = min(mostFiles, max(8, limit / 16))
+        // Nodes may join at any time.
+        let peers = max(settings.peers.count, min(Self.mostPeers, limit / 128))
         handshakes = min(mostHandshakes, max(8, limit / 32) + settings.peers.count)
         // A log's files, a snapshot in the making, listeners and the like; then transfers of snapshots, connections in
         // both directions that are being replaced, and the polls of the loops.
         let own =
-            40 + 2 * settings.shards + 4 * settings.peers.count + 3 * (settings.loops + 1) + bodyFiles + handshakes
+            40 + 2 * settings.shards + 4 * peers + 3 * (settings.loops + 1) + bodyFiles + handshakes
             + (settings.redis.isBackingStore ? 32 : 0) + RESPServerConfiguration.surplus + HTTPConfiguration.surplus
         let left = max(16, limit - own)
         httpConnections = min(mostHTTP, left / 4)
         clients = min(settings.maxClients, left - httpConnections)
-        let more = mostFiles - bodyFiles + mostHandshakes - handshakes + mostHTTP
+        let more = mostFiles - bodyFiles + mostHandshakes - handshakes + mostHTTP + 4 * max(0, Self.mostPeers - peers)
         wantedLimit = clients < settings.maxClients ? own + settings.maxClients + more : nil
     }
 
