@@ -198,7 +198,7 @@ struct ElectionTests {
         #expect(solo.persist().committed.map(\.payload) == [[7]])
     }
 
-    @Test("Messages from strangers and with absurd numbers are ignored")
+    @Test("Messages with absurd numbers are ignored, but a leader that the membership does not name yet is heard")
     func absurdMessages() {
         var solo = Solo(recovered: RecoveredLog(term: 1, terms: [1]))
         let huge = UInt64.max
@@ -215,8 +215,10 @@ struct ElectionTests {
         ]
         for message in messages { #expect(solo.receive(2, message).messages(to: 2).isEmpty) }
         #expect(solo.raft.term == Term(1) && solo.raft.lastIndex == LogIndex(1))
-        #expect(solo.receive(9, .heartbeat(Heartbeat(term: Term(2), commit: .zero, round: 1))).messages(to: 9).isEmpty)
-        #expect(solo.raft.term == Term(1))
+        #expect(
+            solo.receive(9, .heartbeat(Heartbeat(term: Term(2), commit: .zero, round: 1))).messages(to: 9).count == 1
+        )
+        #expect(solo.raft.leader == NodeID(9))
     }
 
     @Test("Answers with absurd numbers do not disturb a leader")

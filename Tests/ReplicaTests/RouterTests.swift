@@ -151,6 +151,20 @@ struct RouterTests {
         #expect(router.leader(of: .system) == second)
     }
 
+    @Test("a hint may name a node outside the placement, and a newer map takes requests away from who is gone")
+    func followsMaps() {
+        var (router, effects) = (makeRouter(), RouterEffects())
+        let (fourth, fifth) = (NodeID(4), NodeID(5))
+        router.leaderChanged(.system, to: second, now: start, into: &effects)
+        router.submit(acquire(.forever), caller: CallerToken(1), timeout: nil, now: start, into: &effects)
+        router.place([[fourth, third]], now: start)
+        let later = start + .milliseconds(20)
+        router.tick(now: later, into: &effects)
+        let id = effects.send[0].request.id
+        router.receive(.notLeader(hint: fifth), shard: .system, id: id, from: fourth, now: later, into: &effects)
+        #expect(effects.send.map(\.to) == [second, fourth, fifth])
+    }
+
     @Test("hints that go in a circle do not spin")
     func hintsDoNotSpin() {
         var router = makeRouter()

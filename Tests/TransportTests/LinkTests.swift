@@ -37,6 +37,23 @@ struct LinkTests {
         #expect(pair.a.metrics.connectedPeers.value == 0)
     }
 
+    @Test("links are made, moved and ended while the transport runs")
+    func changingPeers() async throws {
+        let pair = try await Pair()
+        let (b, port) = (pair.b.id, pair.b.port)
+        try await pair.a.onLoop { $0.setPeers([]) }
+        #expect(pair.a.recorder.disconnections == [.noMember])
+        try await pair.toB.shutdown().get()
+        // The first address leads to the wrong node, so the second has its turn.
+        try await pair.a.onLoop { $0.setPeers([address("b", pair.a.port), address("b", port)]) }
+        try await pair.connected()
+        try await pair.a.send([digest(1)], to: b)
+        try await eventually("the message arrives") { pair.b.recorder.messages == [digest(1)] }
+        try await pair.a.shutdown()
+        try await pair.b.shutdown()
+        try await pair.toA.shutdown().get()
+    }
+
     @Test("order and bytes survive chopped and delayed streams and frames of many mebibytes")
     func order() async throws {
         let pair = try await Pair()

@@ -148,7 +148,7 @@ final class TestNode: Sendable {
         try await loop.flatSubmit { transport.value.shutdown() }.get()
     }
 
-    private func onLoop<Result: Sendable>(
+    func onLoop<Result: Sendable>(
         _ body: @escaping @Sendable (PeerTransport) throws -> Result
     ) async throws -> Result {
         let transport = transport

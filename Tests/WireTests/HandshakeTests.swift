@@ -116,7 +116,7 @@ import Testing
         }
     }
 
-    @Test("mutated hellos fail or decode, and never trap; a name that is not the id's is refused") func fuzz() throws {
+    @Test("mutated hellos fail or decode, and never trap; at level 1 a name must be the id's") func fuzz() throws {
         var random = SeededRandom(seed: 5)
         let (header, body) = try helloFrame()
         for _ in 0..<5_000 {
@@ -130,7 +130,7 @@ import Testing
             changed.bodyBytes = bytes.count
             changed.checksum = Checksum.crc32c(bytes, seed: Checksum.crc32c([header.type.rawValue]))
             if let hello = try? Handshake.decodeHello(changed, body: bytes) {
-                #expect(hello.node == NodeID(name: hello.nodeName))
+                #expect(hello.mapVersion > 0 || hello.node == NodeID(name: hello.nodeName))
             }
         }
     }

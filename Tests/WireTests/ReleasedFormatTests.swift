@@ -44,8 +44,8 @@ struct ReleasedFormatTests {
     ]
 
     @Test("bytes and bounds are those of the released version") func releasedFormat() {
-        #expect(formatPin(Samples.messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "dc646777 2d74d829")
-        #expect(formatPin(Samples.records, LogRecord.encode, LogRecord.init(decoding:)) == "2a7820bc 704574f")
+        #expect(formatPin(Samples.messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "dc646777 6a86830b")
+        #expect(formatPin(Samples.records, LogRecord.encode, LogRecord.init(decoding:)) == "2a7820bc e3d6d5e3")
         #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "9d5b096 8a59df03")
         #expect(formatPin(requests, Request.encode, Request.init(decoding:)) == "efa52817 9592c959")
         #expect(formatPin(responses, Response.encode, Response.init(decoding:)) == "7ee5b0eb 408c90c8")

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+import CacheCore
+import PlacementCore
+import Primitives
+import RaftCore
+import Replica
+import Testing
+
+@Suite("Reaching level 2")
+struct LevelTests {
+    private let peer = NodeID(name: "b")
+
+    /// The replica is the only voter, and the cluster has one more member.
+    private func leader() throws -> SoloReplica {
+        var own = ClusterNode(name: "a")
+        own.id = SoloReplica.node
+        let map = ClusterMap(nodes: [own, ClusterNode(name: "b")], placement: [[own.id]], replicas: 1)
+        return try SoloReplica { $0.firstMap = map }
+    }
+
+    private func refusal(_ solo: inout SoloReplica, _ command: ClusterCommand) throws -> ClusterRefusal? {
+        guard case .cluster(.refused(let refusal, _)) = try solo.answer(.cluster(command)) else { return nil }
+        return refusal
+    }
+
+    @Test("it begins when every member has been upgraded for ten minutes without a break")
+    func afterDelay() throws {
+        var solo = try leader()
+        solo.step(.peerConnected(peer, version: 4))
+        solo.pass(milliseconds: 700_000)
+        solo.step(.peerConnected(peer, version: 5))
+        solo.pass(milliseconds: 599_000)
+        solo.step(.peerDisconnected(peer))
+        solo.step(.peerConnected(peer, version: 5))
+        solo.pass(milliseconds: 599_000)
+        #expect(solo.replica.state.cluster.map == nil && solo.replica.state.encoded()[0] <= 4)
+        solo.pass(milliseconds: 1_000)
+        let state = solo.replica.state
+        #expect(state.cluster.map?.level == 2)
+        #expect(try ShardState(decoding: state.encoded(), shard: .system, limits: ShardLimits()).digest == state.digest)
+    }
+
+    @Test("an operator can finish the upgrade, but must name whom it gives up")
+    func byHand() throws {
+        var solo = try leader()
+        let applied = solo.replica.state.applied
+        #expect(try refusal(&solo, .leave(peer)) == .upgradeFirst)
+        #expect(try refusal(&solo, .finishUpgrade(without: [])) == .upgradeFirst)
+        #expect(solo.replica.state.applied == applied)
+        #expect(try refusal(&solo, .finishUpgrade(without: [peer])) == nil)
+        #expect(solo.replica.state.cluster.map?.node(peer)?.state == .down)
+    }
+
+    @Test("a node outside the map gets no lease, and a restored cluster has no map")
+    func cacheView() throws {
+        var solo = try leader()
+        _ = try solo.answer(.cluster(.finishUpgrade(without: [peer])))
+        for node in [NodeID(77), SoloReplica.node] {
+            solo.ask(.cache(.lease(CacheMember(node: node, incarnation: 1))), from: node)
+        }
+        var state = solo.replica.state
+        #expect(state.cache.view.members.map(\.node) == [SoloReplica.node])
+        state.restore(at: try #require(RestorePoint(time: 1_800_000_000)))
+        #expect(state.cluster.map == nil)
+    }
+
+    @Test("an idle leader wants no tick before its next heartbeat")
+    func ticks() throws {
+        var solo = try SoloReplica { $0.shard = ShardID(1) }
+        solo.pass(milliseconds: 50)
+        var replica = solo.replica
+        let next = replica.raft.nextDeadline
+        let wanted = [Instant(nanoseconds: next.nanoseconds - 1), next].map { replica.wantsTick(now: $0) }
+        #expect(wanted == [false, true])
+    }
+}

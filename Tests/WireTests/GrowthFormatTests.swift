@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+import PlacementCore
+import Primitives
+import RaftCore
+import Replica
+import ScriptTesting
+import Testing
+
+@testable import Wire
+
+@Suite("Formats and handshakes of level 2")
+struct GrowthFormatTests {
+    private let number = ReplicaNumber(term: Term(3), index: LogIndex(300))
+    private let first = NodeID(name: "node-0")
+    private let second = NodeID(name: "node-1")
+
+    private var map: ClusterMap {
+        let nodes = ["node-0", "node-1"].map { ClusterNode(name: $0) }
+        return ClusterMap(nodes: nodes, placement: [[second]], replicas: 1).begun()
+    }
+
+    private var commands: [ClusterCommand] {
+        [
+            .join(name: "n", ticket: [1, 2], Registration(), replacing: first), .leave(first), .cancelLeave(first),
+            .remove(first), .move(ShardID(2), to: first, from: second), .configure([ClusterSetting(.movesIn, 3)]),
+            .finishUpgrade(without: [first]), .begin(map), .register(first, Registration()),
+            .setState(first, from: .active, to: .down), .place(ShardID(1), after: 4, holders: [first]),
+            .settle(ShardID(1), version: 5), .forget(first), .raise(level: 3),
+        ]
+    }
+
+    private var messages: [PeerMessage] {
+        var report = MemberReport()
+        report.moves = [MoveReport(shard: ShardID(3), version: 8)]
+        let answers: [ClusterAnswer] = [.done(version: 2), .joined(first, version: 3), .refused(.answers, reason: "r")]
+        return [.member(ShardID(1), from: number, to: .zero, .timeoutNow(term: Term(4))), .map(map), .report(report)]
+            + answers.map { .reply(.system, Samples.id, .answer(.cluster($0))) }
+    }
+
+    private var records: [LogRecord] {
+        var snapshot = Samples.metadata
+        snapshot.membership.learners = [ReplicaID(first, number)]
+        let copy = CopyRecord(number: number, isHeld: true, mapVersion: 6)
+        let checkpoint = ShardCheckpoint(shard: ShardID(1), hardState: HardState(), snapshot: snapshot, copy: copy)
+        return [.copy(ShardID(1), copy), .checkpoint([checkpoint]), .snapshot(ShardID(1), snapshot)]
+    }
+
+    private func reread<Value: ByteCodable>(_ values: [Value]) throws -> [Value] {
+        var writer = ByteWriter()
+        writer.put(values)
+        var reader = ByteReader(writer.bytes)
+        return try reader.read()
+    }
+
+    @Test("commands, messages and records come back as they were, and keep their bytes")
+    func formats() throws {
+        #expect(try reread(commands) == commands && reread(messages) == messages && reread(records) == records)
+        #expect(formatPin(commands, ClusterCommand.encode, ClusterCommand.init(decoding:)) == "f1f7fb3e 88463ef9")
+        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "14f9db4f 20bb0fd2")
+        #expect(formatPin(records, LogRecord.encode, LogRecord.init(decoding:)) == "cfe32803 e9bf59b2")
+    }
+
+    private func refusal(by map: ClusterMap, _ change: (inout Hello) -> Void) -> HandshakeRefusal? {
+        var (own, hello) = (Samples.hello, Samples.hello)
+        (own.node, own.nodeName, hello.mapVersion) = (second, "node-1", 1)
+        var policy = HandshakePolicy(own: own, knownNodes: [])
+        policy.follow(map)
+        change(&hello)
+        do { _ = try policy.check(hello) } catch { return error }
+        return nil
+    }
+
+    @Test("the map says who is let in")
+    func handshakes() throws {
+        #expect(refusal(by: map) { _ in } == nil)
+        #expect(refusal(by: map) { $0.maxVersion = 4 } == .wrongVersion(min: 5, max: HandshakePolicy.maxVersion))
+        #expect(refusal(by: map) { $0.target = NodeID(9) } == .otherNode(name: "node-1"))
+        #expect(refusal(by: map) { $0.nodeName = "node-7" } == .unknownNode(name: "node-7"))
+        #expect(refusal(by: map) { $0.node = NodeID(9) } == .unknownNode(name: "node-0"))
+        #expect(refusal(by: map) { ($0.node, $0.mapVersion) = (NodeID(9), 2) } == nil)
+
+        var (state, later) = (ClusterState(map: map), Registration())
+        later.incarnation = 4
+        _ = state.apply(.register(first, later), stamp: 0) { _ in false }
+        #expect(refusal(by: try #require(state.map)) { _ in } == .staleData(lastMet: 4))
+        for command in [ClusterCommand.remove(first), .forget(first)] {
+            _ = state.apply(command, stamp: 0) { _ in false }
+        }
+        #expect(refusal(by: try #require(state.map)) { _ in } == .removed)
+        // The map of another restore says nothing about this node.
+        #expect(refusal(by: try #require(state.map)) { $0.configuration = 6 } == .configurationDiffers)
+    }
+}
