@@ -12,16 +12,13 @@ import Wire
     /// Shard 0 on a and b, shard 1 on b and c, shard 2 on c and a.
     private let map: ClusterMap
 
-    init() throws {
+    init() {
         let (a, b, c) = (NodeID(name: "a"), NodeID(name: "b"), NodeID(name: "c"))
-        map = ClusterMap(
-            peers: ["a", "b", "c"].map { PeerAddress(name: $0, host: $0, port: 1) },
-            table: try PlacementTable(version: 1, members: ["a", "b", "c"], assignments: [[a, b], [b, c], [c, a]]),
-            configuration: ClusterConfiguration(names: ["a", "b", "c"], copies: 2)
-        )
+        let nodes = ["a", "b", "c"].map { ClusterNode(name: $0) }
+        map = ClusterMap(nodes: nodes, placement: [[a, b], [b, c], [c, a]], replicas: 2)
     }
 
-    private func id(_ name: String) throws -> NodeID { try #require(map.member(named: name)?.id) }
+    private func id(_ name: String) throws -> NodeID { try #require(map.node(named: name)?.id) }
 
     @Test("leadership goes only where there is a copy, and not to where it is")
     func transferTargets() throws {
@@ -40,6 +37,41 @@ import Wire
             try NodeAdministrator.choose(nil, of: [zero], for: c, node: own, map: map)
         }
         #expect(try NodeAdministrator.choose(nil, of: [], for: c, node: own, map: map) == [])
+    }
+
+    @Test("a node is ready as a member, whatever becomes of the copies that arrive or leave")
+    func readiness() throws {
+        var state = ClusterState(map: map.begun())
+        let (a, b) = (try id("a"), try id("b"))
+        func failures(of node: NodeID, hasLeft: Bool = false) throws -> [String] {
+            let map = try #require(state.map)
+            let leaderless = map.shardIDs.filter { map[$0].lists(node) }.map {
+                ShardStatus(
+                    shard: $0,
+                    role: "follower",
+                    term: 1,
+                    leader: nil,
+                    replicas: [],
+                    firstIndex: 1,
+                    lastIndex: 0,
+                    commitIndex: 0,
+                    appliedIndex: 0,
+                    sessions: 0,
+                    objects: 0
+                )
+            }
+            return NodeAdministrator.checks(leaderless, map, node: node, hasLeft: hasLeft)
+                .compactMap { check in check.failure.map { "\(check.name) \($0)" } }
+        }
+        func apply(_ command: ClusterCommand) { _ = state.apply(command, stamp: 1) { _ in false } }
+        apply(.move(ShardID(2), to: b, from: a))
+        #expect(try failures(of: a) == ["shard 0 has no leader"])
+        #expect(try failures(of: b) == ["shard 0 has no leader", "shard 1 has no leader"])
+        apply(.settle(ShardID(2), version: 2))
+        #expect(try failures(of: b).count == 3)
+        #expect(try failures(of: a, hasLeft: true) == ["node has left the cluster"])
+        apply(.join(name: "d", ticket: Array(repeating: 1, count: ClusterNode.ticketBytes), Registration()))
+        #expect(try failures(of: NodeID(name: "d")) == ["node is still joining"])
     }
 
     @Test("IPv6 addresses are told in brackets")

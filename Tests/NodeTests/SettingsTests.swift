@@ -7,6 +7,7 @@ import Secrets
 import TestSupport
 import Testing
 import Transport
+import Wire
 
 @testable import Node
 
@@ -369,7 +370,7 @@ struct SettingsTests {
         var shown = SettingsReport.table(settings.resolved) + String(reflecting: settings)
         dump((settings, settings.redis.address), to: &shown)
         #expect(shown.contains("redis-password") && !shown.contains("hunter2"))
-        #expect(try ClusterMap(settings).configuration != ClusterMap(Settings()).configuration)
+        #expect(ClusterConfiguration(settings) != ClusterConfiguration(Settings()))
     }
 
     @Test("docs/CONFIGURATION.md is the table")
