@@ -32,9 +32,8 @@ struct MembershipTests {
         #expect(solo.raft.membership == Membership(1, 2, 3))
         solo.catchUp(2)
         solo.beat()
-        #expect(
-            solo.raft.membership.learners == [ReplicaID(NodeID(4), ReplicaNumber(term: Term(1), index: LogIndex(2)))]
-        )
+        let number = ReplicaNumber(term: Term(1), index: LogIndex(2), goal: 1)
+        #expect(solo.raft.membership.learners == [ReplicaID(NodeID(4), number)])
     }
 
     @Test("a learner is fed and never counted, and the next change waits for the last")
@@ -157,6 +156,17 @@ struct MembershipTests {
         #expect(solo.timeout().sendNow.map(\.to.rawValue) == [2, 3])
     }
 
+    @Test("a lone voter sends its learner no entry before its own term is on disk")
+    func loneVoter() {
+        var membership = Membership(1)
+        membership.learners = [ReplicaID(NodeID(2), ReplicaNumber(term: Term(1), index: LogIndex(1)))]
+        let entry = Entry(term: Term(1), index: LogIndex(1), kind: .configuration, payload: membership.payload)
+        var solo = Solo(voters: [1], recovered: RecoveredLog(hardState: HardState(term: Term(1)), entries: [entry]))
+        let elected = solo.timeout()
+        #expect(solo.raft.role == .leader && elected.sendNow.isEmpty)
+        #expect(solo.persist().sendNow.map(\.to.rawValue) == [2])
+    }
+
     @Test("a configuration that cannot be read is taken neither from a leader nor from a disk")
     func malformed() {
         var twice = Membership(1, 2)
@@ -197,8 +207,7 @@ struct MembershipTests {
         func nodes(_ bits: Int) -> [NodeID] { (0..<5).filter { bits >> $0 & 1 == 1 }.map { NodeID(UInt64($0 + 1)) } }
         for (from, to) in (1..<32).flatMap({ from in (1..<32).map { (nodes(from), nodes($0)) } }) {
             for (learner, failing) in (0...5).flatMap({ one in (0...5).map { (NodeID(UInt64(one)), NodeID(UInt64($0))) }
-                })
-            {
+            }) {
                 var membership = Membership(founders: from)
                 if learner.rawValue > 0, !from.contains(learner) { membership.learners = [ReplicaID(learner)] }
                 var known = Membership.Circumstances(leader: from[0], nextNumber: .zero)

@@ -63,6 +63,13 @@ struct AccessReplicaTests {
         #expect(try pair.answer(leader, revoke) == .access(.changed(version: 2)))
     }
 
+    @Test("no request is sent to a peer that is not connected, so the router looks for another leader")
+    func absentPeer() {
+        let request = Request.renewConsumer(Name("c"))
+        #expect(request.replyInPlaceOfPeer(version: nil, isLeader: true) == .notLeader(hint: nil))
+        #expect(request.replyInPlaceOfPeer(version: 1, isLeader: true) == nil)
+    }
+
     @Test("a peer is sent these requests only if it is known to read them")
     func olderPeer() {
         let cases: [(Request, AccessResponse)] = [

@@ -46,6 +46,15 @@ struct CopyDecisionTests {
         #expect(decide(beat, 6, record(5, isHeld: false, by: 3)) == .drop)
     }
 
+    @Test("a map from before a copy's goal does not begin it, because a map in between could delete it")
+    func staleMap() {
+        let decisions = [2, 4].map { (goal: UInt64) in
+            let number = ReplicaNumber(term: Term(2), index: LogIndex(5), goal: goal)
+            return CopyDecision.on(beat, to: number, nil, of: .system, node: b, maps[1])
+        }
+        #expect(decisions[0] != .drop && decisions[1] == .drop)
+    }
+
     @Test("a copy hears only what is addressed to its number, and makes way for a newer one")
     func hears() {
         #expect(decide(vote, 5, record(5)) == .deliver && decide(beat, 4, record(5)) == .drop)
