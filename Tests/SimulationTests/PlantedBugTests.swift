@@ -19,11 +19,11 @@ struct PlantedBugTests {
         #expect(violation.hasPrefix("violation: \(bug.checker.rawValue) "), "\(violation)")
     }
 
-    @Test("without the bug the same seeds are clean", arguments: PlantedBug.all.map(\.name))
-    func isCleanWithout(_ name: String) throws {
-        let bug = try #require(PlantedBug.named(name))
+    @Test("without a bug the same seeds are clean", arguments: Set(PlantedBug.all.map(\.scenario)).sorted())
+    func isCleanWithout(_ scenario: String) throws {
+        let seeds = try #require(PlantedBug.all.filter { $0.scenario == scenario }.map(\.seeds).max())
         let path = try #require(SimulatorBinary.plantedPath())
-        let outcome = try SimulatorBinary.run(path, ["--scenario", bug.scenario, "--seeds", "\(min(bug.seeds, 20))"])
+        let outcome = try SimulatorBinary.run(path, ["--scenario", scenario, "--seeds", "\(min(seeds, 20))"])
         #expect(outcome.status == 0, "\(outcome.output.suffix(2_000))")
     }
 }

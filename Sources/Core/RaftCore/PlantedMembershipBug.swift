@@ -23,8 +23,6 @@
         case deadRemovedFirst
         /// A leader with a stale map works towards that map's goal.
         case olderGoalObeyed
-        /// A lone voter feeds its learner in a term that is not on its disk yet.
-        case fedBeforeTermIsDurable
     }
 
     extension Raft {

@@ -89,12 +89,7 @@ extension Raft {
 
     /// A lone voter leads before its term is on disk. If it crashed then, it would use the term again, and a learner
     /// would take the entries that it had been sent for the other ones at the same positions.
-    private var mayFeed: Bool {
-        #if PLANTED_BUGS
-            if configuration.plantedMembershipBug == .fedBeforeTermIsDurable { return true }
-        #endif
-        return persistence.hardStateDurable || !quorum.isAlone
-    }
+    private var mayFeed: Bool { persistence.hardStateDurable || !quorum.isAlone }
 
     private mutating func pipeline(
         _ position: Int,

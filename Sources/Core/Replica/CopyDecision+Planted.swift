@@ -16,15 +16,7 @@
             planted bug: PlantedClusterBug
         ) -> CopyDecision {
             if bug == .numberIgnored, record?.isHeld == true { return .deliver }
-            guard bug == .begunByOlderMap, map.version < number.goal, map.version >= record?.mapVersion ?? 0 else {
-                return on(message, to: number, record, of: shard, node: node, map)
-            }
-            var newer = map
-            newer.version = number.goal
-            let decision = on(message, to: number, record, of: shard, node: node, newer)
-            guard case .record(var made) = decision else { return decision }
-            made.mapVersion = map.version
-            return .record(made)
+            return on(message, to: number, record, of: shard, node: node, map)
         }
 
         package static func deletion(

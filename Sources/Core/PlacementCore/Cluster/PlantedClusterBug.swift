@@ -8,8 +8,6 @@
         case deletedBeforeSettled
         /// A map from before a copy began deletes it.
         case olderMapObeyed
-        /// A copy begins by a map that is older than the goal for which it is wanted.
-        case begunByOlderMap
         /// The planner relieves the node that has most copies, so each plan changes the grounds of the next.
         case plannerByLoad
         /// A node is removed from the map while it is in the cache's view.

@@ -45,7 +45,7 @@ extension Scenario {
             swarm.calmMin = .milliseconds(1_000)
             swarm.calmMax = .milliseconds(5_000)
             growth.origin = .oldProgram
-            growth.upgradeDelay = .milliseconds(random.chance(1, in: 2) ? 2_000 : 600_000)
+            growth.upgradeDelay = .milliseconds([0, 500, 2_000, 600_000, 600_000][Int(random.below(5))])
             // One step may go back, which takes two more, and the last one finishes the upgrade.
             growth.script = Array(repeating: .upgradeNode, count: swarm.nodes + 3) + [.joinNode, .leaveNode]
         },

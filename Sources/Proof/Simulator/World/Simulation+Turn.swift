@@ -33,7 +33,7 @@ extension Simulation {
     private func dispatch(_ input: NodeInput, _ node: SimNode, _ local: Instant) {
         switch input {
         case .tick:
-            for host in node.hosted {
+            for host in node.hosted where host.replica.wantsTick(now: local) {
                 step(.date(Self.epoch + local.nanoseconds / 1_000_000), host, node, local)
                 step(.tick, host, node, local)
             }
@@ -223,7 +223,7 @@ extension Simulation {
         if id != node.id {
             let version = positions[id].flatMap { node.member.links[$0] }
             let isLeader = node.router?.leader(of: request.shard) == id
-            if firstMap != nil, let reply = request.request.replyInPlaceOfPeer(version: version, isLeader: isLeader) {
+            if let reply = request.request.replyInPlaceOfPeer(version: version, isLeader: isLeader) {
                 let shard = request.shard
                 node.router?.receive(
                     reply,
