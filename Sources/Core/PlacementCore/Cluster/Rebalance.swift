@@ -5,8 +5,8 @@ extension PlacementPlanner {
     /// Returns the holders that each shard should have, with its preferred leader first.
     ///
     /// Copies stay where they are, missing ones go to nodes with room, and then copies move from the fullest node to
-    /// the emptiest while one is 10 % off its share. The result depends on the arguments alone and is its own successor,
-    /// so nothing goes to and fro.
+    /// the emptiest while one is 10 % off its share. The result depends on the arguments alone and is its own
+    /// successor, so nothing goes to and fro.
     ///
     /// - Parameter avoided: these nodes keep what they have, but get nothing more.
     package static func adapt(_ map: ClusterMap, avoiding avoided: [NodeID] = []) -> [[NodeID]] {

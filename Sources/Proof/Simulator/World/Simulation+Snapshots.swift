@@ -21,7 +21,7 @@ extension Simulation {
             violations.expect(
                 job.membership == checkers.memberships[shard].committed(at: job.index),
                 .members,
-                "snapshot \(job.index) of shard \(shard) on node \(node.index) names another membership than its entry had"
+                "snapshot \(job.index) of shard \(shard) on node \(node.index) names a wrong membership"
             )
             violations.expect(
                 !hasOldReplica(shard) || OldFormats.reads(state: bytes),
