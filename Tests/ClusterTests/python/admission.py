@@ -15,6 +15,7 @@ import ssl
 import struct
 import sys
 import threading
+import time
 import urllib.request
 
 from harness import DEADLINE, HOST, Cluster, Node, eventually, free_port, run, same
@@ -214,6 +215,70 @@ def late_founder(cluster):
     same(second.members(), ["a", "b", "c"])
 
 
+def by_peers(cluster):
+    print("at level 2 even the first node of peers founds nothing on a wiped disk; accept-data-loss keeps its id")
+    first, second = (Seeded(cluster, name, "--shards", 2) for name in "ab")
+    for node in cluster:
+        node.flags += ["--peers", f"a={first.address},b={second.address}"]
+    start(first, second)
+    first.resp().must("SET", "kept", "1")
+    eventually("the cluster is at level 2", lambda: os.path.exists(f"{second.data}/map"))
+    first.kill()
+    shutil.rmtree(first.data)
+    for more in [], ["--cluster-id", second.cluster_id()]:
+        cluster.write("a.log", "")
+        first.flags += more
+        first.start(wait=False)
+        first.waits_for("its cluster to take it in")
+        first.kill()
+    first.flags.append("--accept-data-loss")
+    first.start()
+    eventually("the value is there", lambda: first.resp()("GET", "kept") == "1")
+
+    print("nodes that were restored with peers start with seeds alone, and take a new node")
+    backup = cluster.path("backup")
+    run(cluster.binary, "backup", backup, "--http", f"{HOST}:{second.http_port}")
+    now = int(time.time())
+    for node in cluster:
+        node.kill()
+        shutil.rmtree(node.data)
+        node.flags = node.flags[:4]
+    for node in cluster:
+        run(cluster.binary, "restore", backup, "--time", now, *node.settings())
+        node.flags, node.seeds = [], [first, second]
+    said = run(cluster.binary, "restore", backup, *first.command()[2:], status=64).stderr
+    assert "name the nodes to be restored with --peers" in said, said
+    third = Seeded(cluster, "c", seeds=[first])
+    start(*cluster)
+    same(third.resp()("GET", "kept"), "1")
+
+    print("a directory at level 1 needs its peers")
+    early = Seeded(cluster, "early", "--peers", f"early={HOST}:1,later={HOST}:2", "--shards", 2)
+    early.start(wait=False)
+    eventually("it has started", lambda: "the node started" in early.log())
+    early.kill()
+    early.flags, early.seeds = [], [first]
+    early.fails("Start it with its peers")
+
+
+def rejoin(cluster):
+    print("a node that has left joins anew only with rejoin, and only its own cluster")
+    first = Seeded(cluster, "a", "--shards", 1, "--replicas", 1)
+    guest = Seeded(cluster, "b", seeds=[first])
+    start(first, guest)
+    run(cluster.binary, "cluster", "leave", "b", "--http", f"{HOST}:{first.http_port}")
+    guest.in_service = False
+    same(guest.process.wait(DEADLINE), 0)
+    guest.fails("start with --rejoin")
+    first.stop()
+    guest.flags, guest.seeds = ["--rejoin", "--bootstrap-expect", 1], [guest]
+    guest.start(wait=False)
+    guest.waits_for(f"a member of its cluster to answer at {guest.address}, {first.address}")
+    first.start()
+    guest.wait_ready()
+    same(first.members(), ["a", "b"])
+
+
 def pool(cluster):
     print("nodes that listen everywhere share a pool, and come back as the same nodes in any order")
     flags = ["--bootstrap-expect", 2, "--shards", 2, "--host", "0.0.0.0", "--insecure"]
@@ -261,7 +326,8 @@ class Pod(Seeded):
     """Its name is its host's, and its names come from a file that the test writes while it runs."""
 
     def command(self):
-        prepare = 'mount --bind "$1" /etc/hosts; mount --bind "$2" /etc/nsswitch.conf; hostname "$3"; shift 3; exec "$@"'
+        prepare = """mount --bind "$1" /etc/hosts; mount --bind "$2" /etc/nsswitch.conf
+                     hostname "$3"; shift 3; exec "$@\""""
         return ["unshare", "--mount", "--uts", "sh", "-ec", prepare, "-", self.cluster.path("hosts"),
                 self.cluster.path("nsswitch"), self.name, self.binary, "node", "--data-dir", self.data,
                 "--host", self.host, "--seeds", "headless", *SMALL, *self.cluster.flags]
@@ -298,10 +364,11 @@ def stateful_set(cluster):
 
     def settle():
         publish(pods)
+        addresses = {pod.name: f"{pod.host}:{ports[2]}" for pod in pods}
         for pod in pods:
             eventually(f"{pod.name} is ready", lambda: pod.get("/readyz") == "ok\n")
-            eventually(f"{pod.name} knows every address", lambda: {each.name: f"{each.host}:{ports[2]}" for each in pods}
-                       == {node["name"]: node["address"] for node in json.loads(pod.get("/v1/cluster"))["nodes"]})
+            eventually(f"{pod.name} knows every address", lambda: addresses == {
+                node["name"]: node["address"] for node in json.loads(pod.get("/v1/cluster"))["nodes"]})
         same(len({pod.cluster_id() for pod in pods}), 1)
 
     print("pods start all at once, and their service's name resolves late and to all of them")
@@ -320,6 +387,6 @@ def stateful_set(cluster):
 
 
 if __name__ == "__main__":
-    for case in sys.argv[2:] or ["two_founders", "refusals", "late_founder", "pool", "protected"]:
+    for case in sys.argv[2:] or ["two_founders", "refusals", "late_founder", "by_peers", "rejoin", "pool", "protected"]:
         with Cluster(0) as own:
             globals()[case](own)
