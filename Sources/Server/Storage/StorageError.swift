@@ -111,5 +111,6 @@ extension StorageError: CustomStringConvertible {
     }
 }
 
-/// Members are fixed, so a node is rebuilt under its old name.
-private let rebuild = "rebuild this node from its peers with --accept-data-loss, as docs/OPERATING.md describes"
+private let rebuild =
+    "move the directory aside so that the node joins anew (with --accept-data-loss while an upgrade is unfinished or "
+    + "a majority is lost; see docs/OPERATING.md)"
