@@ -11,7 +11,8 @@ struct CommitTimer {
     static let maxBatches = 256
 
     private var batches = CircularBuffer<(last: LogIndex, proposed: Instant)>()
-    private var seen = ReplicaStatistics()
+    /// The replica had these counts at the end of its last turn.
+    private(set) var seen = ReplicaStatistics()
 
     /// The replica is `inout` only because that is certain not to copy it.
     mutating func observe(_ replica: inout Replica, now: Instant, _ context: NodeContext) {

@@ -42,26 +42,27 @@ struct LoopGauges {
 
     /// Sessions, locks and queues are counted where they are led, and the work of Raft everywhere.
     private mutating func publish(_ all: [HostedReplica], _ retired: ReplicaStatistics, to metrics: SynclineMetrics) {
-        let statistics = all.map(\.replica.statistics) + [retired]
+        let statistics = all.map(\.commits.seen) + [retired]
         set(metrics.raft.membershipChanges, statistics.map(\.membershipChanges))
         set(metrics.raft.proposals, statistics.map(\.proposals))
         set(metrics.raft.proposalsRefused, statistics.map(\.refusals))
         set(metrics.raft.readRounds, statistics.map(\.reads))
         set(metrics.raft.committed, statistics.map(\.applied))
         set(metrics.queues.segmentBytes, all.map { Int(clamping: $0.bodies.manifest.fileBytes) })
-        let led = all.filter(\.replica.isReadyLeader)
-        set(metrics.raft.jointShards, [led.count(where: \.replica.raft.membership.isJoint)])
-        set(metrics.raft.learners, led.map(\.replica.raft.membership.learners.count))
-        set(metrics.queues.queues, led.map(\.replica.state.queues.queueCount))
-        set(metrics.queues.messages, led.map(\.replica.state.queues.messageCount))
-        set(metrics.queues.consumers, led.map(\.replica.state.queues.consumerCount))
-        set(metrics.queues.waiters, led.map(\.replica.state.queues.waiterCount))
-        set(metrics.locks.sessions, led.map(\.replica.state.locks.sessionCount))
-        set(metrics.locks.objects, led.map(\.replica.state.locks.objectCount))
-        set(metrics.locks.waiters, led.map(\.replica.state.locks.waiterCount))
+        // A key path would copy the whole replica for each figure.
+        let led = all.filter { $0.isLeader && $0.replica.isReadyLeader }
+        set(metrics.raft.jointShards, [led.count { $0.replica.raft.membership.isJoint }])
+        set(metrics.raft.learners, led.map { $0.replica.raft.membership.learners.count })
+        set(metrics.queues.queues, led.map { $0.replica.state.queues.queueCount })
+        set(metrics.queues.messages, led.map { $0.replica.state.queues.messageCount })
+        set(metrics.queues.consumers, led.map { $0.replica.state.queues.consumerCount })
+        set(metrics.queues.waiters, led.map { $0.replica.state.queues.waiterCount })
+        set(metrics.locks.sessions, led.map { $0.replica.state.locks.sessionCount })
+        set(metrics.locks.objects, led.map { $0.replica.state.locks.objectCount })
+        set(metrics.locks.waiters, led.map { $0.replica.state.locks.waiterCount })
         for hosted in all {
             let before = exchange(&hosted.queueTotals, with: hosted.replica.state.queues.totals)
-            guard hosted.replica.isReadyLeader else { continue }
+            guard hosted.isLeader, hosted.replica.isReadyLeader else { continue }
             for figure in metrics.queues.totals { figure.publish(hosted.queueTotals, after: before) }
         }
     }

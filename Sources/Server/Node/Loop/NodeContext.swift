@@ -45,6 +45,7 @@ package final class NodeContext: @unchecked Sendable {
     let memoryGuard: MemoryGuard
     let slowLog: SlowLog
     let tickInterval: Interval
+    let electionMin: Interval
     let segmentBytes: Int
     /// With more segments than this the shards that hold the oldest one are snapshotted.
     let maxSegments = 8
@@ -86,6 +87,7 @@ package final class NodeContext: @unchecked Sendable {
             counter: metrics.gateway.slowRequests
         )
         tickInterval = min(.milliseconds(10), settings.heartbeat / 4)
+        electionMin = settings.electionMin
         segmentBytes = settings.walSegmentBytes
         (pool, readers) = pools
         board = StatusBoard(shards: shardCount, metrics: metrics.raft)

@@ -32,7 +32,11 @@ extension ShardLoop {
     func publishQueueAge(now: Instant) {
         var oldest: UInt64 = 0
         for case .some(let shard) in hosted {
-            shard.queueAge.advance(shard.replica, now: now)
+            if shard.isLeader {
+                shard.queueAge.advance(shard.replica, now: now)
+            } else {
+                shard.queueAge = QueueAgeScan()
+            }
             oldest = max(oldest, shard.queueAge.milliseconds)
         }
         context.queueAges.withLock { ages in

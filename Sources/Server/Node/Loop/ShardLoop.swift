@@ -106,6 +106,7 @@ package final class ShardLoop: @unchecked Sendable {
         guard Int(shard.rawValue) < hosted.count, let replica = hosted[Int(shard.rawValue)] else { return }
         let now = leaseTime()
         replica.replica.step(input, now: now, into: &replica.gathered)
+        replica.restsUntil = .zero
         markDirty(replica)
     }
 
@@ -139,8 +140,13 @@ package final class ShardLoop: @unchecked Sendable {
         let now = leaseTime()
         let timersMayFire = pace.tick(now)
         let date = UInt64(max(0, WallClock.milliseconds))
+        let longestRest = context.electionMin
         for case .some(let replica) in hosted where timersMayFire || replica.isLeader {
-            guard replica.replica.wantsTick(now: now) else { continue }
+            guard now >= replica.restsUntil else { continue }
+            guard replica.replica.wantsTick(now: now) else {
+                if !replica.isLeader { replica.restsUntil = min(replica.replica.raft.nextDeadline, now + longestRest) }
+                continue
+            }
             let moment = NodeClock.now()
             replica.replica.step(.date(date), now: moment, into: &replica.gathered)
             replica.replica.step(.tick, now: moment, into: &replica.gathered)
@@ -241,6 +247,9 @@ final class HostedReplica {
     var effects = ReplicaEffects()
     var isDirty = false
     var isLeader = false
+    /// A follower that hears nothing but heartbeats is not asked before then whether it wants a tick. A heartbeat puts
+    /// the next election off by at least the shortest timeout, so no rest is longer than that.
+    var restsUntil = Instant.zero
     /// Messages that have left the log.
     let bodies: BodyStore
     /// The snapshot that `bodies` belongs to.

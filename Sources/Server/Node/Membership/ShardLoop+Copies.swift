@@ -59,7 +59,12 @@ extension ShardLoop {
         to number: ReplicaNumber
     ) {
         let input = ReplicaInput.message(from: sender.node, message, number: sender.number)
-        if hosted[Int(shard.rawValue)]?.number == number { return step(shard, input) }
+        if let replica = hosted[Int(shard.rawValue)], replica.number == number {
+            let rest = replica.restsUntil
+            step(shard, input)
+            if case .heartbeat = message { replica.restsUntil = rest }
+            return
+        }
         guard map.canGrow, !copies.clearing.contains(shard),
             case .record(let record) = CopyDecision.on(
                 message,
