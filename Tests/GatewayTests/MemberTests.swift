@@ -3,6 +3,7 @@ import AccessCore
 import PlacementCore
 import Primitives
 import Replica
+import Secrets
 import TestSupport
 import Testing
 
@@ -45,7 +46,8 @@ struct MemberTests {
     func gone() async throws {
         let cluster = FakeCluster(nodes: 5, placement: placement)
         try await serve(cluster) { port in
-            #expect(try await change(port, "DELETE", "/nodes/node-4") == "202 2")
+            let removal = try await change(port, "DELETE", "/nodes/node-4")
+            #expect(removal == "202 2")
             cluster.apply(.forget(FakeCluster.id(4)))
             for name in ["node-4", "node-4%2F1"] {
                 #expect(try await change(port, "DELETE", "/nodes/\(name)") == "202 3")
@@ -63,8 +65,9 @@ struct MemberTests {
         try await serve(FakeCluster(nodes: 4, placement: placement)) { port in
             #expect(try await change(port, "PATCH", "", #"{"moves": false, "replace_after_ms": 0}"#) == "202 2")
             #expect(try await change(port, "PATCH", "", #"{"moves_in": 9, "replicas": 5}"#) == "409 too_few_nodes")
+            let reply = try await http.exchange(port, "GET", "/v1/cluster")
             #expect(
-                try await http.exchange(port, "GET", "/v1/cluster").json?["settings"]?.text
+                reply.json?["settings"]?.text
                     == #"{"replicas":3,"moves":false,"moves_in":2,"moves_out":2,"move_bytes":67108864,"#
                     + #""replace_after_ms":0}"#
             )
@@ -85,7 +88,10 @@ struct MemberTests {
     )
     func bad(method: String, path: String, body: String, expected: String) async throws {
         let cluster = FakeCluster(nodes: 4, placement: placement)
-        try await serve(cluster) { #expect(try await change($0, method, path, body) == expected) }
+        try await serve(cluster) { port in
+            let outcome = try await change(port, method, path, body)
+            #expect(outcome == expected)
+        }
         #expect(cluster.map.version == 1)
     }
 
@@ -99,8 +105,9 @@ struct MemberTests {
         ]
     )
     func outage(answer: Response, expected: String) async throws {
-        try await serve(FakeCluster(outage: answer)) {
-            #expect(try await change($0, "DELETE", "/nodes/node-0") == expected)
+        try await serve(FakeCluster(outage: answer)) { port in
+            let outcome = try await change(port, "DELETE", "/nodes/node-0")
+            #expect(outcome == expected)
         }
     }
 
@@ -191,7 +198,7 @@ struct MemberTests {
             let text = try await connection.until { $0.contains(#""map_version":5}"#) }
             let holders = #""shard":0,"holders":["node-0","node-1","node-3"]"#
             #expect(
-                text.split(separator: "\n").filter { $0.hasPrefix("event:") || $0.hasPrefix("data:") } == [
+                text.split(whereSeparator: \.isNewline).filter { $0.hasPrefix("event:") || $0.hasPrefix("data:") } == [
                     "event: member", #"data: {"event":"draining","name":"node-2","map_version":2}"#, "event: move",
                     #"data: {"event":"began",\#(holders),"arriving":["node-3"],"leaving":["node-2"],"map_version":3}"#,
                     "event: move", #"data: {"event":"settled",\#(holders),"arriving":[],"leaving":[],"map_version":4}"#,

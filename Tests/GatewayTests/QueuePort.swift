@@ -123,7 +123,8 @@ final class QueuePort: RequestPort {
                 answer(number, .queue(QueueAnswer(.refused(.noConsumer(id)))))
             }
         case .query(.check, _): answer(number, .lock(.check(holdsLock)))
-        case .command, .query, .renew, .cache, .access, .accessTable: answer(number, .busy(reason: "no locks here"))
+        case .command, .query, .renew, .cache, .access, .accessTable, .cluster:
+            answer(number, .busy(reason: "no locks here"))
         }
     }
 

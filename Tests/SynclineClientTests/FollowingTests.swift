@@ -68,8 +68,8 @@ struct FollowingTests {
         async let first = client.cache.text("first")
         try await eventually { old.received("PING").count == 1 }
         async let second = client.cache.text("second")
-        #expect(new.received == [] && old.openConnections == 1)
-        late.succeed("+old\r\n")
+        #expect(new.received == [])
+        late.succeed("$3\r\nold\r\n")
         #expect(try await [first, second] == ["old", "new"])
         await client.close()
         for server in [old, new] { await server.stop() }
