@@ -128,7 +128,7 @@ struct MembershipTests {
     }
 
     @Test("a dead learner does not hold up the reads of a lone voter")
-    func loneVoter() {
+    func loneVoterReads() {
         var solo = Solo(voters: [1])
         _ = solo.timeout()
         _ = solo.persist()

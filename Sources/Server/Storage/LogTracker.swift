@@ -21,7 +21,7 @@ struct LogTracker: Sendable {
 
     /// Upper bound of the checkpoint's size in the log, in bytes.
     var checkpointBytes: Int {
-        shards.reduce(16) { $0 + 96 + ($1.value.snapshot?.membership.maxBytes ?? 0) }
+        shards.reduce(16) { $0 + 112 + ($1.value.snapshot?.membership.maxBytes ?? 0) }
     }
 
     /// The segment being written; zero before the first.
@@ -116,5 +116,5 @@ struct LogTracker: Sendable {
 
 extension Membership {
     /// The membership takes at most this many bytes in the log.
-    var maxBytes: Int { isOfFounders ? 8 * voters.count : 16 + 28 * (voters.count + outgoing.count + learners.count) }
+    var maxBytes: Int { isOfFounders ? 8 * voters.count : 16 + 38 * (voters.count + outgoing.count + learners.count) }
 }

@@ -156,7 +156,8 @@ package final class WriteAheadLog {
         var bytes = 0
         for operation in operations {
             switch operation {
-            case .hardState, .copy: bytes += 64
+            case .hardState: bytes += 64
+            case .copy: bytes += 96
             case .snapshot(let metadata), .reset(let metadata): bytes += 96 + metadata.membership.maxBytes
             case .entries(let entries): bytes += entries.reduce(64) { $0 + $1.cost }
             }
