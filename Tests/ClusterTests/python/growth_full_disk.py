@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A move that fills its target's disk harms nothing, further ones are refused, and with room again they succeed.
+"""A move to a full disk is refused. One that fills the disk harms nothing, and succeeds when there is room.
 
 It needs root, for a small file system in a mount namespace of its own.
 """
@@ -9,11 +9,12 @@ import os
 import sys
 import tempfile
 
+from certificates import logged
 from checked_load import CheckedLoad
-from growth import at_rest, change, has_moved, tool
+from growth import at_rest, change, has_moved, shard, tool
 from harness import Cluster, eventually, run, same
 
-FLAGS = ["--shards", 3, "--snapshot-log-bytes", "64KiB", "--wal-segment-bytes", "1MiB"]
+FLAGS = ["--shards", 2, "--snapshot-log-bytes", "64KiB", "--wal-segment-bytes", "1MiB"]
 if sys.argv[-1] != "--isolated":
     os.execvp("unshare", ["unshare", "--mount", *sys.orig_argv, "--isolated"])
 
@@ -28,13 +29,14 @@ def small_disk():
             run("umount", "--lazy", folder)
 
 
-def fill(sparing):
-    facts = os.statvfs(disk)
-    run("fallocate", "--length", facts.f_bavail * facts.f_frsize - sparing, f"{disk}/filler")
+def fill():
+    with open(filler, "wb", buffering=0) as file, contextlib.suppress(OSError):
+        while True:
+            file.write(bytes(1 << 20))
 
 
-def move(number):
-    return tool(cluster[0], "move", number, "--to", small.name, status=None)
+def move():
+    return tool(cluster[0], "move", 1, "--to", small.name, status=None)
 
 
 with small_disk() as disk, Cluster(3, flags=FLAGS, seeded=True) as cluster:
@@ -44,21 +46,26 @@ with small_disk() as disk, Cluster(3, flags=FLAGS, seeded=True) as cluster:
     for count in range(120):
         client.must("QUEUE.PUBLISH", f"ballast-{count % 30}", os.urandom(100_000))
     small = cluster.add()
-    small.data = f"{disk}/data"
+    small.data, filler = f"{disk}/data", f"{disk}/filler"
     small.start()
     at_rest(cluster, even=False)
     # The clients stay away from the full node, whose own refusals are not the subject here.
     small.in_service = False
     with CheckedLoad(cluster) as load:
-        fill(sparing=1 << 20)
-        move(1)
-        refusal = eventually("a move is refused", lambda: (done := move(2)).returncode and done.stderr)
+        fill()
+        # A move that is asked for before the node has reported its disk is called off.
+        refusal = eventually("the move is refused", lambda: (done := move()).returncode and done.stderr)
         assert "is full" in refusal and small.name in refusal, refusal
+
+        # This leaves room for a segment of the log, but not for the shard.
+        os.truncate(filler, os.path.getsize(filler) - (3 << 19))
+        eventually("the move is accepted", lambda: move().returncode == 0)
+        logged(small, "snapshots/1", "No space left")
         load.advance()
         for node in cluster[:3]:
-            same(len(node.http("GET", "/v1/cluster/shards").json["shards"]), 3)
-        os.remove(f"{disk}/filler")
-        for number in 1, 2:
-            eventually("the move is accepted", lambda number=number: move(number).returncode == 0)
-            has_moved(cluster, number, small)
+            same(len(node.http("GET", "/v1/cluster/shards").json["shards"]), 2)
+
+        os.remove(filler)
+        eventually("the copy arrives", lambda: move().returncode == 0 and (shard(cluster, 1) or {}).get("settled"))
+        has_moved(cluster, 1, small)
         small.wait_ready()

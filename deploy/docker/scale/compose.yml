@@ -36,9 +36,9 @@ services:
     # Compose does not restart unhealthy containers, so it can show readiness where the image checks only liveness.
     healthcheck:
       test: [CMD, syncline, health, --ready]
-      interval: 2s
-      timeout: 3s
-      retries: 5
+      interval: 5s
+      timeout: 5s
+      retries: 3
       start_period: 30s
 
   # This is a load test:  docker compose run --rm locust --headless --users 20 --run-time 1m

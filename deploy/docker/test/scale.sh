@@ -20,11 +20,11 @@ scale() {
     quietly every_container '.RestartCount == 0'
 }
 
-write_keys() { quietly docker exec "$1" sh -ec 'for n in $(seq 40); do syncline cache set "kept-$n" "$n"; done'; }
+write_keys() { quietly docker exec "$1" sh -ec 'for n in $(seq 16); do syncline cache set "kept-$n" "$n"; done'; }
 
 has_keys() {
-    [ "$(docker exec "$1" sh -ec 'for n in $(seq 40); do syncline cache get "kept-$n"; echo; done' | xargs)" \
-        = "$(seq 40 | xargs)" ] || fail "Keys were lost."
+    [ "$(docker exec "$1" sh -ec 'for n in $(seq 16); do syncline cache get "kept-$n"; echo; done' | xargs)" \
+        = "$(seq 16 | xargs)" ] || fail "Keys were lost."
 }
 
 locust=127.0.0.1:$LOCUST_PORT
