@@ -15,7 +15,7 @@ extension RealProcesses {
         func scenes() throws { try runScript("growth_scenes.py") }
 
         @Test(
-            "a move to a full disk is refused, harms nothing and succeeds when there is room",
+            "a move to a full disk is refused, and one that fills it is called off and harms nothing",
             .enabled(if: Installation.hasLoopMounts, "needs root and mounts")
         )
         func fullDisk() throws { try runScript("growth_full_disk.py") }

@@ -109,7 +109,7 @@ with tempfile.TemporaryDirectory() as folder:
     release.add_secret("own-redis", {"password": "secret"})
     release.apply(render(EVERYTHING))
     same(Pod(release, "syncline-4", release.set["template"]).exec("syncline", "config", "check"),
-         "the settings of syncline-4, one of 5 nodes, are valid")
+         "the settings of syncline-4, which joins the cluster of its seeds or founds one of 5 or more, are valid")
 
     print("one node runs without protection, by a list as under earlier charts, and then a second joins it", flush=True)
     install(PLAIN | {"listedNodes": 1})

@@ -1,17 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A move to a full disk is refused. One that fills the disk harms nothing, and succeeds when there is room.
+"""A move to a full disk is refused. One that fills the disk is called off and harms nothing.
 
 It needs root, for a small file system in a mount namespace of its own.
 """
 
 import contextlib
 import os
+import shutil
 import sys
 import tempfile
 
 from certificates import logged
 from checked_load import CheckedLoad
-from growth import at_rest, change, has_moved, shard, tool
+from growth import at_rest, change, member, tool
 from harness import Cluster, eventually, run, same
 
 FLAGS = ["--shards", 2, "--snapshot-log-bytes", "64KiB", "--wal-segment-bytes", "1MiB"]
@@ -35,15 +36,15 @@ def fill():
             file.write(bytes(1 << 20))
 
 
-def move():
-    return tool(cluster[0], "move", 1, "--to", small.name, status=None)
+def move(*more):
+    return tool(cluster[0], "move", 1, "--to", small.name, *more, status=None)
 
 
 with small_disk() as disk, Cluster(3, flags=FLAGS, seeded=True) as cluster:
     cluster.start()
     change(cluster, "PATCH", body={"moves": False})
     client = cluster[0].resp()
-    for count in range(120):
+    for count in range(160):
         client.must("QUEUE.PUBLISH", f"ballast-{count % 30}", os.urandom(100_000))
     small = cluster.add()
     small.data, filler = f"{disk}/data", f"{disk}/filler"
@@ -53,19 +54,16 @@ with small_disk() as disk, Cluster(3, flags=FLAGS, seeded=True) as cluster:
     small.in_service = False
     with CheckedLoad(cluster) as load:
         fill()
-        # A move that is asked for before the node has reported its disk is called off.
-        refusal = eventually("the move is refused", lambda: (done := move()).returncode and done.stderr)
-        assert "is full" in refusal and small.name in refusal, refusal
+        # The node has no copy to give, so this move never begins, not even before the node has reported its disk.
+        eventually("the disk is known to be full", lambda: "is full" in move("--from", small.name).stderr)
+        refusal = move()
+        assert refusal.returncode == 1 and f"{small.name} takes no copies" in refusal.stderr, refusal
 
         # This leaves room for a segment of the log, but not for the shard.
-        os.truncate(filler, os.path.getsize(filler) - (3 << 19))
+        os.truncate(filler, os.path.getsize(filler) - (4 << 20))
         eventually("the move is accepted", lambda: move().returncode == 0)
         logged(small, "snapshots/1", "No space left")
-        load.advance()
-        for node in cluster[:3]:
-            same(len(node.http("GET", "/v1/cluster/shards").json["shards"]), 2)
-
-        os.remove(filler)
-        eventually("the copy arrives", lambda: move().returncode == 0 and (shard(cluster, 1) or {}).get("settled"))
-        has_moved(cluster, 1, small)
-        small.wait_ready()
+        logged(small, "a copy is deleted")
+        at_rest(cluster, even=False)
+        same([member(cluster, node.name)["copies"] for node in cluster], [2, 2, 2, 0])
+        eventually("the room is given back", lambda: shutil.disk_usage(disk).free > 2 << 20)
