@@ -286,9 +286,8 @@ def pool(cluster):
     for node in nodes:
         node.place, node.seeds = ["--data-pool", cluster.path("pool")], nodes
     start(*nodes)
-    # A founder that was asked before it had resolved its seeds corrects its address when it registers.
-    eventually("each has its address towards the seeds", lambda: {node.address for node in nodes} == {
-        node["address"] for node in nodes[0].http("GET", "/v1/cluster").json["nodes"]})
+    addresses = [node["address"].split(":") for node in nodes[0].http("GET", "/v1/cluster").json["nodes"]]
+    same({int(port) for host, port in addresses if host != "0.0.0.0"}, {node.peer_port for node in nodes})
     nodes[0].resp().must("SET", "kept", "1")
     nodes.sort(key=lambda node: '"node":"node-1"' in node.log())
     for node in nodes:

@@ -59,7 +59,8 @@ struct Admission: Sendable {
         if let stated = settings.statedAddress { return stated }
         let known = (map?.nodes ?? []).filter { $0.name != settings.nodeID }
             .compactMap { HostPort($0.registration.peerAddress)?.host }
-        return settings.address(towards: await survey.resolve(settings.seeds).targets.map(\.host) + known)
+        let seeds = await survey.resolve(settings.seeds).targets.map(\.host)
+        return settings.address(towards: seeds.isEmpty ? known : seeds)
     }
 
     /// At level 1 only `peers` says where the members are. But a restored cluster has no older program to wait for, so
