@@ -49,8 +49,9 @@ with Cluster(3, NEW, FLAGS) as cluster:
         for each, program in (first, NEW), (second, NEW), (second, OLD), (first, OLD), (first, NEW), (second, NEW):
             install(each, program)
         say("the upgrade cannot be finished while a node is old")
-        refusal = tool(first, "upgrade", "--finish", status=None)
-        assert refusal.returncode != 0 and last.name in refusal.stderr, refusal
+        tool(first, "upgrade", "--finish", status=1)
+        awaited = first.http("GET", "/v1/cluster/upgrade").json["waits_for"]
+        assert last.name in str(awaited), awaited
         install(last, NEW)
         same([status(node)["level"] for node in cluster], [1, 1, 1])
 
