@@ -12,7 +12,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: syncline }
             exp_annotations: { summary: "Some shards have fewer copies than they should." }
-  # A dead node was replaced after the default grace period.
+  # The copies of a large node took some minutes to be made anew.
   - interval: 1m
     input_series:
       - { series: 'syncline_cluster_missing_copies{job="syncline",instance="a"}', values: '16x11 0x30' }
