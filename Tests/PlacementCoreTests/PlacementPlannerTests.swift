@@ -113,29 +113,4 @@ struct PlacementPlannerTests {
             try PlacementPlanner.initial(members: three, shards: 1, replicas: 1, slackPerMille: -1)
         }
     }
-
-    @Test("a difference names the shards that change, who joins, who leaves and who leads")
-    func difference() throws {
-        let members = names(4)
-        let ids = members.map { NodeID(name: $0.text) }
-        let old = try PlacementTable(
-            version: 1,
-            members: members,
-            assignments: [[ids[0], ids[1], ids[2]], [ids[1], ids[2], ids[0]], [ids[2], ids[0], ids[1]]]
-        )
-        let new = try PlacementTable(
-            version: 2,
-            members: members,
-            assignments: [[ids[0], ids[3], ids[2]], [ids[1], ids[2], ids[0]], [ids[0], ids[2], ids[1]]]
-        )
-        let moves = try PlacementPlanner.difference(from: old, to: new)
-        #expect(moves.map(\.shard) == [ShardID(0), ShardID(2)])
-        #expect(moves[0].added == [ids[3]] && moves[0].removed == [ids[1]] && moves[0].newLeader == nil)
-        #expect(moves[1].added.isEmpty && moves[1].removed.isEmpty && moves[1].newLeader == ids[0])
-        #expect(try PlacementPlanner.difference(from: new, to: new).isEmpty)
-        let smaller = try PlacementTable(version: 1, members: members, assignments: [[ids[0]]])
-        #expect(throws: PlacementError.shardCountDiffers(3, 1)) {
-            try PlacementPlanner.difference(from: old, to: smaller)
-        }
-    }
 }

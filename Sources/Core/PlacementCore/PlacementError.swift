@@ -21,8 +21,6 @@ package enum PlacementError: Error, Equatable, Sendable {
     case unknownReplica(ShardID, NodeID)
     /// The shard names a node twice.
     case duplicateReplica(ShardID, NodeID)
-    /// Two tables with different shard counts cannot be compared: the count is fixed at bootstrap.
-    case shardCountDiffers(Int, Int)
 }
 
 /// What placement accepts. `ShardID` and the points' owners have 16 bits.

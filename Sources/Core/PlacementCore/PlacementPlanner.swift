@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Primitives
 
-/// Proposes placement tables from the ring, and says what lies between two tables. Pure: the same members, weights and
+/// Proposes the first placement table from the ring, and each later placement. Pure: the same members, weights and
 /// numbers give the same table on every node, whatever the order of the members.
 package enum PlacementPlanner {
     /// The first table of a cluster, version 1.
@@ -47,19 +47,6 @@ package enum PlacementPlanner {
             members: members,
             assignments: spread.holders.map { $0.map { ring.members[$0].id } }
         )
-    }
-
-    /// What separates two tables, by shard number; shards that stay as they are are left out. Data only: carrying it
-    /// out takes a membership change of each shard's Raft group and is not this module's.
-    package static func difference(
-        from old: PlacementTable,
-        to new: PlacementTable
-    ) throws(PlacementError) -> [ShardMove] {
-        guard old.shardCount == new.shardCount else { throw .shardCountDiffers(old.shardCount, new.shardCount) }
-        return old.assignments.indices.compactMap { number in
-            let (before, after) = (old.assignments[number], new.assignments[number])
-            return before == after ? nil : ShardMove(shard: ShardID(UInt16(number)), before: before, after: after)
-        }
     }
 
     /// The leader of each shard, as a position in the ring's members.
@@ -113,21 +100,4 @@ package enum PlacementPlanner {
         }
         return capacities
     }
-}
-
-/// One shard's change between two tables.
-package struct ShardMove: Sendable, Equatable {
-    package let shard: ShardID
-    /// The replicas in order, the preferred leader first.
-    package let before: [NodeID]
-    package let after: [NodeID]
-
-    /// Nodes that get a copy, in the new order. They must have caught up before `removed` lose theirs.
-    package var added: [NodeID] { after.filter { !before.contains($0) } }
-
-    /// Nodes that lose their copy, in the old order.
-    package var removed: [NodeID] { before.filter { !after.contains($0) } }
-
-    /// The new preferred leader when it is another one. Leadership goes to it before `removed` lose their copies.
-    package var newLeader: NodeID? { after.first == before.first ? nil : after.first }
 }
