@@ -40,6 +40,7 @@ extension Replica {
         _ command: ShardCommand,
         _ routed: RoutedRequest,
         from: NodeID,
+        isVetted: Bool = false,
         _ now: Instant,
         _ effects: inout ReplicaEffects
     ) {
@@ -62,10 +63,9 @@ extension Replica {
         guard callers.count < configuration.maxCallers || routed.request.isAboutAccess else {
             return refuse(routed, to: from, Self.full, &effects)
         }
-        var command = command
-        if case .cluster(var change) = command {
+        if !isVetted, case .cluster(var change) = command {
             if let refusal = vet(&change, now) { return reply(refusal, routed.id, to: from, &effects) }
-            command = .cluster(change)
+            return propose(.cluster(change), routed, from: from, isVetted: true, now, &effects)
         }
         if let refusal = state.validate(command, by: nextRules) {
             reply(refusal, routed.id, to: from, &effects)

@@ -38,7 +38,7 @@ package struct ClusterState: Sendable {
 
     package static let notBegun: ClusterAnswer = .refused(
         .upgradeFirst,
-        reason: "the members are fixed until the upgrade is finished; see syncline cluster upgrade"
+        reason: "the cluster is still at level 1; syncline cluster upgrade shows which nodes it waits for"
     )
 }
 

@@ -83,27 +83,17 @@ struct HandOverService {
         )
     }
 
-    private func submit(_ command: ClusterCommand) async -> Response {
-        await withCheckedContinuation { continuation in
-            context.loops[0].post(
-                .perform {
-                    $0.submit(.cluster(command), to: .system, timeout: nil) { continuation.resume(returning: $0) }
-                }
-            )
-        }
-    }
-
     /// Asks until the cluster has answered. It refuses if the node has nothing left.
     private func callBack() async {
         while !Task.isCancelled {
-            if case .cluster = await submit(.cancelLeave(context.node)) { return }
+            if case .cluster = await administrator.change(.cancelLeave(context.node)) { return }
             try? await Task.sleep(for: .milliseconds(100))
         }
     }
 
     /// Asks to leave, and waits until the copies are gone. Another signal ends the wait.
     private func drain() async {
-        let response = await submit(.leave(context.node))
+        let response = await administrator.change(.leave(context.node))
         guard case .cluster(.done) = response else {
             var reason = "the cluster did not answer"
             if case .cluster(.refused(_, let refusal)) = response { reason = refusal }
