@@ -25,7 +25,7 @@ struct RebalanceTests {
     /// docs/PERFORMANCE.md has these bounds.
     @Test(
         "from 3 nodes up and back, one at a time, little moves and no node has much more than the mean",
-        arguments: [(shards: 256, nodes: 100, busiest: 1.15), (16, 12, 1.15)]
+        arguments: [(shards: 256, nodes: 100, busiest: 1.12), (16, 12, 1.15)]
     )
     func differential(shards: Int, nodes: Int, busiest: Double) throws {
         var map = try TestCluster(shards: shards).map
@@ -48,8 +48,7 @@ struct RebalanceTests {
             #expect((led.max() ?? 0) - (led.min() ?? 0) <= 1)
             #expect(map.isValid && map.shards.allSatisfy { $0.holders.count == 3 })
         }
-        print(worst)
-        #expect(worst.join <= 1.0 && worst.leave <= 1.5 && worst.busiest <= busiest, "\(worst)")
+        #expect(worst.join <= 1.0 && worst.leave <= 1.13 && worst.busiest <= busiest, "\(worst)")
     }
 
     @Test("a node holds copies by its weight, but at most one of each shard")
