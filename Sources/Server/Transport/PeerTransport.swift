@@ -237,8 +237,13 @@ extension PeerTransport {
         splitter.append(bytes)
         do throws(WireError) {
             guard let (header, body) = try splitter.next() else { return nil }
-            let refusal = HandshakeRefusal.tlsRequired(name: try Handshake.decodeHello(header, body: body).nodeName)
-            try Handshake.encode(.refused(refusal), into: &writer)
+            // An inquiry gets no answer, so its sender says hello next, and is then told why.
+            let isInquiry = header.type == .inquiry
+            let name =
+                try isInquiry
+                ? InquiryFrame.decodeInquiry(header, body: body).0 : Handshake.decodeHello(header, body: body).nodeName
+            let refusal = HandshakeRefusal.tlsRequired(name: name)
+            if !isInquiry { try Handshake.encode(.refused(refusal), into: &writer) }
             rejected(nil, address, .refused(refusal))
         } catch {
             rejected(nil, address, .violation(error))

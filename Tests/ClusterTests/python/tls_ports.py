@@ -83,8 +83,11 @@ def plain_peer():
     with socket.create_server((HOST, first.peer_port)) as server:
         server.settimeout(DEADLINE)
         third.start(wait=False)
-        with server.accept()[0] as connection:
-            hello = connection.recv(4096)
+        # An empty node asks who is there, and says hello when that gets no answer. This byte is the frame's type.
+        hello = bytes(5)
+        while hello[4] != 1:
+            with server.accept()[0] as connection:
+                hello = connection.recv(4096)
     first.start(wait=False)
     second.start()
     logged(first, "node-2 came without TLS")
