@@ -23,6 +23,9 @@ final class LoopCache {
     var keeper: LeaseKeeper?
     /// Who the node was when the loop last heard of its lease.
     private var member: CacheMember?
+    /// A home greets a member as soon as the log has it, which is before the member has its lease. The newest greeting
+    /// of each shard waits here until then, because the home would repeat it only after a quarter of a second.
+    private var greetings: [ShardID: (envelope: CacheNoticeEnvelope, from: NodeID)] = [:]
     var counts = LoopCacheCounts()
     var isShedding = false
     /// Writes that wait for this node's disk, and until when.
@@ -131,6 +134,7 @@ final class LoopCache {
 
     func receive(_ envelope: CacheNoticeEnvelope, _ shard: ShardID, from: NodeID) {
         guard Int(shard.rawValue) < cache.stripes.count else { return }
+        if member == nil, case .synchronise = envelope.notice { greetings[shard] = (envelope, from) }
         step(cache.stripes[Int(shard.rawValue)]) { requestor, effects in
             requestor.receive(
                 envelope.notice,
@@ -232,6 +236,8 @@ final class LoopCache {
         for case .some(let hosted) in loop.hosted {
             loop.step(hosted.shard, .cache(.membership(view, own: own, leaseEnd: end)))
         }
+        guard own != nil, !greetings.isEmpty else { return }
+        for (shard, early) in exchange(&greetings, with: [:]) { receive(early.envelope, shard, from: early.from) }
     }
 
     // MARK: Copies that clients keep
