@@ -30,7 +30,8 @@ extension LoopCache {
     /// - Returns: whose lease it was; nil: there was none.
     fileprivate func retire() -> CacheMember? {
         let now = loop.leaseTime()
-        guard let member = keeper?.own(now: now) else { return nil }
+        // Without a lease the keeper must end too: it would get one later, and that would keep the node in the map.
+        let member = keeper?.own(now: now)
         endHits()
         keeper?.giveUp()
         announceLease(now)
