@@ -13,7 +13,7 @@ import shutil
 import time
 
 from checked_load import CheckedLoad
-from growth import ask_to_leave, at_rest, change, discard, has_left, join, say, status
+from growth import ask_to_leave, at_rest, change, discard, has_left, join, member, say, status
 from harness import Cluster, eventually
 
 # The logs are cut often, so that most copies begin with a snapshot.
@@ -74,6 +74,20 @@ def shrink(nodes, with_kill):
     rest()
 
 
+def leave_while_dead():
+    """The node comes back with nothing left to hold, so it is done before its cache has a lease."""
+    node, = join(cluster)
+    rest()
+    say(f"{node.name} is killed, is asked to leave, and comes back when its copies have moved")
+    node.kill()
+    ask_to_leave(node)
+    eventually(f"{node.name} holds nothing",
+               lambda: member(cluster, node.name)["copies"] == 0 and not status(cluster[0])["moves"], within=60)
+    node.start(wait=False)
+    has_left(node)
+    rest()
+
+
 def rest():
     at_rest(cluster, load=load)
     load.advance()
@@ -112,6 +126,7 @@ with Cluster(3, options.program, [*FLAGS, "--shards", 8 if options.short else 16
     with CheckedLoad(cluster) as load:
         if options.short:
             shrink(grow(), with_kill=False)
+            leave_while_dead()
         else:
             long_run()
         say("all nodes are killed, so that the last check reads what is on the disks")
