@@ -100,6 +100,7 @@ let inner: [Target] = [
     module("Sources/Core/QueueCore", ["Primitives"], server + planted),
     module("Sources/Core/CacheCore", ["Primitives"], server + removable),
     module("Sources/Core/AccessCore", ["Primitives"]),
+    module("Sources/Core/ScriptCore", []),
     module("Sources/Core/PlacementCore", ["Primitives"], server + planted),
     module("Sources/Core/Replica", machines + ["PlacementCore"], server + planted),
     .target(name: "CChecksum", path: "Sources/Server/CChecksum", cSettings: [.unsafeFlags(["-O2"])]),
@@ -136,11 +137,14 @@ let outer: [Target] = [
         "Sources/Server/Transport",
         nio + ["Primitives", "RaftCore", "PlacementCore", "Replica", "Wire", "Telemetry", "TLS", logging]
     ),
-    module("Sources/Server/BackingStore", nio + ["Primitives", "CacheCore", "RESP", "Secrets", nioSSL, logging]),
+    module(
+        "Sources/Server/BackingStore",
+        nio + ["Primitives", "CacheCore", "ScriptCore", "RESP", "Secrets", nioSSL, logging]
+    ),
     .target(name: "CDashboard", path: "Sources/Server/CDashboard", exclude: ["Page"]),
     module(
         "Sources/Server/Gateway",
-        cores + nio + ["CDashboard", "RESP", "Secrets", "Telemetry", "TLS", nioHTTP, logging]
+        cores + nio + ["ScriptCore", "CDashboard", "RESP", "Secrets", "Telemetry", "TLS", nioHTTP, logging]
     ),
     module(
         "Sources/Server/Node",
@@ -167,11 +171,11 @@ let outer: [Target] = [
     tests("TransportTests", cores + nio + ["Transport", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", logging]),
     tests(
         "BackingStoreTests",
-        nio + ["BackingStore", "CacheCore", "Primitives", "RESP", "Secrets", "ClientTestSupport", logging]
+        nio + ["BackingStore", "CacheCore", "ScriptCore", "Primitives", "RESP", "Secrets", "ClientTestSupport", logging]
     ),
     tests(
         "GatewayTests",
-        cores + nio + ["Gateway", "RESP", "Secrets", "Telemetry", nioHTTP, nioEmbedded, logging],
+        cores + nio + ["Gateway", "ScriptCore", "RESP", "Secrets", "Telemetry", nioHTTP, nioEmbedded, logging],
         data: "Scripts"
     ),
     tests("NodeTests", cores + ["Node", "Gateway", "BackingStore", "Secrets", "Storage", "Transport", "Wire"]),

@@ -2,6 +2,7 @@
 import CacheCore
 import NIOCore
 import Primitives
+import ScriptCore
 import Testing
 
 @testable import BackingStore

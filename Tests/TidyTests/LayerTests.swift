@@ -18,6 +18,8 @@ struct LayerTests {
         "AccessCore": ["Primitives"],
         "PlacementCore": ["Primitives"],
         "Replica": cores.filter { $0 != "Replica" },
+        // Lua's numbers are those of C: it takes `pow`, `strtod`, `vsnprintf` and their kin, which have no effects.
+        "ScriptCore": ["Glibc"],
 
         "RESP": system + ["NIOCore"],
         "SynclineClient": network + ["RESP", "NIOSSL"],
@@ -27,11 +29,13 @@ struct LayerTests {
         "Secrets": system + ["Primitives", "FoundationEssentials", "CProcess", "CNIOBoringSSL"],
         "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Secrets", "Logging"],
         "TLS": process + ["Primitives", "Secrets", "Telemetry", "NIOSSL", "NIOTLS", "CNIOBoringSSL"],
-        "BackingStore": network + ["Primitives", "CacheCore", "RESP", "Secrets", "NIOSSL", "Logging"],
+        "BackingStore": network + ["Primitives", "CacheCore", "ScriptCore", "RESP", "Secrets", "NIOSSL", "Logging"],
         "Transport": network + [
             "Primitives", "RaftCore", "PlacementCore", "Replica", "Wire", "Telemetry", "TLS", "Logging",
         ],
-        "Gateway": network + cores + ["CDashboard", "RESP", "Secrets", "Telemetry", "TLS", "NIOHTTP1", "Logging"],
+        "Gateway": network + cores + [
+            "ScriptCore", "CDashboard", "RESP", "Secrets", "Telemetry", "TLS", "NIOHTTP1", "Logging",
+        ],
         "Node": process + cores + [
             "Wire", "Storage", "Secrets", "Telemetry", "TLS", "BackingStore", "Transport", "Gateway",
         ],

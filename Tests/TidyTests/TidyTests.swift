@@ -48,7 +48,7 @@ struct TidyTests {
 
     @Test("cores are deterministic: no hash tables that can be walked, no clock, no random numbers, no tasks")
     func determinism() throws {
-        let cores = tree.swift.filter { $0.isSource && Self.cores.contains($0.module) }
+        let cores = tree.swift.filter { $0.isSource && (Self.cores + ["ScriptCore"]).contains($0.module) }
         #expect(!cores.isEmpty)
         let bans = [
             #"\bDictionary\b"#, #"\bSet<"#, #"\[[A-Z]\w*\s*:\s*[\[(]?[A-Z]"#, #"\[:\]"#,

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What one script may use. Its time is bounded by whoever steps it.
+package enum ScriptLimits {
+    /// The bytes that the strings, tables, functions and stack of a run may take.
+    package static let memory = 64 << 20
+    /// The bytes of a script's text. It is compiled in one piece.
+    package static let source = 1 << 20
+    /// About as many steps as an optimised build takes in 0.2 ms.
+    package static let stepsPerSlice = 10_000
+    /// How deep the arrays of a reply may be nested. Replies are written and freed by recursion.
+    package static let replyDepth = 128
+
+    // The remaining limits have the values that they have in Redis.
+
+    static let callDepth = 20_000
+    static let syntaxDepth = 200
+    static let registers = 250
+    static let locals = 200
+    static let upvalues = 60
+    /// How many values a library function may return.
+    static let results = 8_000
+    static let captures = 32
+    /// How many tables an `__index` or `__newindex` may lead through.
+    static let metatableChain = 100
+    static let jsonDepth = 1_000
+}
