@@ -72,7 +72,7 @@ extension CacheCondition {
     /// Whether it compares with a value that is longer than any.
     fileprivate var isTooLong: Bool { comparedBytes > CacheLimits.valueBytes }
 
-    fileprivate var comparedBytes: Int {
+    var comparedBytes: Int {
         switch self {
         case .equals(let value), .differs(let value): value.count
         case .always, .absent, .present, .version: 0

@@ -29,6 +29,28 @@ package protocol CachePort: AnyObject {
         completion: @escaping (CacheWriteResult) -> Void
     )
 
+    /// Carries out all steps or none. `options.lock` is not looked at.
+    /// - Parameter hold: the commit goes through it and ends it, whatever the result.
+    func commit(
+        _ commit: CacheCommit,
+        through hold: CommitHold?,
+        _ options: CacheWriteOptions,
+        completion: @escaping (CacheCommitResult) -> Void
+    )
+
+    /// Reads the keys as they all were at one moment. It is refused only if they keep changing and cannot be held.
+    func snapshot(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (CacheSnapshotResult) -> Void)
+
+    /// Reads the keys as `CommitTask.hold` says. Whoever gets a hold must end it by `commit` or `release`.
+    func hold(
+        _ keys: [CacheKey],
+        isClusterWide: Bool,
+        timeout: Interval?,
+        completion: @escaping (CacheSnapshotResult) -> Void
+    )
+
+    func release(_ hold: CommitHold)
+
     /// What every node holds of the key (`LINE`).
     func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void)
 
@@ -181,6 +203,22 @@ package struct CacheLockGuard: Sendable, Equatable {
 package enum CacheWriteResult: Sendable, Equatable {
     /// `version` is the key's after the operation.
     case answered(CacheAnswer, version: CacheVersion)
+    case failed(CacheFailure)
+}
+
+package enum CacheCommitResult: Sendable, Equatable {
+    /// The outcomes are in the order of the steps.
+    case committed([StepOutcome])
+    /// This key does not meet its condition, and nothing was done.
+    case conflict(CacheKey)
+    case refused(CommitRefusal)
+    case failed(CacheFailure)
+}
+
+package enum CacheSnapshotResult: Sendable, Equatable {
+    /// The values are in the order of the keys. Only `CachePort.hold` gives a hold.
+    case found([LineData], CommitHold?)
+    case refused(CommitRefusal)
     case failed(CacheFailure)
 }
 

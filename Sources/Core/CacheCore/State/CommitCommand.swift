@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Primitives
+
+/// These are the entries of commits in a shard's log.
+package enum CommitCommand: Sendable, Equatable {
+    case commit(CommitPart)
+    case prepare(CommitID, decider: ShardID, CommitPart)
+    case decide(CommitID, others: [ShardID], CommitPart)
+    case finish(CommitID, isCommitted: Bool)
+    /// Unless the commit is decided, it can never be from here on.
+    case abandon(CommitID)
+    /// All other shards have finished these commits.
+    case forget([CommitID])
+    /// Changes nothing but the request table, so that a repetition of the request is not carried out after all. Without
+    /// a reason the keys were crowded.
+    case refuse(CommitRefusal?)
+
+    /// A full disk takes what ends a commit, and commits that only read or remove.
+    var needsRoom: Bool {
+        switch self {
+        case .commit(let part), .prepare(_, _, let part), .decide(_, _, let part):
+            part.steps.contains { $0.operations.contains(where: \.needsRoom) }
+        case .finish, .abandon, .forget, .refuse: false
+        }
+    }
+}
+
+/// This is one shard's part of a commit, as it stands in the log.
+package struct CommitPart: Sendable, Equatable {
+    package var steps: [CommitStep]
+    /// The state may have let go of these values by the time that the entry is applied, since Redis has them. They are
+    /// in the order of the steps.
+    package var bases: [CacheKeyData]
+
+    package init(_ steps: [CommitStep], bases: [CacheKeyData] = []) {
+        self.steps = steps
+        self.bases = bases
+    }
+}
+
+extension CacheOperation {
+    fileprivate var needsRoom: Bool { if case .remove = self { false } else { self != .get } }
+}
