@@ -26,7 +26,7 @@ CLUSTER_TEST := SYNCLINE_BINARY="$$PWD/.build-test/release/syncline" \
 .PHONY: docker-test clean tools test-build
 
 help: ## Show this list.
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-14s %s\n", $$1, $$2 }'
+	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-19s %s\n", $$1, $$2 }'
 
 build: tools ## Build the program, .build/release/syncline.
 	@swift build -c release --product syncline
@@ -121,10 +121,30 @@ growth-run: $(if $(PROGRAM),,build) ## Go from 3 nodes to 5 and back under check
 upgrade-run: $(if $(PROGRAM),,build) $(OLD) ## Upgrade three nodes of the oldest release (or OLD=path) under checked load.
 	@scripts/setup.sh python
 	@$(PYTHON) Tests/ClusterTests/python/upgrade_run.py $(PACKAGED) $(OLD)
+	@$(PYTHON) Tests/ClusterTests/python/transactions_upgrade.py $(PACKAGED) $(OLD)
 
 growth-figures: $(if $(PROGRAM),,build) ## Measure scaling, restart, replace and idle, or some of them (ARGS=idle).
 	@scripts/setup.sh python
 	@$(PYTHON) Tests/ClusterTests/python/growth_figures.py $(PACKAGED) $(ARGS)
+
+LIBRARY_PYTHON := .build-libraries/bin/python -B
+.PHONY: transaction-run transaction-figures library-run valkey-run
+
+transaction-run: $(if $(PROGRAM),,build) ## Transfer between keys under faults for SPAN=600 seconds, then count with 100 kills.
+	@scripts/setup.sh libraries
+	@$(LIBRARY_PYTHON) Tests/ClusterTests/python/transactions.py $(PACKAGED) --seconds $(SPAN) --counts 100
+
+transaction-figures: $(if $(PROGRAM),,build) ## Measure transactions and scripts beside a real Redis.
+	@scripts/setup.sh libraries
+	@$(LIBRARY_PYTHON) Tests/ClusterTests/python/transaction_figures.py $(PACKAGED) $(ARGS)
+
+library-run: $(if $(PROGRAM),,build) ## Make 45 calls through 18 Python libraries for Redis, and list those that work.
+	@scripts/setup.sh libraries
+	@$(LIBRARY_PYTHON) Tests/ClusterTests/python/libraries.py $(PACKAGED)
+
+valkey-run: $(if $(PROGRAM),,build) ## Run Valkey's tests of MULTI and scripts from a checkout of 8.0.1 (VALKEY=path).
+	@scripts/setup.sh valkey
+	@$(PYTHON) Tests/ClusterTests/python/valkey_tests.py $(PACKAGED) "$(VALKEY)"
 
 $(OLDEST_PROGRAM): | tools
 	@test -d $(@D)/source || git worktree add --force --detach $(@D)/source $(OLDEST_RELEASE)
@@ -142,7 +162,7 @@ client-test: $(if $(PROGRAM),,build) ## Build and run a program that depends on 
 
 clean: ## Remove everything that was built.
 	@rm -rf .build .build-core .build-test .build-planted .build-venv .build-docker
-	@rm -rf .build-package .build-helm .build-kubernetes .build-prometheus .build-old
+	@rm -rf .build-package .build-helm .build-kubernetes .build-prometheus .build-old .build-libraries
 
 tools:
 	@scripts/setup.sh build

@@ -44,18 +44,22 @@ install() {
 }
 
 python_packages() {
-    local venv=.build-venv wanted
     # Tests/requirements.txt may include the lists of other folders.
-    wanted=$(cat ./*/requirements.txt)
+    packages_into .build-venv Tests/requirements.txt "$(cat ./*/requirements.txt)"
+}
+
+# packages_into FOLDER LIST WANTED: installs the list, unless the text WANTED is what it was the last time.
+packages_into() {
+    local venv=$1 list=$2 wanted=$3
     [ -x "$venv/bin/python" ] && [ "$wanted" = "$(cat "$venv/installed.txt" 2>/dev/null)" ] && return
     # Debian splits the module from the interpreter.
     python3 -c 'import ensurepip, venv' 2>/dev/null || install python3-venv
-    say "installing Tests/requirements.txt into $venv"
+    say "installing $list into $venv"
     if python3 -m venv "$venv" \
-        && "$venv/bin/pip" install -q --disable-pip-version-check --no-compile -r Tests/requirements.txt; then
+        && "$venv/bin/pip" install -q --disable-pip-version-check --no-compile -r "$list"; then
         printf '%s\n' "$wanted" >"$venv/installed.txt"
     else
-        say "Tests/requirements.txt could not be installed, so the checks that need those packages are skipped"
+        say "$list could not be installed, so the checks that need those packages are skipped"
     fi
 }
 
@@ -93,6 +97,15 @@ case ${1:-build} in
         ensure python3:python3 setpriv:util-linux
         python_packages
         ;;
+    libraries)
+        ensure python3:python3 setpriv:util-linux redis-server:redis-server redis-benchmark:redis-tools
+        list=Tests/ClusterTests/Compatibility/requirements.txt
+        packages_into .build-libraries "$list" "$(cat "$list")"
+        ;;
+    valkey)
+        ensure python3:python3 setpriv:util-linux tclsh:tcl
+        python_packages
+        ;;
     test)
         ensure redis-cli:redis-tools redis-server:redis-server openssl:openssl setpriv:util-linux ip:iproute2 \
             nft:nftables mkfs.ext4:e2fsprogs mount:mount pgrep:procps python3:python3 valgrind:valgrind \
@@ -114,5 +127,5 @@ case ${1:-build} in
         helm_program && from_conda_forge .build-kubernetes kubernetes-server kubernetes-client etcd \
             || fail "helm and Kubernetes could not be installed, which needs micromamba"
         ;;
-    *) fail "usage: setup.sh build|lint|python|test|package|package-test|chart-test" ;;
+    *) fail "usage: setup.sh build|lint|python|libraries|valkey|test|package|package-test|chart-test" ;;
 esac

@@ -50,7 +50,8 @@ def queue(route):
 def value(_):
     call("DELETE", f"cache/{NAME}")
     call("POST", f"cache/{NAME}/increment")
-    return {"cursor": "0"}
+    steps = [{"op": op, "key": NAME} for op in ("if_present", "increment", "get")]
+    return {"cursor": "0", "steps": steps + [{"op": "set", "key": "other", "value_base64": "/w=="}]}
 
 
 def token(_):

@@ -36,10 +36,10 @@ def expect(kind, **wanted):
 
 
 def upgrade():
-    eventually("the cluster is at level 2", lambda: shown("upgrade")["level"] == 2)
+    eventually("the cluster is at level 3", lambda: shown("upgrade")["level"] == 3)
     version = first.http("GET", "/version").json["version"]
     eventually("all nodes tell their program", lambda: shown("upgrade")["nodes"] == [
-        {"name": node.name, "version": version, "level": 2} for node in cluster])
+        {"name": node.name, "version": version, "level": 3} for node in cluster])
     assert "finished" in tool("upgrade", "--finish").stdout
 
 

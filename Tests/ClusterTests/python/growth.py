@@ -8,6 +8,7 @@ from harness import HOST, eventually, run, same
 
 # The system shard moves only to a node that has been active for a minute.
 PATIENCE = 240
+LEVEL = 3
 _began = time.monotonic()
 
 
@@ -46,7 +47,7 @@ def change(cluster, method, path="", body=None):
 
 def begun(cluster):
     for node in cluster:
-        eventually(f"{node.name} is at level 2", lambda: status(node)["level"] == 2)
+        eventually(f"{node.name} is at the newest level", lambda: status(node)["level"] == LEVEL)
 
 
 def unrest(cluster, even):

@@ -4,36 +4,17 @@
 It needs root, for a small file system in a mount namespace of its own.
 """
 
-import contextlib
 import os
 import shutil
-import sys
-import tempfile
 
 from certificates import logged
 from checked_load import CheckedLoad
 from growth import at_rest, change, member, tool
-from harness import Cluster, eventually, run, same
+from harness import Cluster, eventually, same
+from small_disk import fill, isolate, small_disk
 
 FLAGS = ["--shards", 2, "--snapshot-log-bytes", "64KiB", "--wal-segment-bytes", "1MiB"]
-if sys.argv[-1] != "--isolated":
-    os.execvp("unshare", ["unshare", "--mount", *sys.orig_argv, "--isolated"])
-
-
-@contextlib.contextmanager
-def small_disk():
-    with tempfile.TemporaryDirectory() as folder:
-        run("mount", "-t", "tmpfs", "-o", "size=128M", "small", folder)
-        try:
-            yield folder
-        finally:
-            run("umount", "--lazy", folder)
-
-
-def fill():
-    with open(filler, "wb", buffering=0) as file, contextlib.suppress(OSError):
-        while True:
-            file.write(bytes(1 << 20))
+isolate()
 
 
 def move(*more):
@@ -53,7 +34,7 @@ with small_disk() as disk, Cluster(3, flags=FLAGS, seeded=True) as cluster:
     # The clients stay away from the full node, whose own refusals are not the subject here.
     small.in_service = False
     with CheckedLoad(cluster) as load:
-        fill()
+        fill(filler)
         # The node has no copy to give, so this move never begins, not even before the node has reported its disk.
         eventually("the disk is known to be full", lambda: "is full" in move("--from", small.name).stderr)
         refusal = move()

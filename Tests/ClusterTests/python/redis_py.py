@@ -123,7 +123,7 @@ def check_pipelines(client):
     expect_true(isinstance(refused, redis.ResponseError), "the error is in its place")
     expect(client.execute_command("SESSION.CLOSE", session), 299, "locks released by the close")
     transaction = client.pipeline()
-    transaction.incr("counted")
+    transaction.incr("counted").execute_command("SESSION.OPEN")
     expect_error("ERR", transaction.execute)
     expect(client.get("counted"), None, "what a failed transaction has counted")
 

@@ -8,12 +8,12 @@ from harness import HOST, eventually, free_port, spawn
 
 
 @contextlib.contextmanager
-def redis_server(folder, password):
+def redis_server(folder, password=None, settings=""):
     """Runs a Redis whose password is in no argument, and yields its port and a client."""
     port = free_port()
     with spawn("redis-server", "-", cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True) as process:
         try:
-            process.stdin.write(f'bind {HOST}\nport {port}\nsave ""\nrequirepass {password}\n')
+            process.stdin.write(f'bind {HOST}\nport {port}\nsave ""\nrequirepass "{password or ""}"\n{settings}\n')
             process.stdin.close()
             client = redis.Redis(HOST, port, password=password)
             eventually("Redis answers", client.ping)

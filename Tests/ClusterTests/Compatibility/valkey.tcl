@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# This runs units of Valkey's tests against a server that is already running, and prints one line for each test:
+#
+#     cd VALKEY_CHECKOUT; tclsh valkey.tcl PORT FILE_OF_NAMES_TO_SKIP UNIT …
+#
+# Valkey's own runner would do, but it begins with FUNCTION FLUSH, and one failure there spoils the tests that follow.
+
+proc contents {path} {
+    set file [open $path]
+    try { read $file } finally { close $file }
+}
+
+# What follows this comment in their file would start their runner.
+set helper [contents tests/test_helper.tcl]
+eval [string range $helper 0 [string first "# parse arguments" $helper]-1]
+
+set ::port [lindex $argv 0]
+set ::left_out [split [contents [lindex $argv 1]] \n]
+set ::external 1
+set ::singledb 1
+set ::durable 1
+set ::test_server_fd none
+set ::denytags {repl needs:repl needs:debug needs:config-maxmemory}
+
+proc send_data_packet {channel status text {elapsed 0}} {
+    if {$status in {ok err skip ignore}} { puts "$status\t[string map {\n \t} $text]" }
+    if {$status eq "err" && [llength $::servers]} reconnect
+}
+
+proc run_external_server_test {code overrides} \
+    [string map {{r function flush} {}} [info body run_external_server_test]]
+
+# The unit of scripts runs four times: with EVAL and with FUNCTION, and by the names `redis` and `server`.
+rename test valkey_test
+proc test {name args} {
+    upvar is_eval is_eval script_compatibility_api api
+    if {[info exists is_eval] && !($is_eval && $api eq "redis")} return
+    if {$name in $::left_out} { return [send_data_packet none skip $name] }
+    uplevel 1 [list valkey_test $name {*}$args]
+}
+
+foreach unit [lrange $argv 2 end] {
+    set ::curfile tests/$unit.tcl
+    apply {{path} { source $path }} $::curfile
+}

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Four threads count to 400 with the script of django-redis, or with django-redis itself if it is installed."""
+
+import concurrent.futures
+import itertools
+import time
+
+from harness import HOST, eventually, same
+
+try:
+    import django.conf
+    from django_redis.cache import RedisCache
+
+    django.conf.settings.configure()
+except ImportError:
+    RedisCache = None
+
+INCREMENT = "if redis.call('EXISTS', KEYS[1]) == 1 then return redis.call('INCRBY', KEYS[1], ARGV[1]) end return false"
+_names = (f"hits-{number}" for number in itertools.count())
+
+
+def count(nodes, fault=None):
+    """Returns the seconds that it took. `fault` gets the key once a tenth is counted."""
+    name = next(_names)
+    key, client = f":1:{name}", nodes[0].resp()
+    client.must("SET", key, 0)
+
+    def work(node):
+        if RedisCache:
+            cache = RedisCache(f"redis://{HOST}:{node.port}/0", {})
+            return [cache.incr(name) for _ in range(100)]
+        own = node.redis()
+        return [own.eval(INCREMENT, 1, key, 1) for _ in range(100)]
+
+    began = time.monotonic()
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        results = pool.map(work, itertools.islice(itertools.cycle(nodes), 4))
+        if fault:
+            eventually("the count has begun", lambda: int(client.must("GET", key)) >= 40)
+            fault(key)
+        same(sorted(sum(results, [])), list(range(1, 401)))
+    seconds = time.monotonic() - began
+    same(client("GET", key), "400")
+    return seconds
+
+
+def count_with_a_kill(cluster, victim):
+    """No client uses the node that dies, because such a client could not know whether its last increment counted."""
+    homes = []
+
+    def kill(key):
+        homes.append(victim.http("GET", f"/v1/cache/{key}/line").json["home"])
+        victim.kill()
+
+    count([node for node in cluster if node is not victim], kill)
+    victim.start()
+    return homes == [victim.name]
