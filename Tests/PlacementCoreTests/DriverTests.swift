@@ -129,6 +129,35 @@ struct DriverTests {
         #expect(cluster.copies(on: "node-3") >= 11)
     }
 
+    @Test(
+        "a goal that goes back to a node which was voted out and cannot be filled is given up",
+        arguments: [false, true]
+    )
+    func staleVoter(isDead: Bool) throws {
+        var cluster = try TestCluster(nodes: 4)
+        cluster.run(100)
+        cluster.movesEnd = false
+        let shard = ShardID(1)
+        let before = cluster.map[shard].holders
+        let (old, new) = try (before[2], #require(cluster.map.nodes.first { !before.contains($0.id) }).id)
+        #expect(cluster.ask(.move(shard, to: new, from: old)) == nil)
+        #expect(cluster.ask(.move(shard, to: old, from: new)) == nil)
+        if isDead {
+            #expect(cluster.ask(.leave(new)) == nil)
+            cluster.silent = [cluster.map.name(of: old) ?? ""]
+            cluster.apply(.remove(old))
+        }
+        cluster.run(10)
+        #expect(cluster.map[shard].isHeld(by: before))
+        var report = MemberReport()
+        report.registration = try #require(cluster.map.node(before[0])).registration
+        report.moves = [MoveReport(shard: shard, version: cluster.map[shard].version)]
+        report.moves[0].stalled = old
+        cluster.driver.heard(report, from: before[0], cluster.map, now: cluster.now)
+        cluster.run(3)
+        #expect(cluster.map[shard].isHeld(by: [before[0], before[1], new]))
+    }
+
     @Test("a shard that was moved by hand stays there")
     func byHand() throws {
         var cluster = try TestCluster(nodes: 5)

@@ -25,8 +25,9 @@ extension PlacementDriver {
     }
 
     mutating func placements(_ map: ClusterMap, stamp: UInt64, _ now: Instant) -> [ClusterCommand] {
+        var map = map
+        for shard in outsiders.keys { map.shards[Int(shard.rawValue)].assumeVoters(except: outsiders[shard] ?? []) }
         #if PLANTED_BUGS
-            var map = map
             if plantedBug == .plannerByLoad {
                 let loads = map.nodes.map { node in map.shards.count { $0.voters.contains(node.id) } }
                 if let busiest = loads.firstIndex(of: loads.max() ?? 0) { map.nodes[busiest].registration.weight = 1 }

@@ -35,6 +35,8 @@ package struct PlacementDriver: Sendable {
     var contacts = OrderedMap<NodeID, Contact>()
     /// The plan is kept while its grounds stay, so that the moves that are made do not change those that are to come.
     var plan: Plan?
+    /// By the map these nodes may be voters of a shard that has not settled, but its leader has failed to fill them.
+    var outsiders = OrderedMap<ShardID, [NodeID]>()
     private var nextReminder = Instant.zero
     #if PLANTED_BUGS
         package var plantedBug: PlantedClusterBug?
@@ -50,7 +52,13 @@ package struct PlacementDriver: Sendable {
         // The room comes back when the copy is called off, and the next one would fill it again.
         if !report.hasRoom, map.shards.contains(where: { $0.arriving.contains(node) }) { avoid(node, now) }
         for move in report.moves where Int(move.shard.rawValue) < map.shards.count {
-            guard let stalled = move.stalled, map[move.shard].arriving.contains(stalled) else { continue }
+            let shard = map[move.shard]
+            guard let stalled = move.stalled, !shard.isSettled, shard.holders.contains(stalled) else { continue }
+            let known = outsiders[move.shard] ?? []
+            if shard.voters.contains(stalled) || !known.isEmpty {
+                guard move.version == shard.version else { continue }
+                if !known.contains(stalled) { (outsiders[move.shard], plan) = (known + [stalled], nil) }
+            }
             avoid(stalled, now)
         }
     }
@@ -75,6 +83,7 @@ package struct PlacementDriver: Sendable {
         if contacts.count > map.nodes.count {
             for id in contacts.keys where map.node(id) == nil { contacts[id] = nil }
         }
+        for shard in outsiders.keys where map[shard].isSettled { outsiders[shard] = nil }
         let replaces = map[.replaceAfter] > 0 && !isPartitioned(map, now)
         var commands = map.nodes.compactMap { change(of: $0, map, replaces: replaces, hasLease: hasLease, now) }
         for move in contacts.values.compactMap(\.report).flatMap(\.moves) where move.isComplete {

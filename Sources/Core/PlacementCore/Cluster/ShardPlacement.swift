@@ -39,6 +39,11 @@ package struct ShardPlacement: FieldList, Sendable, Equatable {
         holders = nodes
     }
 
+    /// A goal that was replaced before it settled may have changed the voters, and then any node with a copy may be one.
+    mutating func assumeVoters(except outsiders: [NodeID]) {
+        voters = (holders + leaving).filter { !outsiders.contains($0) }
+    }
+
     mutating func settle() { (voters, leaving, isSettled) = (holders, [], true) }
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
