@@ -12,7 +12,7 @@ struct SoloReplica {
     static let node = NodeID(1)
 
     private(set) var replica: Replica
-    private var now = Instant.zero
+    private(set) var now = Instant.zero
     private var number: UInt64 = 0
 
     init(configure: (inout ReplicaConfiguration) -> Void = { _ in }) throws {

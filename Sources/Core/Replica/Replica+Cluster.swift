@@ -22,7 +22,7 @@ struct ClusterOffice: Sendable {
     var isMoving = false
     /// Only the system shard's leader has one.
     var driver: PlacementDriver?
-    /// The driver rests until this entry, its last, has been applied.
+    /// The driver rests until this entry has been applied, because it must not plan from a map that is about to change.
     var awaited = LogIndex.zero
     var nextStep = Instant.zero
     /// Each of these peers has been connected in a version that knows level 2 since then.

@@ -65,7 +65,9 @@ extension Replica {
         }
         if !isVetted, case .cluster(var change) = command {
             if let refusal = vet(&change, now) { return reply(refusal, routed.id, to: from, &effects) }
-            return propose(.cluster(change), routed, from: from, isVetted: true, now, &effects)
+            propose(.cluster(change), routed, from: from, isVetted: true, now, &effects)
+            office.awaited = raft.lastIndex
+            return
         }
         if let refusal = state.validate(command, by: nextRules) {
             reply(refusal, routed.id, to: from, &effects)
