@@ -43,6 +43,8 @@ struct Operator {
     /// This many steps of the script are done.
     var steps = 0
     var lastStep = WorldTime.zero
+    /// The change that is being made is a step of the script, and no random fault.
+    var isScripted = false
     var hasPeaked = false
     var hasGoneBack = false
 }

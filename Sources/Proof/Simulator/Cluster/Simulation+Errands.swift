@@ -67,7 +67,9 @@ extension Simulation {
 
     /// Adds a node with an empty directory, which asks to be let in. Returns false if the run has no room for it.
     func addNode(named name: String? = nil) -> Bool {
-        guard nodes.count < network.nodeCount else { return false }
+        // Random faults leave the machines that the script still needs.
+        let reserved = changes.isScripted ? 0 : swarm.growth?.script[changes.steps...].count { $0 == .joinNode } ?? 0
+        guard nodes.count + reserved < network.nodeCount else { return false }
         let node = makeNode(named: name)
         node.staysDead = true
         let ticket = (0..<ClusterNode.ticketBytes).map { _ in UInt8(nemesis.random.below(256)) }

@@ -9,7 +9,9 @@ extension Simulation {
     /// Takes the next step of the scenario's script, or tries it again later.
     func followScript() {
         guard let growth = swarm.growth, changes.steps < growth.script.count else { return }
+        changes.isScripted = true
         let isDone = strike(growth.script[changes.steps])
+        changes.isScripted = false
         if isDone { (changes.steps, changes.lastStep) = (changes.steps + 1, now) }
         let gap = nemesis.random.interval(from: .zero, to: growth.scriptGap * 2)
         queue.schedule(.scriptStep, at: now + (isDone ? gap : .milliseconds(200)))
