@@ -50,8 +50,24 @@ import Transport
     func pacing() {
         var pacer = MovePacer()
         let delays = [false, false, true, true, false].map {
-            pacer.delay(for: 1 << 20, perSecond: 4 << 20, isRepair: $0, now: .zero).milliseconds
+            pacer.delay(for: 1 << 20, perSecond: 4 << 20, $0 ? .repair : .background, now: .zero).milliseconds
         }
         #expect(delays == [0, 250, 0, 250, 1_000])
+    }
+
+    @Test("a move that can wait slows down while clients write, but not below the lowest rate that can be set")
+    func pacingUnderLoad() {
+        func wait(applied: Int, _ priority: MovePacer.Priority, mebibytes: UInt64 = 32) -> UInt64 {
+            var pacer = MovePacer()
+            let now = Instant.zero + .milliseconds(1_000)
+            pacer.observe(applied: applied, now: now)
+            _ = pacer.delay(for: 8 << 20, perSecond: mebibytes << 20, priority, now: now)
+            return pacer.delay(for: 1, perSecond: mebibytes << 20, priority, now: now).milliseconds
+        }
+        #expect(wait(applied: 100, .background) == 250)
+        #expect(wait(applied: 101, .background) == 2_000)
+        #expect(wait(applied: 101, .background, mebibytes: 2) == 8_000)
+        #expect(wait(applied: 101, .catchingUp) == 250)
+        #expect(wait(applied: 101, .repair) == 250)
     }
 }

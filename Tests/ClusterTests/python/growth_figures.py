@@ -52,8 +52,11 @@ def scaling():
     def rate(span):
         return len(load.between(*span)) / (span[1] - span[0])
 
+    def steady():
+        return timed(lambda: time.sleep(options.seconds))
+
     def grow():
-        nodes.extend(join(cluster, 2))
+        change(cluster, "PATCH", body={"moves": True})
         at_rest(cluster, load=load)
 
     def shrink():
@@ -67,11 +70,16 @@ def scaling():
         cluster.start()
         fill(cluster, mebibytes)
         at_rest(cluster)
-        nodes, spans = [], []
         with CheckedLoad(cluster, pause=0) as load:
-            for step in grow, shrink:
-                spans.append((timed(lambda: time.sleep(options.seconds)), timed(step)))
-    show(f"3 → 5 → 3 with {mebibytes} MiB: requests that failed for good", f"0 of {len(load.requests)}")
+            three = steady()
+            # Two more processes on the same cores cost throughput by themselves, so that is measured apart.
+            change(cluster, "PATCH", body={"moves": False})
+            nodes = join(cluster, 2)
+            spans = [(steady(), timed(step)) for step in (grow, shrink)]
+    show(f"3 → 5 → 3 with {mebibytes} MiB: requests that failed for good · longest",
+         f"0 of {len(load.requests)} · {longest(load.requests) * 1000:.0f} ms")
+    show("two nodes have joined and nothing moves yet: throughput against three nodes",
+         f"{rate(spans[0][0]) / rate(three):.2f} ({rate(spans[0][0]):.0f} of {rate(three):.0f} requests/s)")
     for name, (before, during) in zip(("3 → 5", "5 → 3"), spans):
         show(f"{name}, which took {during[1] - during[0]:.1f} s: longest request · before",
              f"{longest(load.between(*during)) * 1000:.0f} ms · {longest(load.between(*before)) * 1000:.0f} ms")

@@ -27,6 +27,7 @@ struct LoopGauges {
         loop.publishQueueAge(now: now)
         loop.cache?.shareFigures(now)
         guard loop.index == 0 else { return }
+        loop.context.movePacer.withLock { $0.observe(applied: Int(metrics.raft.committed.value), now: now) }
         let segments = loop.context.writer.board.current.segments
         metrics.wal.segments.set(segments)
         metrics.wal.segmentBytes.set(segments * loop.context.segmentBytes)

@@ -50,15 +50,18 @@ extension ShardLoop {
     /// A voter that is behind is served at once. What fills a learner is held to the cluster's `move-bytes`.
     func readSnapshot(_ read: SnapshotRead, _ shard: ShardID) {
         guard let replica = hosted[Int(shard.rawValue)] else { return }
-        guard replica.replica.raft.membership.learners.contains(where: { $0.node == read.to }) else {
+        guard let learner = replica.replica.raft.membership.learners.first(where: { $0.node == read.to }) else {
             return readChunk(read, shard)
         }
         // A leader that hears nothing for a while asks for the same pieces again.
         guard !replica.pacedReads.contains(read) else { return }
         context.metrics.cluster.moveBytes.increment(by: read.limit)
-        let (rate, isRepair) = (map[.moveBytes], map.missingCopies(of: shard) > 0)
+        if replica.firstFill?.learner != learner { replica.firstFill = (learner, read.snapshot.index) }
+        let priority: MovePacer.Priority =
+            map.missingCopies(of: shard) > 0
+            ? .repair : replica.firstFill?.snapshot == read.snapshot.index ? .background : .catchingUp
         let delay = context.movePacer.withLock {
-            $0.delay(for: read.limit, perSecond: rate, isRepair: isRepair, now: NodeClock.now())
+            $0.delay(for: read.limit, perSecond: map[.moveBytes], priority, now: NodeClock.now())
         }
         replica.pacedReads.append(read)
         loop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(delay.nanoseconds))) {
