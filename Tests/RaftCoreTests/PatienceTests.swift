@@ -78,6 +78,46 @@ struct PatienceTests {
         #expect(solo.raft.role == .follower)
     }
 
+    /// Leads, has a goal and both connections, and has just sent a heartbeat at a multiple of 200 ms.
+    private func idleLeader(hasGoal: Bool = true, leaseReads: Bool = false) -> Solo {
+        var solo = Solo { ($0.leaseReads, $0.preferredLeader) = (leaseReads, NodeID(1)) }
+        solo.lead()
+        for peer in [NodeID(2), NodeID(3)] { _ = solo.step(.peerConnected(peer)) }
+        if hasGoal { _ = solo.step(.goal(MembershipGoal(holders: [NodeID(1), NodeID(2), NodeID(3)], version: 0))) }
+        for time: UInt64 in [950, 1_000] {
+            solo.now = .zero + .milliseconds(time)
+            _ = solo.step(.tick)
+        }
+        return solo
+    }
+
+    @Test("An idle leader sends every fourth heartbeat, unless a follower may be impatient or a lease needs them")
+    func idleHeartbeats() {
+        for (leader, expected) in [
+            (idleLeader(), 5), (idleLeader(hasGoal: false), 20), (idleLeader(leaseReads: true), 20),
+        ] {
+            var solo = leader
+            let beats = (0..<100).count { _ in
+                solo.advance(10)
+                return !solo.step(.tick).messages(to: 2).isEmpty
+            }
+            #expect(beats == expected)
+        }
+    }
+
+    @Test("A proposal, a lost connection, another goal or the wish to hand over ends the idleness")
+    func idlenessEnds() {
+        let goal = MembershipGoal(holders: [NodeID(1), NodeID(2), NodeID(4)], version: 1)
+        for input: RaftInput in [
+            .propose(payload: [1]), .peerDisconnected(NodeID(3)), .goal(goal), .declineLeadership(true),
+        ] {
+            var solo = idleLeader()
+            #expect(solo.raft.nextDeadline == solo.now + .milliseconds(200))
+            _ = solo.step(input)
+            #expect(solo.raft.nextDeadline == solo.now + .milliseconds(50), "\(input)")
+        }
+    }
+
     @Test("Messages that take up to a second change no leader while the connections stand")
     func slowNetwork() {
         for seed in 1...UInt64(10) {

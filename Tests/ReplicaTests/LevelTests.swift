@@ -64,13 +64,32 @@ struct LevelTests {
         #expect(state.cluster.map == nil)
     }
 
+    @Test("the driver plans nothing while an operator's change is on its way to the map")
+    func pendingChange() throws {
+        var solo = try leader()
+        _ = try solo.answer(.cluster(.finishUpgrade(without: [peer])))
+        solo.pass(milliseconds: 100)
+        _ = try solo.answer(.cluster(.join(name: "c", ticket: Array(repeating: 1, count: 16), Registration())))
+        var report = MemberReport()
+        report.registration.incarnation = 1
+        solo.step(.cluster(.report(from: NodeID(name: "c"), report)))
+        _ = solo.askWithoutDisk(.cluster(.configure([ClusterSetting(.movesIn, 3)])))
+        var (replica, effects) = (solo.replica, ReplicaEffects())
+        let last = replica.raft.lastIndex
+        replica.step(.tick, now: solo.now + .milliseconds(100), into: &effects)
+        replica.flush(now: solo.now + .milliseconds(100), into: &effects)
+        #expect(replica.raft.lastIndex == last)
+        solo.step(.tick)
+        solo.pass(milliseconds: 100)
+        #expect(solo.replica.raft.lastIndex > last)
+    }
+
     @Test("an idle leader wants no tick before its next heartbeat")
     func ticks() throws {
         var solo = try SoloReplica { $0.shard = ShardID(1) }
         solo.pass(milliseconds: 50)
         var replica = solo.replica
         let next = replica.raft.nextDeadline
-        let wanted = [Instant(nanoseconds: next.nanoseconds - 1), next].map { replica.wantsTick(now: $0) }
-        #expect(wanted == [false, true])
+        #expect(replica.nextTick(now: Instant(nanoseconds: next.nanoseconds - 1)) == next)
     }
 }

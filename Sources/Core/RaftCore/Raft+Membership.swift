@@ -49,6 +49,7 @@ extension Raft {
 
     mutating func aim(at goal: MembershipGoal) {
         if goal.holders.first != preferredLeader { handover.forgetAttempts() }
+        if goal != self.goal { nextIdleHeartbeat = .zero }
         self.goal = goal
         preferredLeader = goal.holders.first
     }

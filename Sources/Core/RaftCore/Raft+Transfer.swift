@@ -98,10 +98,9 @@ extension Raft {
         checkQuorum(now, &effects)
         guard role == .leader else { return }
         if let transfer = handover.transfer, now >= transfer.deadline { handover.ended() }
-        guard now >= nextHeartbeat else { return }
-        // On the multiples of the interval, so that all shards of a node beat in one turn and share their frames.
-        let interval = configuration.heartbeatInterval.nanoseconds
-        nextHeartbeat = now + Interval(nanoseconds: interval - now.nanoseconds % interval)
+        guard now >= heartbeatDue else { return }
+        nextHeartbeat = Self.nextMultiple(of: configuration.heartbeatInterval, after: now)
+        nextIdleHeartbeat = isIdle ? Self.nextMultiple(of: configuration.idleHeartbeatInterval, after: now) : .zero
         beginRound(now, &effects)
         retryLostMessages(now)
         let commitBefore = handover.lastCommit
@@ -111,11 +110,32 @@ extension Raft {
         considerHandover(commitBefore, now, &effects)
     }
 
+    var heartbeatDue: Instant { nextIdleHeartbeat > nextHeartbeat && isIdle ? nextIdleHeartbeat : nextHeartbeat }
+
+    /// Nothing has been logged since the last heartbeat, nobody else should lead, and every follower has the whole log
+    /// and a connection, which makes it patient. A goal tells that none runs a program from before patience, and a
+    /// lease would run out between two heartbeats.
+    private var isIdle: Bool {
+        let last = log.lastIndex
+        guard last == handover.lastCommit, goal != nil, preferredLeader == configuration.id, !declinesLeadership,
+            !configuration.leaseReads
+        else { return false }
+        for follower in followers where follower.match != last || !connected.contains(follower.id) { return false }
+        return true
+    }
+
+    /// All shards of a node beat in one turn this way, and share their frames.
+    private static func nextMultiple(of interval: Interval, after now: Instant) -> Instant {
+        now + Interval(nanoseconds: interval.nanoseconds - now.nanoseconds % interval.nanoseconds)
+    }
+
     /// A leader that declines hands over as soon as somebody else is fit. Otherwise leaders are spread over the nodes
     /// by handing each shard to its preferred leader, once that has kept up for a while. Attempts are far apart, so
     /// that a node which cannot hold leadership does not make it wander.
     private mutating func considerHandover(_ commitBefore: LogIndex, _ now: Instant, _ effects: inout RaftEffects) {
-        guard handover.transfer == nil, isReadyLeader, let target = betterLeader(commitBefore, now) else {
+        guard declinesLeadership || preferredLeader != configuration.id, handover.transfer == nil, isReadyLeader,
+            let target = betterLeader(commitBefore, now)
+        else {
             handover.preferredFitSince = nil
             return
         }

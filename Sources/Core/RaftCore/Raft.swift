@@ -66,6 +66,8 @@ package struct Raft: Sendable {
     var noopIndex = LogIndex.zero
     var uncommitted = 0
     var nextHeartbeat = Instant.zero
+    /// The next heartbeat waits until then for as long as the leader `isIdle`.
+    var nextIdleHeartbeat = Instant.zero
     var reads = ReadQueue()
     var handover = Handover()
     var declinesLeadership = false
@@ -175,7 +177,7 @@ package struct Raft: Sendable {
     /// When the next `.tick` will have something to do. A tick that comes later merely acts later.
     package var nextDeadline: Instant {
         guard role == .leader else { return electionDeadline }
-        return handover.transfer.map { min($0.deadline, nextHeartbeat) } ?? nextHeartbeat
+        return handover.transfer.map { min($0.deadline, nextHeartbeat) } ?? heartbeatDue
     }
 
     /// Leader: how each follower is doing; otherwise empty.

@@ -47,6 +47,11 @@ package struct RaftConfiguration: Sendable {
         self.founders = founders
     }
 
+    /// An idle leader beats this seldom. Its followers still get six heartbeats within their patience.
+    var idleHeartbeatInterval: Interval {
+        heartbeatInterval * min(4, max(1, (electionMin * patience).nanoseconds / 6 / heartbeatInterval.nanoseconds))
+    }
+
     package struct Problem: Error, Equatable, Sendable {
         package let reason: String
 

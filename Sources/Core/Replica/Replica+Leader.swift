@@ -13,23 +13,26 @@ extension Replica {
     static let waitReportInterval = Interval.milliseconds(250)
 
     /// A leader's repetitions and expiries of lines wait no longer than this, and a follower's date is no older.
-    private static let leaderRest = Interval.milliseconds(75)
+    private static let leaderRest = Interval.milliseconds(95)
     private static let followerRest = Interval.milliseconds(500)
 
-    /// Whether a tick may have something to do. A node with hundreds of idle shards saves most of its work by asking.
+    /// No tick has anything to do before then, unless another input comes. A node with hundreds of idle shards saves
+    /// most of its work by asking.
     ///
     /// This is mutating only in name, as `reply` is.
-    package mutating func wantsTick(now: Instant) -> Bool {
-        guard halted == nil else { return false }
-        if now >= raft.nextDeadline { return true }
-        guard raft.role == .leader else { return now.since(lastTick) >= Self.followerRest }
-        let timers = min(
+    package mutating func nextTick(now: Instant) -> Instant {
+        guard halted == nil else { return .distantFuture }
+        guard raft.role == .leader else { return min(raft.nextDeadline, lastTick + Self.followerRest) }
+        let isBusy =
+            shard == .system || home.wantsConfirmation(now: now) || reportedWaits != state.locks.ownerWaitsVersion
+            || !clearCallers.isEmpty || !storeWaiters.isEmpty
+        guard !isBusy else { return now }
+        return min(
+            raft.nextDeadline,
+            lastTick + Self.leaderRest,
             timekeeper.nextDeadline ?? .distantFuture,
             queueTimekeeper.nextDeadline(now: now, stamp: stampBase.stamp(at: now)) ?? .distantFuture
         )
-        return now >= timers || now.since(lastTick) >= Self.leaderRest || shard == .system
-            || home.wantsConfirmation(now: now) || reportedWaits != state.locks.ownerWaitsVersion
-            || !clearCallers.isEmpty || !storeWaiters.isEmpty
     }
 
     mutating func keepTime(_ now: Instant, _ effects: inout ReplicaEffects) {

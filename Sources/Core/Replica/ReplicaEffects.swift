@@ -6,7 +6,7 @@ package import QueueCore
 package import RaftCore
 
 package enum ReplicaInput: Sendable {
-    /// Time has passed. Due at least every half heartbeat interval, unless `Replica.wantsTick` says no.
+    /// Time has passed. Due at least every half heartbeat interval, from `Replica.nextTick` on.
     case tick
     /// What the node's wall clock says now, in milliseconds since 1970. Due with every tick, before it.
     case date(UInt64)

@@ -33,7 +33,7 @@ extension Simulation {
     private func dispatch(_ input: NodeInput, _ node: SimNode, _ local: Instant) {
         switch input {
         case .tick:
-            for host in node.hosted where host.replica.wantsTick(now: local) {
+            for host in node.hosted where local >= host.replica.nextTick(now: local) {
                 step(.date(Self.epoch + local.nanoseconds / 1_000_000), host, node, local)
                 step(.tick, host, node, local)
             }

@@ -28,6 +28,8 @@ final class LoopCache {
     private var greetings: [ShardID: (envelope: CacheNoticeEnvelope, from: NodeID)] = [:]
     var counts = LoopCacheCounts()
     var isShedding = false
+    /// All requestors were idle, and none of their timers is so short that they must be looked at before then.
+    private var restsUntil = Instant.zero
     /// Writes that wait for this node's disk, and until when.
     var unanswered: [UInt64: Instant] = [:]
     /// Those of them that wait for the log, since the disk has no room.
@@ -152,9 +154,13 @@ final class LoopCache {
     /// Due on each tick of the loop.
     func tick(_ now: Instant) {
         tickLease(now)
-        for stripe in cache.stripes where owner(stripe.shard) === loop {
-            let isIdle = stripe.requestor.withLock { $0.isIdle }
-            if !isIdle { step(stripe) { $0.tick(now: now, into: &$1) } }
+        if now >= restsUntil {
+            restsUntil = now + loop.context.tickInterval * 4
+            for stripe in cache.stripes where owner(stripe.shard) === loop {
+                guard !stripe.requestor.withLock({ $0.isIdle }) else { continue }
+                restsUntil = .zero
+                step(stripe) { $0.tick(now: now, into: &$1) }
+            }
         }
         for poll in inspections.takeExpired(now) { poll.end() }
         for poll in flushes.takeExpired(now) { poll.end() }

@@ -143,8 +143,9 @@ package final class ShardLoop: @unchecked Sendable {
         let longestRest = context.electionMin
         for case .some(let replica) in hosted where timersMayFire || replica.isLeader {
             guard now >= replica.restsUntil else { continue }
-            guard replica.replica.wantsTick(now: now) else {
-                if !replica.isLeader { replica.restsUntil = min(replica.replica.raft.nextDeadline, now + longestRest) }
+            let due = replica.replica.nextTick(now: now)
+            guard now >= due else {
+                if !replica.isDirty { replica.restsUntil = min(due, now + longestRest) }
                 continue
             }
             let moment = NodeClock.now()
@@ -247,7 +248,7 @@ final class HostedReplica {
     var effects = ReplicaEffects()
     var isDirty = false
     var isLeader = false
-    /// A follower that hears nothing but heartbeats is not asked before then whether it wants a tick. A heartbeat puts
+    /// A replica whose only inputs are heartbeats is not asked before then whether it wants a tick. A heartbeat puts
     /// the next election off by at least the shortest timeout, so no rest is longer than that.
     var restsUntil = Instant.zero
     /// Messages that have left the log.
@@ -262,6 +263,8 @@ final class HostedReplica {
     var electedAt: Instant?
     /// These pieces of a snapshot wait for their turn to be sent to a learner.
     var pacedReads: [SnapshotRead] = []
+    /// This is the first snapshot that the latest learner was sent.
+    var firstFill: (learner: ReplicaID, snapshot: LogIndex)?
     /// A received snapshot is being checked and given its place on the helper thread. Until that is done its file
     /// must not change, so chunks are not taken: the leader asks again.
     var isInstalling = false
