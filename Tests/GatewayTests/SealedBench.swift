@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
-import Gateway
 import NIOCore
 import NIOEmbedded
 import Primitives
 import Secrets
 import Telemetry
+
+@testable import Gateway
 
 /// A sealing port in front of the model of a cache. It keeps the results in the order of the writes.
 final class SealedBench {
@@ -48,7 +49,7 @@ final class SealedBench {
 
     func perform(_ request: CacheRequest) -> CacheResult? {
         var result: CacheResult?
-        CacheService(port, timeout: nil).perform(request) { result = $0 }
+        CacheService(port, timeout: .milliseconds(5_000), loop: loop).perform(request) { result = $0 }
         cache.completeAll()
         return result
     }

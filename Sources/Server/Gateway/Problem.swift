@@ -15,6 +15,8 @@ package struct Problem: Error, Equatable, Sendable {
     var retryAfterSeconds: Int?
     /// The connection's framing or the rest of the body cannot be trusted.
     var closesConnection = false
+    /// RESP begins the line with `ERR` whatever the kind is.
+    private var isPlainError = false
     /// RESP says this instead of the detail, where Redis clients recognise an error by Redis' own words.
     private let redisDetail: String?
 
@@ -36,8 +38,13 @@ package struct Problem: Error, Equatable, Sendable {
         case .unauthenticated: "NOAUTH"
         case .wrongToken: "WRONGPASS"
         case .forbidden: "NOPERM"
-        default: status == 400 ? "ERR" : code.respWord
+        default: status == 400 || isPlainError ? "ERR" : code.respWord
         }
+    }
+    var asPlainError: Problem {
+        var problem = self
+        problem.isPlainError = true
+        return problem
     }
     var line: String { firstWord + " " + (redisDetail ?? detail) }
     var json: JSONValue { .object(Self.common.compactMap { $0.json(self) } + members) }

@@ -16,6 +16,7 @@ package struct SynclineMetrics: Sendable {
     package let locks = LockMetrics()
     package let queues = QueueMetrics()
     package let cache = CacheMetrics()
+    package let scripts = ScriptMetrics()
     private let process = ProcessStatistics.metrics
 
     package init() { tls = TLSMetrics(gateway) }
@@ -120,7 +121,7 @@ package struct GatewayMetrics: Sendable {
             "BACKENDDOWN", "BUSY", "DEADLOCK", "ERR", "EXISTS", "FENCED", "FULL", "LIMIT", "NOAUTH", "NOCONSUMER",
             "NOCREDIT", "NOPROTO", "NOQUEUE", "NOSESSION", "NOTHELD", "OOM", "PAUSED", "REENTRY", "STALE", "TOOLARGE",
             "UNAVAILABLE", "UNKNOWN", "WRONGTYPE", "KEYMISSING", "BADSEAL", "WRONGPASS", "NOPERM", "LOADING",
-            "NOTSERVED",
+            "NOTSERVED", "EXECABORT", "NOSCRIPT",
         ]
     )
     package let access = LabelledCounters(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import AccessCore
 import CacheCore
+import NIOCore
 import Primitives
 
 /// This is the part of a `Caller` that leads to the cache.
@@ -10,21 +11,22 @@ final class CacheCaller {
     private let isChecked: Bool
     var clearance: Clearance
 
-    init(_ clearance: Clearance, port: any CachePort, timeout: Interval) {
+    init(_ clearance: Clearance, port: any CachePort, timeout: Interval, loop: any EventLoop) {
         (self.clearance, self.port) = (clearance, port)
-        service = CacheService(port, timeout: timeout)
+        service = CacheService(port, timeout: timeout, loop: loop)
         isChecked = clearance.login.kind != .unchecked
     }
 
     func perform(
         _ request: CacheRequest,
         as name: @autoclosure () -> String,
+        scripts host: ScriptHost? = nil,
         completion: @escaping (CacheResult) -> Void
     ) {
-        guard isChecked else { return service.perform(request, completion: completion) }
-        let (clearance, name, demands) = (clearance, name(), request.demands)
+        guard isChecked else { return service.perform(request, scripts: host, completion: completion) }
+        let (clearance, name, demands) = (clearance, name(), request.demands(of: clearance.login))
         do { try clearance.require(demands, for: name) } catch { return completion(.failed(error)) }
-        service.perform(request, showing: { clearance.login.may(.cache(.read, $0)) }) { result in
+        service.perform(request, showing: { clearance.login.may(.cache(.read, $0)) }, scripts: host) { result in
             clearance.record(name, demands, ServiceResult.cache(result).problem)
             completion(result)
         }

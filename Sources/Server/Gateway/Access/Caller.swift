@@ -28,7 +28,7 @@ final class Caller {
         timeout: Interval
     ) {
         (self.clearance, self.port, self.queues, self.timeout) = (clearance, port, queues.service(port), timeout)
-        self.cache = cache.map { CacheCaller(clearance, port: $0, timeout: timeout) }
+        self.cache = cache.map { CacheCaller(clearance, port: $0, timeout: timeout, loop: port.eventLoop) }
     }
 
     var login: Login { clearance.login }

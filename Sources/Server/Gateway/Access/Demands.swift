@@ -11,6 +11,14 @@ import Replica
 extension Demand {
     static let someLock = Demand(.read, .lock, [], .some)
 
+    static let wholeCache = Demand(.admin, .cache, [], .every)
+
+    /// Whoever may use any key may run scripts. Each command of a script is checked by itself.
+    static func someKey(_ login: Login) -> Demand {
+        let write = Demand(.write, .cache, [], .some)
+        return login.may(write) ? write : Demand(.read, .cache, [], .some)
+    }
+
     static func node(_ verb: Verb) -> Demand { Demand(verb, .node, [], .every) }
     static func cache(_ verb: Verb, _ key: CacheKey) -> Demand { Demand(verb, .cache, key.bytes) }
     static func queue(_ verb: Verb, _ name: Name) -> Demand { Demand(verb, .queue, Array(name.text.utf8)) }
@@ -25,7 +33,7 @@ extension ServiceRequest {
         switch self {
         case .lock(let request): request.demands(of: login)
         case .queue(let operation): operation.demands(of: login)
-        case .cache(let request): request.demands
+        case .cache(let request): request.demands(of: login)
         case .token: [.all]
         }
     }
@@ -97,18 +105,32 @@ extension QueueOperation {
 }
 
 extension CacheRequest {
-    var demands: [Demand] {
+    func demands(of login: Login) -> [Demand] {
         switch self {
         case .read(let key), .inspect(let key): [.cache(.read, key)]
-        case .readMany(let keys): keys.map { .cache(.read, $0) }
+        case .readMany(let keys), .watch(let keys): keys.map { .cache(.read, $0) }
         case .write(let key, let operation, let options):
             operation.demands(key) + (options.lock.map { [.lock(.read, $0.namespace, $0.name)] } ?? [])
-        case .writeMany(let writes): writes.flatMap { $0.operation.demands($0.key) }
+        case .writeMany(let writes), .setAll(let writes, _): writes.flatMap { $0.operation.demands($0.key) }
+        case .move(let move): [.cache(.read, move.source)] + writtenKeys.map { .cache(.write, $0) }
+        case .script: [.someKey(login)]
+        case .transaction(let transaction): transaction.demands(of: login)
         case .evict(let key): [.cache(.write, key)]
         case .scan, .keys: [Demand(.read, .cache, [], .some)]
         case .count, .statistics: [.node(.read)]
-        case .removeAll, .flush, .reseal: [Demand(.admin, .cache, [], .every)]
+        case .removeAll, .flush, .reseal: [.wholeCache]
         }
+    }
+}
+
+extension CacheTransaction {
+    /// A check tells no more than a conditional write does, so it is a part of the write if it compares no content.
+    fileprivate func demands(of login: Login) -> [Demand] {
+        let demands = requests.flatMap { $0.demands(of: login) }
+        guard !checks.isEmpty else { return demands }
+        let written = Set(demands.lazy.filter { $0.verb == .write && $0.extent == .exact }.map { CacheKey($0.name) })
+        let reads = checks.filter { $0.condition.compared != nil || !written.contains($0.key) }
+        return reads.map { .cache(.read, $0.key) } + demands
     }
 }
 

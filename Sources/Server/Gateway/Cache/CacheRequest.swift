@@ -1,14 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package import CacheCore
+package import ScriptCore
 
 /// This is what one command of a front end asks of the cache.
 package enum CacheRequest: Sendable, Equatable {
     case read(CacheKey)
-    /// The keys are answered in order, each by itself, so the answer is not a snapshot of one moment.
+    /// The keys are read as they all were at one moment, unless they are too many for a commit.
     case readMany([CacheKey])
+    /// Each key is read by itself, for its version.
+    case watch([CacheKey])
     case write(CacheKey, CacheOperation, CacheWriteOptions)
     /// Each write is carried out by itself, and writes to one key keep this order.
     case writeMany([CacheWrite])
+    /// These four are answered with `transacted`. All but a transaction have one result there.
+    case setAll([CacheWrite], onlyIfNew: Bool)
+    indirect case move(CacheMove)
+    indirect case script(ScriptCall)
+    indirect case transaction(CacheTransaction)
     case scan(CacheScan)
     /// This asks for all keys that match, as far as the bound allows.
     case keys(KeyPattern)
@@ -21,11 +29,45 @@ package enum CacheRequest: Sendable, Equatable {
     /// This rewrites the sealed values on one page of a scan that do not have the first of `cache-keys`.
     case reseal(cursor: UInt64, count: Int)
 
-    /// It looks at or changes more than the keys it names, so nothing of the same client may be in flight beside it.
+    /// It may look at or change more than the keys it names, so nothing of the same client may be in flight beside it.
     var isAboutAll: Bool {
         switch self {
-        case .read, .readMany, .write, .writeMany: false
+        case .read, .readMany, .watch, .write, .writeMany, .setAll: false
+        case .move, .script, .transaction: true
         case .scan, .keys, .count, .removeAll, .inspect, .statistics, .flush, .evict, .reseal: true
+        }
+    }
+
+    /// It lists or counts the keys of the cluster, which no transaction can hold.
+    var isAboutAllKeys: Bool {
+        switch self {
+        case .scan, .keys, .count: true
+        default: false
+        }
+    }
+
+    /// A commit knows no lock and has one mode for all its keys.
+    var hasWriteOptions: Bool {
+        if case .write(_, _, let options) = self { options != CacheWriteOptions() } else { false }
+    }
+
+    var readKeys: [CacheKey] {
+        switch self {
+        case .read(let key): [key]
+        case .readMany(let keys): keys
+        default: []
+        }
+    }
+
+    /// A script is taken to write the keys that it declares.
+    var writtenKeys: [CacheKey] {
+        switch self {
+        case .write(let key, _, _): [key]
+        case .writeMany(let writes), .setAll(let writes, _): writes.map(\.key)
+        case .move(let move): move.keepsSource ? [move.target] : [move.source, move.target]
+        case .script(let call): call.isReadOnly ? [] : call.declaredKeys
+        case .transaction(let transaction): transaction.requests.flatMap(\.writtenKeys)
+        default: []
         }
     }
 }
@@ -69,6 +111,10 @@ package enum CacheResult: Sendable, Equatable {
     case reads([CacheRead])
     case written(CacheAnswer, version: CacheVersion)
     case writes([CacheWritten])
+    indirect case transacted(CacheTransacted)
+    /// A check of this key does not hold, and nothing was done.
+    case checkFailed(CacheKey)
+    indirect case scripted(ScriptReply)
     case page(CachePage)
     case keys([CacheKey])
     case count(UInt64)
@@ -86,6 +132,8 @@ package enum CacheResult: Sendable, Equatable {
         case .read(let read): read.value?.count ?? 0
         case .reads(let reads): reads.reduce(0) { $0 + ($1.value?.count ?? 0) }
         case .written(.value(let value, _), _): value?.count ?? 0
+        case .transacted(let done): done.results.reduce(0) { $0 + $1.weight }
+        case .scripted(let reply): reply.weight
         case .page(let page): page.keys.reduce(0) { $0 + $1.bytes.count }
         case .keys(let keys): keys.reduce(0) { $0 + $1.bytes.count }
         default: 0

@@ -1,30 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
-package import CacheCore
-package import Primitives
+import CacheCore
+import NIOCore
+import Primitives
 
 /// Carries out requests of one event loop on its cache port: several keys become several calls, a pattern becomes a
 /// walk over all keys.
-package final class CacheService {
+final class CacheService {
     /// `KEYS` returns at most this many keys, and this many bytes of them.
-    package static let listedKeys = 100_000
-    package static let listedBytes = 16 << 20
+    static let listedKeys = 100_000
+    static let listedBytes = 16 << 20
     /// One request for several keys returns at most this many bytes of values.
-    package static let readBytes = 64 << 20
+    static let readBytes = 64 << 20
     /// Reads of one request that are in flight together, so that large values do not all arrive at once.
     static let readWindow = 64
 
-    private let port: any CachePort
-    private let timeout: Interval?
+    let port: any CachePort
+    let sealed: SealedCachePort?
+    let timeout: Interval
+    let loop: any EventLoop
 
-    package init(_ port: any CachePort, timeout: Interval?) {
-        self.port = port
-        self.timeout = timeout
+    init(_ port: any CachePort, timeout: Interval, loop: any EventLoop) {
+        (self.port, self.timeout, self.loop) = (port, timeout, loop)
+        sealed = port as? SealedCachePort
     }
 
     /// `completion` is called exactly once, possibly before this returns. Lists have only the keys that are shown.
-    package func perform(
+    func perform(
         _ request: CacheRequest,
         showing isShown: @escaping (CacheKey) -> Bool = { _ in true },
+        scripts host: ScriptHost? = nil,
         completion: @escaping (CacheResult) -> Void
     ) {
         switch request {
@@ -37,7 +41,11 @@ package final class CacheService {
             }
         case .write(let key, let operation, let options):
             write(key, operation, options, completion)
-        case .readMany(let keys): ReadBatch(port, timeout, keys, completion).begin()
+        case .readMany(let keys): snapshot(keys, completion)
+        case .watch(let keys): ReadBatch(port, timeout, keys, completion).begin()
+        case .setAll(let writes, onlyIfNew: false): setAll(writes, completion)
+        case .setAll, .move, .script: run(CacheTransaction(requests: [request]), host, completion)
+        case .transaction(let transaction): run(transaction, host, completion)
         case .writeMany(let writes): CacheWriteBatch(writes, completion).begin(port, timeout)
         case .scan(let scan): page(scan, isShown, completion)
         case .keys(let pattern): KeyWalk(port, { pattern.matches($0.bytes) && isShown($0) }, completion).next(0)
@@ -51,7 +59,7 @@ package final class CacheService {
         case .flush(let everywhere): port.flush(everywhere: everywhere) { completion(Self.result($0) { .flushed($0) }) }
         case .evict(let key): port.evict(key) { completion(Self.result($0) { .evicted($0) }) }
         case .reseal(let cursor, let count):
-            guard let sealed = port as? SealedCachePort else {
+            guard let sealed else {
                 return completion(.failed(Problem(.invalid, "this node seals no values; set cache-sealed first")))
             }
             ResealWalk(sealed, completion).begin(cursor: cursor, count: count)
@@ -72,6 +80,43 @@ package final class CacheService {
             case .answered(let answer, let version): completion(.written(answer, version: version))
             case .failed(let failure): completion(.failed(Problem(failure)))
             }
+        }
+    }
+
+    private func run(
+        _ transaction: CacheTransaction,
+        _ host: ScriptHost?,
+        _ completion: @escaping (CacheResult) -> Void
+    ) {
+        TransactionRun(transaction, self, host: host, completion: completion).begin()
+    }
+
+    /// MGET and MSET go key by key where no commit can take them, because they did so before there were commits.
+    private func snapshot(_ keys: [CacheKey], _ completion: @escaping (CacheResult) -> Void) {
+        guard (2...CommitLimits.keys).contains(keys.count) else {
+            return ReadBatch(port, timeout, keys, completion).begin()
+        }
+        port.snapshot(keys, timeout: timeout) { [port, timeout] result in
+            switch result {
+            case .refused: ReadBatch(port, timeout, keys, completion).begin()
+            case .failed(let failure): completion(.failed(Problem(failure)))
+            case .found(let data, _):
+                let reads = CacheResult.reads(
+                    data.map {
+                        CacheRead(value: $0.value, version: $0.version, remaining: $0.remaining, state: .invalid)
+                    }
+                )
+                completion(reads.weight <= Self.readBytes ? reads : .failed(.tooManyReadBytes))
+            }
+        }
+    }
+
+    private func setAll(_ writes: [CacheWrite], _ completion: @escaping (CacheResult) -> Void) {
+        run(CacheTransaction(requests: [.setAll(writes, onlyIfNew: false)]), nil) { [port, timeout] result in
+            guard case .failed(let problem) = result, problem.kind == .tooLarge || problem.kind == .upgradeFirst else {
+                return completion(result)
+            }
+            CacheWriteBatch(writes, completion).begin(port, timeout)
         }
     }
 
@@ -100,6 +145,13 @@ package final class CacheService {
         case .failure(let failure): .failed(Problem(failure))
         }
     }
+}
+
+extension Problem {
+    fileprivate static let tooManyReadBytes = Problem(
+        .tooLarge,
+        "the values are more than \(CacheService.readBytes) bytes together; ask for fewer keys"
+    )
 }
 
 /// Reads of several keys, a window of them in flight.
@@ -146,10 +198,7 @@ private final class ReadBatch {
         case .failed(let failure): return end(.failed(Problem(failure)))
         case .found(let read):
             bytes += read.value?.count ?? 0
-            guard bytes <= CacheService.readBytes else {
-                let text = "the values are more than \(CacheService.readBytes) bytes together; ask for fewer keys"
-                return end(.failed(Problem(.tooLarge, text)))
-            }
+            guard bytes <= CacheService.readBytes else { return end(.failed(.tooManyReadBytes)) }
             reads[index] = read
         }
         finished += 1

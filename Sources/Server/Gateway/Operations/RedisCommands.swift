@@ -39,13 +39,27 @@ extension CommandTable {
         Row(.reset, "RESET", "noscript fast").does("Resets the connection's state and logs it out."),
         Row(.quit, "QUIT", "noscript fast", arity: -1).does("Closes the connection."),
         Row(.time, "TIME", "fast").does("Returns the server's wall clock in seconds and microseconds."),
-        Row(.multi, "MULTI", "noscript loading stale fast")
-            .does("Begins a transaction. Transactions are not supported, so none of its commands is carried out."),
-        Row(.exec, "EXEC", "noscript loading stale").does("Ends a transaction with EXECABORT, as nothing was done."),
-        Row(.discard, "DISCARD", "noscript loading stale fast").does("Ends a transaction."),
+    ]
+
+    private static let scriptArguments = "numkeys [key …] [arg …]"
+    private static let scriptFlags = "noscript stale movablekeys"
+
+    static let transactions: [CommandDescription] = [
+        Row(.multi, "MULTI", "noscript loading stale fast").does("Begins a transaction, whose commands are queued."),
+        Row(.exec, "EXEC", "noscript loading stale")
+            .does("Carries out the queued commands in one step, or returns null if a watched key has changed."),
+        Row(.discard, "DISCARD", "noscript loading stale fast").does("Drops the queued commands and watches no key."),
         Row(.watch, "WATCH key [key …]", "noscript loading stale fast")
-            .does("Returns an error. Use SET with IFEQ or IFVERSION to change a value only if nobody else has."),
-        Row(.unwatch, "UNWATCH", "noscript loading stale fast").does("Does nothing, because nothing is watched."),
+            .does("Makes the next EXEC do nothing if one of the keys changes before it."),
+        Row(.unwatch, "UNWATCH", "noscript loading stale fast").does("Stops watching all keys."),
+        Row(.eval, "EVAL script \(scriptArguments)", scriptFlags).does("Runs a Lua script in one step."),
+        Row(.evalSHA, "EVALSHA sha1 \(scriptArguments)", scriptFlags).does("Runs a script that a node has already."),
+        Row(.evalReadOnly, "EVAL_RO script \(scriptArguments)", "readonly \(scriptFlags)")
+            .does("Does what EVAL does, but the script may not write."),
+        Row(.evalSHAReadOnly, "EVALSHA_RO sha1 \(scriptArguments)", "readonly \(scriptFlags)")
+            .does("Does what EVALSHA does, but the script may not write."),
+        Row(.script, "SCRIPT LOAD script|EXISTS sha1|FLUSH|KILL|HELP", "noscript", arity: -2)
+            .does("Keeps, finds or removes scripts, or ends those that run at this node."),
     ]
 
     static let pushes: [CommandDescription] = [
@@ -70,11 +84,15 @@ extension CommandTable {
         Row(.getset, "GETSET key value", "write denyoom fast").does("Sets a value and returns the previous one."),
         Row(.getdel, "GETDEL key", "write fast").does("Removes a key and returns its value."),
         Row(.getex, "GETEX key [\(expiry)|PERSIST]", "write fast").does("Returns a value and changes its expiry."),
-        Row(.mget, "MGET key [key …]", "readonly fast").does("Returns several values, each read by itself."),
-        Row(.mset, "MSET key value [key value …]", "write denyoom")
-            .does("Sets several keys one by one, not in one atomic step."),
-        Row(.msetnx, "MSETNX key value", "write denyoom", arity: -3, keys: .pairs)
-            .does("Creates a key unless it exists. It accepts only one key."),
+        Row(.mget, "MGET key [key …]", "readonly fast").does("Returns several values as they were at one moment."),
+        Row(.mset, "MSET key value [key value …]", "write denyoom").does("Sets several keys in one step."),
+        Row(.msetnx, "MSETNX key value [key value …]", "write denyoom")
+            .does("Creates several keys in one step and returns 1, unless one of them exists."),
+        Row(.rename, "RENAME key newkey", "write").does("Moves a value and its expiry to another key."),
+        Row(.renamenx, "RENAMENX key newkey", "write fast")
+            .does("Does what RENAME does and returns 1, unless the other key exists."),
+        Row(.copy, "COPY source destination [DB index] [REPLACE]", "write denyoom", keys: .two)
+            .does("Copies a value and its expiry and returns 1. Without REPLACE the destination must not exist."),
         Row(.del, "DEL key [key …]", "write").does("Removes keys and returns how many existed."),
         Row(.delIfEqual, "DELIFEQ key value", "write fast").does("Removes a key and returns 1 if it has this value."),
         Row(.unlink, "UNLINK key [key …]", "write fast").does("Removes keys and returns how many existed."),

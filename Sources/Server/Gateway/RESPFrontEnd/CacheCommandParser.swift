@@ -92,6 +92,8 @@ struct CacheCommandParser {
         case .mset, .msetnx, .del, .unlink: return try several()
         case .expire, .pexpire, .expireAt, .pexpireAt, .persist: return try expiry()
         case .setnx, .setex, .psetex, .getset, .getdel, .getex, .delIfEqual: return try whole()
+        case .rename, .renamenx, .copy: return try move()
+        case .eval, .evalSHA, .evalReadOnly, .evalSHAReadOnly: return try script()
         default: return try node()
         }
     }
@@ -163,25 +165,21 @@ struct CacheCommandParser {
             return .init(.writeMany(writes), .sum)
         default:
             guard !arguments.count.isMultiple(of: 2) else { throw .arity(name) }
-            let isConditional = id == .msetnx
-            guard !isConditional || arguments.count == 3 else {
-                throw .other(
-                    "ERR MSETNX of several keys is not supported: keys live in different shards, which change one by "
-                        + "one; use SET with NX for each"
-                )
-            }
+            // One key needs no commit, so it keeps its mode of durability.
+            let (isConditional, isSingle) = (id == .msetnx, arguments.count == 3)
             var writes: [CacheWrite] = []
             writes.reserveCapacity(arguments.count / 2)
             for index in stride(from: 1, to: arguments.count, by: 2) {
                 let change = CacheOperation.set(
                     value: try value(index + 1),
                     expiry: .never,
-                    condition: isConditional ? .absent : .always,
+                    condition: isConditional && isSingle ? .absent : .always,
                     wantsOld: false
                 )
                 writes.append(CacheWrite(try key(index), change))
             }
-            return .init(.writeMany(writes), isConditional ? .allDone : .ok)
+            guard !isSingle else { return .init(try write(writes[0].operation), isConditional ? .isDone : .ok) }
+            return .init(.setAll(writes, onlyIfNew: isConditional), isConditional ? .isDone : .ok)
         }
     }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import Primitives
-import RESP
 
 /// This is what the answer to a command of the cache looks like.
 enum CacheShape: Equatable {
@@ -32,7 +31,6 @@ enum CacheShape: Equatable {
     case old
     // Of several writes.
     case sum
-    case allDone
 }
 
 /// Writes the answers of the cache as Redis writes them.
@@ -41,7 +39,7 @@ struct CacheEncoder {
     let clock: @Sendable () -> Int64
 
     /// Returns the error instead of writing when the answer is one.
-    func write(_ result: CacheResult, _ shape: CacheShape, into writer: inout RESPWriter) -> String? {
+    func write(_ result: CacheResult, _ shape: CacheShape, into writer: inout some ReplySink) -> String? {
         switch result {
         case .read(let value): read(value, shape, into: &writer)
         case .reads(let values) where shape == .existing: writer.integer(values.count { $0.value != nil })
@@ -52,12 +50,13 @@ struct CacheEncoder {
         case .writes(let writes): written(writes, shape, into: &writer)
         case .page(let page):
             writer.array(2)
-            writer.bulk(String(page.next))
+            writer.bulk(Array(String(page.next).utf8))
             keys(page.keys, into: &writer)
         case .keys(let found): keys(found, into: &writer)
-        case .count(let count): writer.integer(count)
+        case .count(let count): writer.integer(Int(clamping: count))
         case .removedAll: writer.simple("OK")
-        case .line, .statistics, .flushed, .evicted, .resealed: return Problem.unanswered.line
+        case .line, .statistics, .flushed, .evicted, .resealed, .transacted, .checkFailed, .scripted:
+            return Problem.unanswered.line
         case .failed(let problem): return problem.line
         }
         return nil
@@ -65,12 +64,12 @@ struct CacheEncoder {
 
     // MARK: Reads
 
-    private func read(_ read: CacheRead, _ shape: CacheShape, into writer: inout RESPWriter) {
+    private func read(_ read: CacheRead, _ shape: CacheShape, into writer: inout some ReplySink) {
         switch shape {
         case .length: writer.integer(read.value?.count ?? 0)
         case .type: writer.simple(read.value == nil ? "none" : "string")
         case .range(let start, let end):
-            writer.bulk(read.value.map { Self.range($0, start, end) } ?? [])
+            writer.bulk(read.value.map { Array(Self.range($0, start, end)) } ?? [])
         case .timeToLive(let isSeconds): writer.integer(lifetime(read, from: 0, isSeconds))
         case .expiry(let isSeconds): writer.integer(lifetime(read, from: clock(), isSeconds))
         default: bulk(read.value, into: &writer)
@@ -108,13 +107,13 @@ struct CacheEncoder {
         return value[Int(first)...Int(last)]
     }
 
-    private func bulk(_ value: [UInt8]?, into writer: inout RESPWriter) {
+    private func bulk(_ value: [UInt8]?, into writer: inout some ReplySink) {
         if let value { writer.bulk(value) } else { writer.null() }
     }
 
     // MARK: Writes
 
-    private func written(_ answer: CacheAnswer, _ shape: CacheShape, into writer: inout RESPWriter) {
+    private func written(_ answer: CacheAnswer, _ shape: CacheShape, into writer: inout some ReplySink) {
         switch (answer, shape) {
         case (.done, .isDone): writer.integer(1)
         case (.notDone, .isDone): writer.integer(0)
@@ -127,9 +126,8 @@ struct CacheEncoder {
         }
     }
 
-    private func written(_ writes: [CacheWritten], _ shape: CacheShape, into writer: inout RESPWriter) {
+    private func written(_ writes: [CacheWritten], _ shape: CacheShape, into writer: inout some ReplySink) {
         switch shape {
-        case .allDone: writer.integer(writes.allSatisfy { $0.answer == .done } ? 1 : 0)
         case .sum:
             let counts = writes.map { if case .count(let count) = $0.answer { Int(count) } else { 0 } }
             writer.integer(counts.reduce(0, +))
@@ -137,7 +135,7 @@ struct CacheEncoder {
         }
     }
 
-    private func keys(_ keys: [CacheKey], into writer: inout RESPWriter) {
+    private func keys(_ keys: [CacheKey], into writer: inout some ReplySink) {
         writer.array(keys.count)
         for key in keys { writer.bulk(key.bytes) }
     }

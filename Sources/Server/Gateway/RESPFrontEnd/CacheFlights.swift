@@ -22,7 +22,7 @@ struct CacheFlights {
     static func promisedBytes(_ request: CacheRequest) -> Int {
         switch request {
         case .read: readBytes
-        case .readMany(let keys): readBytes * min(keys.count, CacheService.readWindow)
+        case .readMany(let keys), .watch(let keys): readBytes * min(keys.count, CacheService.readWindow)
         default: 0
         }
     }
@@ -32,11 +32,14 @@ struct CacheFlights {
         switch request {
         case .read(let key): return count < Self.maxKeys && keys[key.hash]?.writes ?? 0 == 0
         case .write(let key, _, _): return count < Self.maxKeys && keys[key.hash]?.reads ?? 0 == 0
-        case .readMany(let keys):
+        case .readMany(let keys), .watch(let keys):
             return count + keys.count <= Self.maxKeys && keys.allSatisfy { self.keys[$0.hash]?.writes ?? 0 == 0 }
         case .writeMany(let writes):
             return count + writes.count <= Self.maxKeys
                 && writes.allSatisfy { keys[$0.key.hash]?.reads ?? 0 == 0 }
+        // A commit keeps no order with single writes.
+        case .setAll(let writes, _):
+            return count + 2 * writes.count <= Self.maxKeys && writes.allSatisfy { keys[$0.key.hash] == nil }
         default: return false
         }
     }
@@ -49,8 +52,9 @@ struct CacheFlights {
         switch request {
         case .read(let key): change(key, reads: amount, writes: 0)
         case .write(let key, _, _): change(key, reads: 0, writes: amount)
-        case .readMany(let keys): for key in keys { change(key, reads: amount, writes: 0) }
+        case .readMany(let keys), .watch(let keys): for key in keys { change(key, reads: amount, writes: 0) }
         case .writeMany(let writes): for write in writes { change(write.key, reads: 0, writes: amount) }
+        case .setAll(let writes, _): for write in writes { change(write.key, reads: amount, writes: amount) }
         default: count += Int(amount)
         }
     }

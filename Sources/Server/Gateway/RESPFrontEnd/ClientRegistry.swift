@@ -21,7 +21,9 @@ final class ClientEntry: Sendable {
         var isListening = false
         /// Where its invalidations go: itself (0), another connection, or nowhere (-1).
         var redirect = -1
-        var isInTransaction = false
+        /// This is nil outside of a transaction.
+        var queuedCommands: Int?
+        var watchedKeys = 0
         /// Bytes of a command that has not arrived whole, and of answers that the client does not take.
         var inputBytes = 0
         var outputBytes = 0
@@ -51,11 +53,11 @@ final class ClientEntry: Sendable {
         let idle = max(0, (now - seen.lastActivity).nanoseconds / 1_000_000_000)
         let flags =
             (seen.isBlocked ? "b" : "") + (seen.watches > 0 || seen.isListening ? "P" : "")
-            + (seen.isTracking ? "t" : "") + (seen.isInTransaction ? "x" : "")
+            + (seen.isTracking ? "t" : "") + (seen.queuedCommands != nil ? "x" : "")
         let command = seen.lastCommand.map { CommandTable.shared[$0].name.lowercased() } ?? "NULL"
         return "id=\(id) addr=\(address) laddr=\(localAddress) fd=-1 name=\(seen.name) age=\(age) idle=\(idle) "
             + "flags=\(flags.isEmpty ? "N" : flags) db=0 sub=\(seen.watches) psub=0 ssub=0 "
-            + "multi=\(seen.isInTransaction ? 0 : -1) watch=0 qbuf=\(seen.inputBytes) qbuf-free=0 "
+            + "multi=\(seen.queuedCommands ?? -1) watch=\(seen.watchedKeys) qbuf=\(seen.inputBytes) qbuf-free=0 "
             + "argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=\(seen.outputBytes) oll=0 omem=\(seen.outputBytes) "
             + "tot-mem=\(seen.inputBytes + seen.outputBytes) events=r cmd=\(command) user=\(seen.user) "
             + "redir=\(seen.redirect) resp=\(seen.protocolVersion) "

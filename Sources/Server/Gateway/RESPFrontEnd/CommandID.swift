@@ -17,7 +17,8 @@ enum CommandID: UInt8, Sendable, CaseIterable {
     case queueAck, queueNack, queueReturn, queueReject, queueExtend, queuePeek, queueGet, queueCancel
     case queueRedrive, queueRedriveCancel, queueConsumer
     case get, set, setnx, setex, psetex, getset, getdel, getex, mget, mset, msetnx, del, delIfEqual, unlink, exists
-    case touch
+    case touch, rename, renamenx, copy
+    case eval, evalSHA, evalReadOnly, evalSHAReadOnly, script
     case expire, pexpire, expireAt, pexpireAt, expireTime, pexpireTime, persist, ttl, pttl
     case incr, decr, incrBy, decrBy, incrByFloat, append, strlen, getRange, substr, setRange, type
     case dbsize, scan, keys, flushAll, flushDB, line, cacheStats, cacheFlush, cacheEvict
@@ -25,6 +26,16 @@ enum CommandID: UInt8, Sendable, CaseIterable {
     var isQueue: Bool { rawValue >= CommandID.queueDeclare.rawValue && !isCache }
 
     var isCache: Bool { rawValue >= CommandID.get.rawValue }
+
+    var isAboutScripts: Bool { (CommandID.eval.rawValue...CommandID.script.rawValue).contains(rawValue) }
+
+    /// It may stand between MULTI and EXEC. The others may wait, change the connection, or concern the whole cache.
+    var fitsTransaction: Bool {
+        switch self {
+        case .ping, .echo, .client, .command, .config, .cluster, .info, .select, .time, .slowLog, .nodes, .unwatch: true
+        default: isCache && rawValue < CommandID.flushAll.rawValue
+        }
+    }
 
     /// Its mistakes are told in Redis' own words.
     var isOfRedis: Bool {

@@ -57,12 +57,13 @@ struct CommandKeys: Sendable, Equatable {
     var last = 1
     var step = 1
 
-    static let pairs = CommandKeys(syntax: "key value [key value …]")
+    static let two = CommandKeys(syntax: "key newkey")
 
     init(syntax: Substring) {
         switch syntax {
         case "key [key …]": last = -1
         case "key value [key value …]": (last, step) = (-1, 2)
+        case "key newkey": last = 2
         default: if !syntax.hasPrefix("key") { (first, last, step) = (0, 0, 0) }
         }
     }
@@ -83,7 +84,8 @@ struct CommandTable: Sendable {
     private let index: CommandIndex
 
     private init() {
-        let rows = Self.connection + Self.pushes + Self.values + Catalogue.sections.flatMap(Self.rows)
+        let rows =
+            Self.connection + Self.pushes + Self.values + Self.transactions + Catalogue.sections.flatMap(Self.rows)
         commands = rows.sorted { $0.id.rawValue < $1.id.rawValue }
         index = CommandIndex(commands.map(\.name))
     }

@@ -3,6 +3,7 @@ import CacheCore
 import NIOCore
 import Primitives
 import RESP
+import ScriptCore
 
 extension RESPConnectionHandler {
     /// A RESP2 connection that listens to the channel of invalidations may still send these commands.
@@ -14,7 +15,7 @@ extension RESPConnectionHandler {
     /// nothing is ahead of it: from the input buffer to the output buffer, without a slot, a copy or an allocation.
     /// What is no such command or no hit stays in the input.
     func takePlainCommands() {
-        guard isPlainRead, queue.isEmpty, !isConfined, !isInTransaction, !isSilent, silentNumber != headNumber,
+        guard isPlainRead, queue.isEmpty, !isConfined, transaction == nil, !isSilent, silentNumber != headNumber,
             let input = parser.freshInput, let hits = cache?.hits
         else {
             return
@@ -77,7 +78,6 @@ extension RESPConnectionHandler {
 
     /// Begins the first slot that has not been started; its state is already "in flight".
     func start(_ call: ParsedCacheCommand, _ order: Ordering) {
-        guard let cache else { return }
         let number = headNumber + UInt64(started)
         if order.bytes > 0 {
             let position = queue.index(queue.startIndex, offsetBy: started)
@@ -90,16 +90,35 @@ extension RESPConnectionHandler {
         let request = call.request
         let shape = call.shape
         flights.begin(request)
-        // Tracking may cut the connection off, which empties the queue.
-        let id = queue[offset: started - 1].id
-        if tracking != nil {
-            trackReads(request.readKeys, slot: number)
-            beginOwnWrites(request, slot: number)
-        }
-        cache.perform(request, as: table[id].name) { result in
+        perform(request, as: queue[offset: started - 1].id, slot: number, askedAt: number) { result in
             self.flights.end(request)
-            if self.tracking != nil { self.endOwnWrites(request, result) }
-            self.answer(number, .cache(result, shape), to: .cache(request))
+            let reply =
+                if case .watch(let keys) = request { self.remember(keys, result) } else { Reply.cache(result, shape) }
+            self.answer(number, reply, to: .cache(request))
+        }
+    }
+
+    /// - Parameter askedAt: What `CLIENT CACHING` said of this slot decides whether the reads are tracked.
+    @inline(__always)
+    func perform(
+        _ request: CacheRequest,
+        as id: CommandID,
+        slot: UInt64,
+        askedAt: UInt64,
+        completion: @escaping (CacheResult) -> Void
+    ) {
+        if tracking != nil {
+            trackReads(request.readKeys, slot: slot, askedAt: askedAt)
+            beginOwnWrites(request, slot: slot)
+        }
+        let host = id == .exec || id.isAboutScripts ? scriptHost : nil
+        cache?.perform(request, as: table[id].name, scripts: host) { result in
+            if case .transacted(let done) = result { self.meter?.spend(operations: done.calls, bytes: 0) }
+            if self.tracking != nil {
+                self.endOwnWrites(request, result)
+                self.confirmReads(request, result, slot: slot, askedAt: askedAt)
+            }
+            completion(result)
         }
     }
 
@@ -112,10 +131,12 @@ extension RESPConnectionHandler {
     /// Values were asked for, so that many of them are no sign of a slow reader.
     func write(_ result: CacheResult, _ shape: CacheShape) {
         let before = writer.buffer.readableBytes
-        if case .catalogued(let id) = shape {
-            write(.cache(result), as: table[id].operations[0])
-        } else if let problem = CacheEncoder(clock: services.wallClock).write(result, shape, into: &writer) {
-            writeError(problem)
+        switch (result, shape) {
+        case (_, .catalogued(let id)): write(.cache(result), as: table[id].operations[0])
+        case (.transacted(let done), _): return write(done.results[0], shape)
+        case (.scripted(.error(let line)), _): writeError(line)
+        case (.scripted(let reply), _): writer.write(reply)
+        default: CacheEncoder(clock: services.wallClock).write(result, shape, into: &writer).map(writeError)
         }
         solicitedBytes += writer.buffer.readableBytes - before
     }

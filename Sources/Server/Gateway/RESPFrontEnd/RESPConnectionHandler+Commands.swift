@@ -43,8 +43,15 @@ extension RESPConnectionHandler {
         guard description.accepts(count: command.count - 2) else {
             return writeError("ERR Invalid number of arguments specified for command")
         }
-        let positions = description.keys.positions(count: command.count - 2)
-        guard !positions.isEmpty else { return writeError("ERR The command has no key arguments") }
+        var positions = description.keys.positions(count: command.count - 2)
+        if description.flags.contains("movablekeys") {
+            guard let count = Int(command.text(4)), (0...command.count - 5).contains(count) else {
+                return writer.array(0)
+            }
+            positions = Array(3..<3 + count)
+        } else if positions.isEmpty {
+            return writeError("ERR The command has no key arguments")
+        }
         writer.array(positions.count)
         for position in positions { writer.bulk(command.argument(2 + position)) }
     }

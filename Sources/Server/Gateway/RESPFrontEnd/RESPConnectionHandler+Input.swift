@@ -47,7 +47,9 @@ extension RESPConnectionHandler {
         command.buffer.withUnsafeReadableBytes { bytes in
             let arguments = RESPArguments(bytes: bytes, slots: command.slots)
             guard let id = table.find(arguments[0]) else { return refuse(.ping, unknownCommand(command)) }
-            if let refusal = refusal(id, count: arguments.count) { return refuse(id, refusal) }
+            if let refusal = refusal(id, count: arguments.count) {
+                return id == .exec && transaction != nil ? refuseExec() : refuse(id, refusal)
+            }
             do {
                 try accept(id, command, arguments)
             } catch {
@@ -59,7 +61,6 @@ extension RESPConnectionHandler {
     private func refusal(_ id: CommandID, count: Int) -> String? {
         guard table[id].accepts(count: count) else { return table[id].arityError }
         if isConfined, !Self.allowedWhileListening.contains(id) { return CacheMistake.confined(id).line }
-        if let refusal = transactionRefusal(id) { return refusal }
         if id.isCache { return cache == nil ? cacheRefusal : nil }
         return servesAll ? nil : services.configuration.filter.refusal(ServiceSet(family: table[id].family))?.line
     }
@@ -67,8 +68,9 @@ extension RESPConnectionHandler {
     var cacheRefusal: String { (services.configuration.filter.refusal(.cache) ?? Problem(CacheFailure.disabled)).line }
 
     private func accept(_ id: CommandID, _ command: RESPCommand, _ arguments: RESPArguments) throws {
+        if transaction != nil || !id.isCache, try acceptTransactional(id, command, arguments) { return }
         guard let form = try table.operation(id, arguments) else {
-            guard id.isCache else { return acceptLocal(id, command) }
+            guard id.isCache, id != .script else { return acceptLocal(id, command) }
             return accept(id, try CacheCommandParser(id: id, arguments: arguments, clock: services.wallClock).call())
         }
         if id == .queuePublish, arguments.count == 3 {
@@ -92,7 +94,7 @@ extension RESPConnectionHandler {
         admit(id, if: mayStart(order), else: .operation(operation, order, shape)) { start(operation, order, shape) }
     }
 
-    private func accept(_ id: CommandID, _ call: ParsedCacheCommand) {
+    func accept(_ id: CommandID, _ call: ParsedCacheCommand) {
         let order = Ordering(call.request)
         admit(id, if: mayStart(order, call), else: .cache(call, order)) { start(call, order) }
     }
@@ -121,7 +123,11 @@ extension RESPConnectionHandler {
         isAdvancing = false
     }
 
-    func refuse(_ id: CommandID, _ line: String) { append(id, lastActivity, .answered(.error(line))) }
+    /// A transaction in which a command was refused is not carried out.
+    func refuse(_ id: CommandID, _ line: String) {
+        transaction?.abort()
+        append(id, lastActivity, .answered(.error(line)))
+    }
 
     func append(_ id: CommandID, _ arrived: NIODeadline, _ state: SlotState) {
         queue.append(Slot(id: id, arrived: arrived, state: state))

@@ -40,7 +40,8 @@ extension RESPConnectionHandler {
             $0.lastActivity = lastActivity
             $0.watches = watches.count + subscriptions.count
             $0.lastCommand = lastCommand
-            $0.isInTransaction = isInTransaction
+            $0.queuedCommands = transaction?.commands.count
+            $0.watchedKeys = watched.checks.count
             $0.inputBytes = parser.bufferedBytes
             $0.outputBytes = unwritableSince == nil ? 0 : writer.buffer.readableBytes
         }

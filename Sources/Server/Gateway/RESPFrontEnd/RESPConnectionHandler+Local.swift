@@ -37,8 +37,10 @@ extension RESPConnectionHandler {
             close(afterError: nil)
         case .reset: reset()
         case .auth: authenticate(command)
-        // What was read tells which of them are refused.
-        case .multi, .discard, .unwatch: writer.simple("OK")
+        case .discard, .unwatch:
+            watched = WatchedKeys()
+            writer.simple("OK")
+        case .script: script(command)
         case .hello: hello(command)
         case .client: client(command)
         case .command: describeCommands(command)
@@ -81,6 +83,7 @@ extension RESPConnectionHandler {
     private func reset() {
         endPushes()
         becomeStranger()
+        watched = WatchedKeys()
         isSilent = false
         writer.version = .two
         entry?.description.withLock {

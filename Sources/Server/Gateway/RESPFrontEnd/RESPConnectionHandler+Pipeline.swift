@@ -58,13 +58,15 @@ extension RESPConnectionHandler {
         )
     }
 
-    private func write(_ reply: Reply) {
+    func write(_ reply: Reply) {
         switch reply {
         case .result(let result, let form): write(result, as: form)
         case .queue(let result, let shape): write(result, shape)
         case .cache(let result, let shape): write(result, shape)
         case .error(let line), .fatal(let line): writeError(line)
         case .text(let text): writer.verbatim(text)
+        case .status(let text): writer.simple(text)
+        case .written(let bytes): solicitedBytes += writer.buffer.writeImmutableBuffer(bytes)
         }
     }
 
@@ -125,6 +127,16 @@ extension RESPConnectionHandler {
             (started, unanswered, order) = (1, 1, nil)
             caller.perform(request, as: startedName) { [headNumber] in self.answer(headNumber, .result($0, form)) }
             return true
+        case .queued(let queued, let command, let request):
+            queue[index].state = .answered(check(queue[index].id, command, request, of: queued))
+            started += 1
+            return true
+        case .exec(let queued):
+            guard started == 0, hasRoomForAnswers else { return false }
+            queue[index].state = .inFlight(nil)
+            (started, unanswered, order) = (1, 1, nil)
+            exec(queued)
+            return true
         case .local(let command):
             guard started == 0 else { return false }
             headNumber += 1
@@ -144,22 +156,19 @@ extension RESPConnectionHandler {
         started += 1
         unanswered += 1
         order = nil
-        pending.assumeIsolated().whenComplete { result in
-            switch result {
-            case .success(let text): self.answer(number, .text(text))
-            case .failure(let error): self.answer(number, .error("ERR \(error)"))
-            }
-        }
+        pending.assumeIsolated().whenComplete { self.answer(number, Reply($0)) }
     }
 
     /// This is the name of the command that has just been started.
     private var startedName: String { table[queue[offset: started - 1].id].name }
 
+    /// Answers that the client does not read must not bring more.
+    private var hasRoomForAnswers: Bool {
+        writer.buffer.readableBytes <= services.configuration.outboundBytes && context?.channel.isWritable ?? true
+    }
+
     func mayStart(_ next: Ordering) -> Bool {
-        // Answers that the client does not read must not bring more.
-        guard writer.buffer.readableBytes <= services.configuration.outboundBytes,
-            context?.channel.isWritable ?? true
-        else { return false }
+        guard hasRoomForAnswers else { return false }
         guard unanswered > 0 else { return true }
         guard let order else { return false }
         return !order.mayWait && !order.isExclusive && order.kind == next.kind && order.namespace == next.namespace

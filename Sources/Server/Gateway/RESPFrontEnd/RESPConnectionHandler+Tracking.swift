@@ -13,9 +13,9 @@ extension RESPConnectionHandler: CacheTracker {
     // MARK: Reads and writes of this connection
 
     /// This is called before the reads begin, so that no change is missed.
-    func trackReads(_ keys: [CacheKey], slot: UInt64) {
+    func trackReads(_ keys: [CacheKey], slot: UInt64, askedAt: UInt64) {
         guard let cache, let terms = tracking?.terms else { return }
-        let isCounted = tracking?.tracksReads(of: slot) == true
+        let isCounted = tracking?.tracksReads(of: askedAt) == true
         guard isCounted || terms.isBroadcast else { return }
         for key in keys where cache.mayRead(key) {
             tracking?.noteRead(key, slot: slot, written: headNumber)
@@ -26,6 +26,29 @@ extension RESPConnectionHandler: CacheTracker {
                 continue
             }
             cache.track(key, self)
+        }
+    }
+
+    /// A transaction learns only on its way what it reads, and a home may send values without a line for this node. So
+    /// each key is tracked and read again, and the client is told if the node cannot vouch for what it was given.
+    func confirmReads(_ request: CacheRequest, _ result: CacheResult, slot: UInt64, askedAt: UInt64) {
+        guard tracking?.terms.isBroadcast == false, tracking?.tracksReads(of: askedAt) == true else { return }
+        let shown: [CacheTransacted.Shown]
+        switch (request, result) {
+        case (_, .transacted(let done)):
+            shown = done.shown
+            trackReads(shown.map(\.key), slot: slot, askedAt: askedAt)
+        case (.readMany(let keys), .reads(let reads)):
+            shown = zip(keys, reads).filter { $1.state == .invalid }.map { .init(key: $0, version: $1.version) }
+        default: return
+        }
+        for one in shown {
+            cache?.perform(.read(one.key), as: "CLIENT TRACKING") { result in
+                if case .read(let read) = result, read.version == one.version, read.state != .invalid { return }
+                guard self.tracking?.remove(one.key) == true else { return }
+                self.services.tracking.giveBack(1)
+                self.announce(one.key)
+            }
         }
     }
 
@@ -58,8 +81,9 @@ extension RESPConnectionHandler: CacheTracker {
 
     func endOwnWrites(_ request: CacheRequest, _ result: CacheResult) {
         guard tracking?.terms.isNoLoop == true else { return }
-        let versions = result.changedVersions
-        for (index, key) in request.writtenKeys.enumerated() {
+        let keys = request.writtenKeys
+        let versions = result.changedVersions(of: keys)
+        for (index, key) in keys.enumerated() {
             let version = index < versions.count ? versions[index] : nil
             if tracking?.endWrite(key, version: version) == true { decide(key) }
         }
@@ -221,29 +245,12 @@ extension RESPConnectionHandler: CacheTracker {
     }
 }
 
-extension CacheRequest {
-    var readKeys: [CacheKey] {
-        switch self {
-        case .read(let key): [key]
-        case .readMany(let keys): keys
-        default: []
-        }
-    }
-
-    var writtenKeys: [CacheKey] {
-        switch self {
-        case .write(let key, _, _): [key]
-        case .writeMany(let writes): writes.map(\.key)
-        default: []
-        }
-    }
-}
-
 extension CacheResult {
     /// Returns the versions that the writes of a request made, in its order; nil for one that made none.
-    fileprivate var changedVersions: [CacheVersion?] {
+    fileprivate func changedVersions(of keys: [CacheKey]) -> [CacheVersion?] {
         switch self {
         case .written(let answer, let version): [answer.mayHaveChanged ? version : nil]
+        case .transacted(let done): keys.map { done.unchanged.contains($0) ? nil : done.versions[$0] }
         case .writes(let writes): writes.map { $0.answer.mayHaveChanged ? $0.version : nil }
         default: []
         }
@@ -252,7 +259,7 @@ extension CacheResult {
 
 extension CacheAnswer {
     /// Returns false when nothing was changed for certain. A count of zero may be INCR's, so it says nothing.
-    fileprivate var mayHaveChanged: Bool {
+    var mayHaveChanged: Bool {
         switch self {
         case .done, .number: true
         case .count(let count): count != 0

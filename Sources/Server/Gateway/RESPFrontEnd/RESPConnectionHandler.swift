@@ -14,7 +14,8 @@ import Replica
 ///
 /// It stays on the channel's event loop. It is split into `+Input`, `+Pipeline` (slots), `+Limits` (timeouts and
 /// back-pressure), `+Local` (commands the connection answers itself), `+Cache` (keys and values), `+Transactions`,
-/// `+Login`, `+Screening` (rates), `+Closing`, `+Watch`, `+Subscriptions` and `+Tracking` (pushes).
+/// `+Exec`, `+Scripts`, `+Login`, `+Screening` (rates), `+Closing`, `+Watch`, `+Subscriptions` and `+Tracking`
+/// (pushes).
 package final class RESPConnectionHandler: ChannelDuplexHandler {
     package typealias InboundIn = ByteBuffer
     package typealias OutboundIn = ByteBuffer
@@ -29,6 +30,16 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         /// This is an error after which the connection cannot go on.
         case fatal(String)
         case text(String)
+        case status(String)
+        /// These bytes are RESP already.
+        indirect case written(ByteBuffer)
+
+        init(_ text: Result<String, any Error>) {
+            switch text {
+            case .success(let text): self = .text(text)
+            case .failure(let error): self = .error("ERR \(error)")
+            }
+        }
     }
 
     /// The shape says who writes the answer to a queue command, and what else the connection does with it.
@@ -47,6 +58,10 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         indirect case cache(ParsedCacheCommand, Ordering)
         indirect case token(TokenRequest, RESPOperation)
         case local(RESPCommand)
+        /// The command stands in a transaction, and it is not yet known whether its caller may use it.
+        indirect case queued(QueuedTransaction, RESPCommand, CacheRequest?)
+        /// The value is nil for an EXEC with arguments.
+        case exec(QueuedTransaction?)
         /// The answer comes later. The value is what must be cancelled if the client goes.
         case inFlight(Cancellable?)
         indirect case answered(Reply)
@@ -111,8 +126,10 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var tracking: ClientTracking?
     /// Takes the invalidations of other connections (`SUBSCRIBE`).
     var isListening = false
-    /// What was read last stands behind a MULTI, and before its EXEC or DISCARD.
-    var isInTransaction = false
+    /// This is set while what was read last stands behind a MULTI, and before its EXEC or DISCARD.
+    var transaction: QueuedTransaction?
+    var watched = WatchedKeys()
+    var scriptLoop: ScriptLoop?
     /// The client wants no answers (`CLIENT REPLY OFF`), or none to the command of this number (`SKIP`).
     var isSilent = false
     var silentNumber: UInt64?
@@ -274,6 +291,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         ending?.cancel()
         ending = nil
         partialInput = []
+        (transaction, watched) = (nil, WatchedKeys())
         leaveSeat()
         charge()
         guard let entry else { return }

@@ -24,6 +24,7 @@ package final class RESPServer: Sendable {
         observer: any GatewayObserver,
         logger: Logger,
         gatekeeper: Gatekeeper = Gatekeeper(),
+        scripts: ScriptStore = ScriptStore(),
         cache: @escaping @Sendable (any EventLoop) -> (any CachePort)? = { _ in nil },
         port: @escaping @Sendable (any EventLoop) -> any RequestPort
     ) {
@@ -33,7 +34,8 @@ package final class RESPServer: Sendable {
             administration: administration,
             observer: observer,
             logger: logger,
-            gatekeeper: gatekeeper
+            gatekeeper: gatekeeper,
+            scripts: scripts
         )
         self.group = group
         self.port = port

@@ -17,8 +17,9 @@ package struct RESPServices: Sendable {
     /// Places for connections that are being refused.
     let refusals = Allowance(limit: RESPServerConfiguration.surplus / 2)
     fileprivate let queues = QueueServices()
+    let scripts: ScriptStore
     let tracking: TrackingBudget
-    /// What connections may have received of unfinished commands, in `partialUnit`s.
+    /// What connections may have received of unfinished commands and transactions, in `partialUnit`s.
     let partialInput: Allowance
     /// Unix time in milliseconds: moments that clients name (EXAT, EXPIREAT) become spans by it.
     let wallClock: @Sendable () -> Int64
@@ -33,6 +34,7 @@ package struct RESPServices: Sendable {
         observer: any GatewayObserver,
         logger: Logger,
         gatekeeper: Gatekeeper = Gatekeeper(),
+        scripts: ScriptStore = ScriptStore(),
         wallClock: @escaping @Sendable () -> Int64 = { WallClock.milliseconds },
         startedAt: NIODeadline = .now()
     ) {
@@ -40,6 +42,7 @@ package struct RESPServices: Sendable {
         self.identity = identity
         self.administration = administration
         self.gatekeeper = gatekeeper
+        self.scripts = scripts
         strangerSeats = Allowance(limit: configuration.maximumClients / 2)
         self.observer = observer
         registry = ClientRegistry(maximumClients: configuration.maximumClients)

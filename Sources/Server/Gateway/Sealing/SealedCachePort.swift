@@ -115,7 +115,62 @@ package final class SealedCachePort: CachePort {
         }
     }
 
+    // MARK: Several keys
+
+    /// A step of a sealed key must need no opened value. `TransactionPlan` sees to that.
+    package func commit(
+        _ commit: CacheCommit,
+        through hold: CommitHold?,
+        _ options: CacheWriteOptions,
+        completion: @escaping (CacheCommitResult) -> Void
+    ) {
+        var commit = commit
+        do throws(CacheFailure) {
+            for (place, step) in commit.steps.enumerated() where covers(step.key) {
+                guard step.condition.compared == nil else { throw Self.needsOpening }
+                for (index, operation) in step.operations.enumerated() {
+                    guard case .blind = SealedChange(operation) else { throw Self.needsOpening }
+                    commit.steps[place].operations[index] = try values.seal(operation, step.key)
+                }
+            }
+        } catch {
+            if let hold { inner.release(hold) }
+            return completion(.failed(error))
+        }
+        inner.commit(commit, through: hold, options, completion: completion)
+    }
+
+    private static let needsOpening = CacheFailure.badSeal(reason: "a home cannot look into a sealed value")
+
+    package func snapshot(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (CacheSnapshotResult) -> Void) {
+        inner.snapshot(keys, timeout: timeout) { completion(self.open(keys, $0)) }
+    }
+
+    package func hold(
+        _ keys: [CacheKey],
+        isClusterWide: Bool,
+        timeout: Interval?,
+        completion: @escaping (CacheSnapshotResult) -> Void
+    ) {
+        inner.hold(keys, isClusterWide: isClusterWide, timeout: timeout) { completion(self.open(keys, $0)) }
+    }
+
+    private func open(_ keys: [CacheKey], _ result: CacheSnapshotResult) -> CacheSnapshotResult {
+        guard case .found(var data, let hold) = result else { return result }
+        do {
+            for (place, key) in keys.enumerated() where covers(key) {
+                data[place].value = try values.open(data[place].value, key)
+            }
+            return .found(data, hold)
+        } catch {
+            if let hold { inner.release(hold) }
+            return .failed(error)
+        }
+    }
+
     // MARK: What carries no value
+
+    package func release(_ hold: CommitHold) { inner.release(hold) }
 
     package var statistics: CacheStatistics { inner.statistics }
 

@@ -37,7 +37,7 @@ enum SealedChange: Sendable {
 }
 
 extension CacheCondition {
-    fileprivate var compared: [UInt8]? {
+    var compared: [UInt8]? {
         switch self {
         case .equals(let value), .differs(let value): value
         case .always, .absent, .present, .version: nil

@@ -10,10 +10,7 @@ struct SealedRound {
 
     private let stored: CacheRead
     private let needsReseal: Bool
-    /// Its clock stands at zero.
-    private var current: CacheCurrent
-    /// Only the home knows the exact moment of expiry, so it is told the change and not the result.
-    private var expiry = ExpiryChange.keep
+    private var draft: KeyDraft
     private var answers: [CacheAnswer] = []
     private var lastChange: Int?
     private var bytes = 0
@@ -21,8 +18,7 @@ struct SealedRound {
     init(_ stored: CacheRead, opened: [UInt8]?, needsReseal: Bool) {
         self.stored = stored
         self.needsReseal = needsReseal
-        let end = opened == nil ? nil : stored.remaining.map { max(1, $0) }
-        current = CacheCurrent(value: opened, version: stored.version, expiresAt: end ?? 0)
+        draft = KeyDraft(value: opened, version: stored.version, remaining: stored.remaining)
     }
 
     var count: Int { answers.count }
@@ -41,41 +37,28 @@ struct SealedRound {
             }
             carryOut(operation)
         case .reseal:
-            guard needsReseal, let value = current.value else {
+            guard needsReseal, let value = draft.current.value else {
                 answers.append(.notDone)
                 break
             }
             carryOut(.set(value: value, expiry: .keep, condition: .always, wantsOld: false))
         }
-        bytes += current.value?.count ?? 0
+        bytes += draft.current.value?.count ?? 0
         return true
     }
 
     private mutating func carryOut(_ operation: CacheOperation) {
-        let change = operation.evaluate(current, now: 0)
-        switch change.effect {
-        case .none: return answers.append(change.answer)
-        case .remove: (current.value, current.expiresAt, expiry) = (nil, 0, .never)
-        case .store(let value, let end):
-            guard value.count <= CountedSealer.valueBytes else { return answers.append(.refused(.tooLong)) }
-            (current.value, current.expiresAt) = (value, end)
-            switch operation {
-            case .set(_, let new, _, _), .expire(let new, _, _): if new != .keep { expiry = new }
-            case .remove, .add, .addDecimal, .append, .setRange: break
-            }
-        }
-        lastChange = count
-        answers.append(change.answer)
+        let (answer, isChange) = draft.carryOut(operation, valueBytes: CountedSealer.valueBytes)
+        if isChange { lastChange = count }
+        answers.append(answer)
     }
 
     /// Returns what to ask of the home, not yet sealed, and how it answers if the key is still as it was read. Returns
     /// nil if the read has settled everything.
     func commit(isGuarded: Bool) -> (operation: CacheOperation, success: CacheAnswer)? {
         let condition: CacheCondition = stored.value == nil ? .absent : .version(stored.version)
-        if lastChange != nil, let value = current.value {
-            return (.set(value: value, expiry: expiry, condition: condition, wantsOld: false), .done)
-        }
-        if lastChange != nil, stored.value != nil { return (.remove(condition: condition, wantsOld: false), .count(1)) }
+        if draft.isChanged, draft.current.value != nil { return (draft.summary(if: condition), .done) }
+        if draft.isChanged, stored.value != nil { return (draft.summary(if: condition), .count(1)) }
         guard isGuarded else { return nil }
         // A write that changes nothing still has its token checked, and still fences off older tokens.
         return (.expire(.keep, condition: .always, wantsValue: true), .value(stored.value, wasApplied: false))

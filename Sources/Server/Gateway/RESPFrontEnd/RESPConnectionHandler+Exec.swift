@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+import CacheCore
+import NIOCore
+import RESP
+
+/// This is an EXEC under way. Its array is gathered apart from the connection's output, where pushes may come between.
+private final class Execution {
+    enum Part {
+        case mistake(String)
+        /// The next result of the transaction answers it.
+        case committed(CacheShape)
+        /// These two are answered after the commit, each by itself.
+        case local(CommandID, RESPCommand)
+        case aboutAll(CommandID, ParsedCacheCommand)
+    }
+
+    /// Once the array has this many bytes, what is answered after the commit gets an error.
+    static let maxBytes = 2 * CacheService.readBytes
+
+    let number: UInt64
+    var parts: ArraySlice<Part> = []
+    var results: ArraySlice<CacheResult> = []
+    var output = ByteBuffer()
+    /// Answers that come at once must not nest.
+    var isWaiting = false
+    var isGathering = false
+
+    init(number: UInt64) { self.number = number }
+}
+
+extension RESPConnectionHandler {
+    /// Begins the EXEC at the head of the queue, whose state is already "in flight". Nil stands for one with arguments.
+    func exec(_ queued: QueuedTransaction?) {
+        let (number, watched) = (headNumber, watched)
+        self.watched = WatchedKeys()
+        guard let queued else {
+            let reason = table[.exec].arityError.dropFirst("ERR ".count)
+            return answer(number, .error("EXECABORT Transaction discarded because of: \(reason)"))
+        }
+        guard !queued.isAborted else {
+            return answer(number, .error("EXECABORT Transaction discarded because of previous errors."))
+        }
+        guard !watched.isBroken else { return answer(number, .written(nilArray)) }
+        let execution = Execution(number: number)
+        var transaction = CacheTransaction(checks: watched.checks, requests: [])
+        transaction.readsOnlyValues = true
+        execution.parts = ArraySlice(queued.commands.map { part($0.id, $0.command, &transaction) })
+        guard !transaction.requests.isEmpty || !transaction.checks.isEmpty else { return gather(execution, []) }
+        let request = CacheRequest.transaction(transaction)
+        perform(request, as: .exec, slot: number, askedAt: queued.slot) { result in
+            switch withExtendedLifetime(queued, { result }) {
+            case .transacted(let done): self.gather(execution, done.results, to: request)
+            case .checkFailed: self.answer(number, .written(self.nilArray), to: .cache(request))
+            default: self.answer(number, .cache(result, .plain), to: .cache(request))
+            }
+        }
+    }
+
+    private var nilArray: ByteBuffer { ByteBuffer(staticString: writer.version == .three ? "_\r\n" : "*-1\r\n") }
+
+    /// Commands are parsed only now, because a moment that one names becomes the time that is left until then.
+    private func part(_ id: CommandID, _ command: RESPCommand, _ transaction: inout CacheTransaction) -> Execution.Part
+    {
+        // An EVALSHA further on may need the script.
+        if id == .script, command.count == 3, command.text(1).uppercased() == "LOAD" { _ = try? load(command) }
+        guard id.isCache, id != .script else { return .local(id, command) }
+        do {
+            let call = try command.withArguments { arguments throws(CacheMistake) in
+                try CacheCommandParser(id: id, arguments: arguments, clock: services.wallClock).call()
+            }
+            guard !call.request.isAboutAllKeys else { return .aboutAll(id, call) }
+            switch call.shape {
+            case .timeToLive, .expiry: transaction.readsOnlyValues = false
+            default: break
+            }
+            transaction.requests.append(call.request)
+            return .committed(call.shape)
+        } catch {
+            return .mistake(error.line)
+        }
+    }
+
+    private func gather(_ execution: Execution, _ results: [CacheResult], to request: CacheRequest? = nil) {
+        execution.results = results[...]
+        capture(execution) { writer.array(execution.parts.count) }
+        gather(execution, to: request)
+    }
+
+    private func gather(_ execution: Execution, to request: CacheRequest?) {
+        guard !execution.isGathering else { return }
+        execution.isGathering = true
+        defer { execution.isGathering = false }
+        func finish(_ body: () -> Void) {
+            capture(execution, body)
+            execution.isWaiting = false
+            gather(execution, to: request)
+        }
+        while !execution.isWaiting, entry != nil, let part = execution.parts.popFirst() {
+            switch part {
+            case .mistake(let line): capture(execution) { writeError(line) }
+            case .committed(let shape):
+                capture(execution) { write(execution.results.popFirst() ?? .failed(.unanswered), shape) }
+            case _ where execution.output.readableBytes > Execution.maxBytes:
+                let text = "the answers have more than \(Execution.maxBytes) bytes; this command was not carried out"
+                capture(execution) { writeError(Problem(.tooLarge, text).line) }
+            case .local(let id, let command):
+                var pending: EventLoopFuture<String>?
+                capture(execution) { pending = runLocal(id, command) }
+                execution.isWaiting = pending != nil
+                pending?.assumeIsolated().whenComplete { result in finish { self.write(Reply(result)) } }
+            case .aboutAll(let id, let call):
+                execution.isWaiting = true
+                cache?.perform(call.request, as: table[id].name) { result in finish { self.write(result, call.shape) } }
+            }
+        }
+        guard !execution.isWaiting else { return }
+        answer(execution.number, .written(execution.output), to: request.map { .cache($0) })
+    }
+
+    private func capture(_ execution: Execution, _ body: () -> Void) {
+        let solicited = solicitedBytes
+        swap(&writer.buffer, &execution.output)
+        body()
+        swap(&writer.buffer, &execution.output)
+        solicitedBytes = solicited
+    }
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import ScriptCore
+
+/// This is what the scripts of one event loop share: machines, which are costly to make, and turns.
+final class ScriptLoop {
+    static let idleMachines = 8
+    /// A loop looks at its sockets only when no task is due. So there is one timer for all runs, and it is set when a
+    /// slice has ended.
+    static let rest = TimeAmount.microseconds(50)
+
+    private let loop: any EventLoop
+    private var machines: [ScriptMachine] = []
+    private var paused = CircularBuffer<() -> Void>()
+    private var isScheduled = false
+
+    init(_ loop: any EventLoop) { self.loop = loop }
+
+    func takeMachine() -> ScriptMachine { machines.popLast() ?? ScriptMachine() }
+
+    /// The machine's run must have ended.
+    func giveBack(_ machine: ScriptMachine) { if machines.count < Self.idleMachines { machines.append(machine) } }
+
+    /// Calls `slice` after the loop's other work, and after the runs that paused earlier.
+    func takeTurn(_ slice: @escaping () -> Void) {
+        paused.append(slice)
+        if !isScheduled { schedule() }
+    }
+
+    private func schedule() {
+        isScheduled = !paused.isEmpty
+        guard isScheduled else { return }
+        loop.assumeIsolated().scheduleTask(in: Self.rest) {
+            self.paused.removeFirst()()
+            self.schedule()
+        }
+    }
+}
