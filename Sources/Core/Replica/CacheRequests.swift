@@ -32,6 +32,7 @@ package enum CacheInformation: Sendable, Equatable {
     case count(UInt64)
     case page([CacheKey], next: UInt64)
     case done
+    indirect case commit(CommitAnswer)
 }
 
 extension CacheInquiry: ByteCodable {
@@ -74,6 +75,7 @@ extension CacheInformation: ByteCodable {
         case .count(let count): writer.put(Byte(2), count)
         case .page(let keys, let next): writer.put(Byte(3), keys, next)
         case .done: writer.u8(4)
+        case .commit(let answer): writer.put(Byte(5), answer)
         }
     }
 
@@ -83,6 +85,7 @@ extension CacheInformation: ByteCodable {
         case 2: self = try .count(reader.read())
         case 3: self = try .page(reader.elements(), next: reader.read())
         case 4: self = .done
+        case 5: self = try .commit(reader.read())
         case let tag: throw .unknownTag(what: "cache information", value: UInt64(tag))
         }
     }

@@ -46,18 +46,15 @@ extension Replica {
     private static let maxStoreWaiters = 4_096
 
     mutating func awaitStore(_ waiter: StoreWaiter, _ effects: inout ReplicaEffects) {
-        guard isWaiting(waiter) else { return reply(.answer(.cache(.done)), waiter.id, to: waiter.node, &effects) }
+        guard waiter.waits(state.cache) else {
+            return reply(.answer(.cache(.done)), waiter.id, to: waiter.node, &effects)
+        }
         storeWaiters.removeAll { $0.id == waiter.id }
         guard storeWaiters.count < Self.maxStoreWaiters else {
             let reason = "too many writes are waiting for the backing store"
             return reply(.answer(.busy(reason: reason)), waiter.id, to: waiter.node, &effects)
         }
         storeWaiters.append(waiter)
-    }
-
-    /// What is not held, or not dirty, has reached the backing store.
-    private func isWaiting(_ waiter: StoreWaiter) -> Bool {
-        state.cache.store.entry(waiter.key, hash: waiter.key.hash)?.isDirty ?? false
     }
 
     private mutating func noteStored(_ entries: [CacheKeyVersion], _ effects: inout ReplicaEffects) {
@@ -69,8 +66,8 @@ extension Replica {
     /// On each tick: of keys that were removed, or written back by an earlier leader, nothing else is heard.
     mutating func answerStoreWaiters(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard !storeWaiters.isEmpty else { return }
-        let state = state.cache.store
-        settleStoreWaiters(&effects) { state.entry($0.key, hash: $0.key.hash)?.isDirty != true }
+        let state = state.cache
+        settleStoreWaiters(&effects) { !$0.waits(state) }
         for waiter in storeWaiters where now.since(waiter.since) >= Self.storeWait {
             reply(.interrupted, waiter.id, to: waiter.node, &effects)
         }
@@ -104,6 +101,11 @@ struct StoreWaiter: Sendable {
         self.key = key
         self.version = version
         self.since = since
+    }
+
+    /// What is neither dirty nor still prepared has reached the backing store.
+    func waits(_ state: CacheState) -> Bool {
+        state.store.entry(key, hash: key.hash)?.isDirty == true || state.commits.isPending(version)
     }
 }
 

@@ -8,6 +8,7 @@ extension Replica {
     func homeContext(_ now: Instant) -> HomeContext {
         HomeContext(
             store: state.cache.store,
+            commits: state.cache.commits,
             now: now,
             stamp: stampBase.stamp(at: now),
             maxBytes: configuration.maxCacheBytes,
@@ -37,6 +38,10 @@ extension Replica {
         case .backingStore(let input):
             guard isLeading else { return }
             backingStore(input, now, &effects)
+        case .errand(let shard, let request, let reply):
+            resolve(now, &effects) { resolver, _, wanted in
+                resolver.answered(shard, request, reply, now: now, into: &wanted)
+            }
         }
         emitHome(now, &effects)
     }
@@ -50,6 +55,7 @@ extension Replica {
         home.tick(homeContext(now), into: &homeEffects)
         if !clearCallers.isEmpty, !home.isClearing { clear(now) }
         answerStoreWaiters(now, &effects)
+        keepCommitTime(now, &effects)
         emitHome(now, &effects)
         removeMembers(now, &effects)
     }
@@ -81,6 +87,7 @@ extension Replica {
         for (index, response) in shardEffects.cache.responses {
             home.applied(index, response, homeContext(now), into: &homeEffects)
         }
+        if let id = shardEffects.cache.commit { resolve(now, &effects) { $0.observe(id, $1, now: now, into: &$2) } }
         effects.dirtyKeys += shardEffects.cache.dirty
         emitHome(now, &effects)
     }
@@ -100,6 +107,7 @@ extension Replica {
         for (key, number) in homeEffects.fills {
             effects.cacheFills.append(CacheFill(key: key, number: number, epoch: home.epoch))
         }
+        for (id, answer) in homeEffects.answers { answerCommit(id, answer, &effects) }
         if homeEffects.isCleared {
             for (id, node) in clearCallers { reply(.answer(.cache(.done)), id, to: node, &effects) }
             clearCallers.removeAll()
@@ -124,6 +132,7 @@ extension Replica {
                 stamp: stampBase.stamp(at: now),
                 request: proposal.id ?? .internal,
                 acknowledgedBelow: proposal.floor,
+                acknowledged: proposal.acknowledged,
                 command: .cache(proposal.command)
             )
             switch append(envelope.encoded(), now, &effects) {
@@ -217,6 +226,8 @@ package enum CacheInput: Sendable {
     /// From the backing store; nil: it cannot be reached.
     case filled(CacheKey, number: UInt64, CacheCurrent?)
     case backingStore(BackingStoreInput)
+    /// This is the reply to one of `ReplicaEffects.commitErrands`.
+    indirect case errand(ShardID, CommitRequest, CommitReply)
 }
 
 package struct CacheNoticeEnvelope: Sendable, Equatable {

@@ -105,7 +105,7 @@ extension Replica {
             effects.uninformed += driver.uninformed(of: map, now: now)
             office.driver = driver
         } else if let first = configuration.firstMap, first.canGrow || upgradeWait(now: now) == .zero {
-            commands = [.begin(first.begun())]
+            commands = [.begin(withKnownLevels(first).begun())]
         }
         for command in commands where proposeInternal(.cluster(command), now, &effects) {
             office.awaited = raft.lastIndex
@@ -135,7 +135,7 @@ extension Replica {
     private func finishUpgrade(_ command: inout ClusterCommand, _ first: ClusterMap, without: [NodeID])
         -> ClusterAnswer?
     {
-        var map = first.begun()
+        var map = withKnownLevels(first)
         for (place, node) in first.nodes.enumerated() where node.id != configuration.raft.id {
             guard office.upgradedSince[node.id] == nil else { continue }
             guard without.contains(node.id) else {
@@ -147,7 +147,17 @@ extension Replica {
             }
             map.nodes[place].state = .down
         }
-        command = .begin(map)
+        command = .begin(map.begun())
         return nil
+    }
+
+    /// At level 1 no node has registered, so only the versions of the links tell what the others understand.
+    private func withKnownLevels(_ first: ClusterMap) -> ClusterMap {
+        guard !first.canGrow else { return first }
+        var map = first
+        for (place, node) in first.nodes.enumerated() where node.id != configuration.raft.id {
+            map.nodes[place].registration.level = ClusterMap.level(ofPeerVersion: peerVersions[node.id] ?? 0)
+        }
+        return map
     }
 }

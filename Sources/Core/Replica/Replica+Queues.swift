@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import CacheCore
 import LockCore
 import Primitives
 package import QueueCore
@@ -25,7 +26,8 @@ extension Replica {
             reply(found, id, to: node, &effects)
         case .access(let response): reply(.answer(.access(response)), id, to: node, &effects)
         case .cluster(let answer): reply(.answer(.cluster(answer)), id, to: node, &effects)
-        case .cache: break
+        case .cache(let response):
+            if let answer = response.commitAnswer { reply(.answer(.cache(.commit(answer))), id, to: node, &effects) }
         }
     }
 

@@ -27,6 +27,12 @@ extension Replica {
             reply(.notLeader(hint: raft.leader), routed.id, to: from, &effects)
             return
         }
+        if case .commit(let request) = routed.request {
+            if let answer = plantedAnswer(request) {
+                return reply(.answer(.cache(.commit(answer))), routed.id, to: from, &effects)
+            }
+            guard request.command != nil else { return accept(request, routed, from: from, now, &effects) }
+        }
         if let command = routed.request.command {
             propose(command, routed, from: from, now, &effects)
         } else if callers.count < configuration.maxCallers || routed.request.isAboutAccess {
@@ -108,7 +114,7 @@ extension Replica {
 
     /// "Busy" says that nothing was done. A new leader that has not applied all of its log cannot say so of a change:
     /// an earlier leader may have put it there.
-    private mutating func refuse(
+    mutating func refuse(
         _ routed: RoutedRequest,
         to node: NodeID,
         _ reason: String,
@@ -130,7 +136,7 @@ extension Replica {
         case .renew, .renewConsumer, .accessTable:
             read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
         case .cache(let inquiry): inquire(inquiry, routed.id, from: from, now, &effects)
-        case .command, .queue, .access, .cluster: break
+        case .command, .queue, .access, .cluster, .commit: break
         }
     }
 
@@ -158,6 +164,7 @@ extension Replica {
         if scratch.bytes.capacity <= Self.maxScratch { scratch.bytes.clear() } else { scratch = ByteWriter() }
         let result = append(payload, now, &effects)
         guard case .appended(let index, let term) = result else { return result }
+        if case .cache(.commit(.finish(let id, _))) = envelope.command { home.noteFinishing(id) }
         var size = payload.count
         if case .queue(.publish(let publish)) = envelope.command {
             publishing[publish.queue, default: 0] += payload.count
@@ -226,7 +233,7 @@ extension Replica {
             // If the reason has gone meanwhile, the router sends the command again.
             let refusal = refusalAsFirst(command).map { RoutedReply.answer(.access(.refused($0))) }
             reply(refusal ?? .notLeader(hint: nil), id, to: from, &effects)
-        case .request(.command, _, _), .request(.queue, _, _), .request(.cluster, _, _):
+        case .request(.command, _, _), .request(.queue, _, _), .request(.cluster, _, _), .request(.commit, _, _):
             invariantFailure("a change was taken for a read")
         case .confirmCopy(let ticket): confirmedTicket = max(confirmedTicket, ticket)
         case .confirmHome(let ticket): homeIsConfirmed(ticket, now, &effects)

@@ -43,6 +43,8 @@ package struct Replica: Sendable {
     var clearCallers: [(id: RequestID, node: NodeID)] = []
     /// Who waits for the backing store to have a write (mode through).
     var storeWaiters: [StoreWaiter] = []
+    var commitCallers = CommitCallers()
+    package internal(set) var resolver: CommitResolver
     var cacheTimekeeper: CacheTimekeeper
     var isLeading = false
     var stampBase = StampBase()
@@ -84,6 +86,7 @@ package struct Replica: Sendable {
     ) throws(DecodingError) {
         self.configuration = configuration
         home = CacheHome(configuration: configuration.home)
+        resolver = CommitResolver(configuration: configuration.home)
         cacheTimekeeper = CacheTimekeeper(duration: configuration.cacheLease)
         #if PLANTED_BUGS
             cacheTimekeeper.plantedBug = configuration.home.plantedBug
@@ -186,6 +189,7 @@ package struct Replica: Sendable {
     /// Sends what the turn has gathered: one append per follower, one persist for all proposals, one round for reads.
     package mutating func flush(now: Instant, into effects: inout ReplicaEffects) {
         guard halted == nil else { return }
+        serveCommits(now, &effects)
         proposeGathered(now, &effects)
         raft.flush(now: now, into: &raftEffects)
         absorb(now, &effects)
@@ -236,6 +240,7 @@ package struct Replica: Sendable {
         if !keepsOldTime { timekeeper.lead(state.locks, term: raft.term, now: now) }
         queueTimekeeper.lead(state.queues, term: raft.term, now: now)
         home.lead(term: raft.term.rawValue)
+        resolver.lead(state.cache.commits, now: now)
         isConfirmingHome = false
         cacheTimekeeper.lead(state.cache.view, now: now)
         detector = CrossShardDetector()
@@ -270,6 +275,7 @@ package struct Replica: Sendable {
         clearCallers.removeAll()
         for waiter in storeWaiters { reply(.interrupted, waiter.id, to: waiter.node, &effects) }
         storeWaiters.removeAll()
+        interruptCommits(&effects)
         publishing.removeAll()
         heldRenewals.removeAll()
         heldConsumerRenewals.removeAll()

@@ -166,6 +166,8 @@ package struct ReplicaEffects: Sendable {
     package var dirtyKeys: [CacheKey] = []
     /// Walks over the keys of the backing store.
     package var backingStoreWalks: [BackingStoreWalk] = []
+    /// These go through the node's router to other shards, and each reply comes back as `CacheInput.errand`.
+    package var commitErrands: [(shard: ShardID, request: CommitRequest)] = []
     /// Members that do not answer the home: for the system shard's leader.
     package var suspects: [CacheMember] = []
     /// From the system shard's leader to all nodes: who may hold lines.
@@ -201,6 +203,7 @@ package struct ReplicaEffects: Sendable {
         cacheFills.clear()
         dirtyKeys.clear()
         backingStoreWalks.clear()
+        commitErrands.clear()
         suspects.clear()
         cacheView = nil
         uninformed.clear()

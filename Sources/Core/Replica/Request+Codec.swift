@@ -22,6 +22,7 @@ extension Request: ByteCodable {
         case .access(let command): writer.put(Byte(8), command)
         case .accessTable(let known): writer.put(Byte(9), known)
         case .cluster(let command): writer.put(Byte(10), command)
+        case .commit(let request): writer.put(Byte(11), request)
         }
     }
 
@@ -41,6 +42,7 @@ extension Request: ByteCodable {
         case 8: self = try .access(reader.read())
         case 9: self = try .accessTable(known: reader.read())
         case 10: self = try .cluster(reader.read())
+        case 11: self = try .commit(reader.read())
         case let tag: throw .unknownTag(what: "request", value: UInt64(tag))
         }
     }

@@ -28,6 +28,8 @@ package enum Request: Sendable, Equatable {
     indirect case accessTable(known: UInt64?)
     /// This changes the cluster map. Whoever asks addresses it to the system shard.
     indirect case cluster(ClusterCommand)
+    /// This is a part of a commit of several keys. Whoever asks addresses it to the keys' shard.
+    indirect case commit(CommitRequest)
 
     /// What decides the shard; nil when the request does not say.
     package var placementKey: Name? {
@@ -38,7 +40,7 @@ package enum Request: Sendable, Equatable {
         case .queue(let command): command.lane.map(LaneMap.placementKey(of:))
         case .queueQuery(let query, _): query.lane.map(LaneMap.placementKey(of:))
         case .renewConsumer: nil
-        case .cache, .access, .accessTable, .cluster: nil
+        case .cache, .access, .accessTable, .cluster, .commit: nil
         }
     }
 
@@ -49,6 +51,7 @@ package enum Request: Sendable, Equatable {
         case .queue(let command): .queue(command)
         case .access(let command): .access(command)
         case .cluster(let command): .cluster(command)
+        case .commit(let request): request.command.map { .cache(.commit($0)) }
         case .query, .renew, .queueQuery, .renewConsumer, .cache, .accessTable: nil
         }
     }
@@ -58,6 +61,7 @@ package enum Request: Sendable, Equatable {
         switch self {
         case .access, .accessTable: AccessState.peerVersion
         case .cluster: ClusterMap.peerVersion
+        case .commit: ClusterMap.commitPeerVersion
         case .queueQuery(.page, _), .cache(.leave): RuleSet.second.peerVersion
         default: RuleSet.first.peerVersion
         }
@@ -68,7 +72,7 @@ package enum Request: Sendable, Equatable {
         switch self {
         case .command(let command): command.mayWait
         case .queue(let command): command.mayWait
-        case .query, .renew, .queueQuery, .renewConsumer, .cache, .access, .accessTable, .cluster: false
+        case .query, .renew, .queueQuery, .renewConsumer, .cache, .access, .accessTable, .cluster, .commit: false
         }
     }
 
@@ -77,7 +81,7 @@ package enum Request: Sendable, Equatable {
     package var isRenewal: Bool {
         switch self {
         case .renew, .renewConsumer, .cache(.lease): true
-        case .command, .query, .queue, .queueQuery, .cache, .access, .accessTable, .cluster: false
+        case .command, .query, .queue, .queueQuery, .cache, .access, .accessTable, .cluster, .commit: false
         }
     }
 
@@ -86,7 +90,7 @@ package enum Request: Sendable, Equatable {
     var isAboutAccess: Bool {
         switch self {
         case .access, .accessTable: true
-        case .command, .query, .renew, .queue, .queueQuery, .renewConsumer, .cache, .cluster: false
+        case .command, .query, .renew, .queue, .queueQuery, .renewConsumer, .cache, .cluster, .commit: false
         }
     }
 
@@ -94,6 +98,7 @@ package enum Request: Sendable, Equatable {
     package var isMutation: Bool {
         switch self {
         case .command, .queue, .access, .cluster: true
+        case .commit(let request): request.isLogged
         case .query, .renew, .queueQuery, .renewConsumer, .cache, .accessTable: false
         }
     }
@@ -275,6 +280,8 @@ package enum PeerMessage: Sendable, Equatable {
     case member(ShardID, from: ReplicaNumber, to: ReplicaNumber, RaftMessage)
     indirect case map(ClusterMap)
     indirect case report(MemberReport)
+    /// Nodes tell each other of scripts. Only the server knows what the bytes mean. It needs `commitPeerVersion`.
+    case scripts([UInt8])
 
     /// This is the first version of the peer protocol that has questions.
     package static let questionVersion: UInt16 = 4

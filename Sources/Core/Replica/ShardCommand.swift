@@ -141,6 +141,14 @@ package struct ShardLimits: Sendable, Equatable {
             limits.plantedBug = bug
             return limits
         }
+
+        private(set) var plantedCommitBug: PlantedCommitBug?
+
+        package func planting(commitBug: PlantedCommitBug?) -> ShardLimits {
+            var limits = self
+            limits.plantedCommitBug = commitBug
+            return limits
+        }
     #endif
 
     package init(

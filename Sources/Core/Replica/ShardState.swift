@@ -37,6 +37,7 @@ package struct ShardState: Sendable {
         queues.rules = rules
         #if PLANTED_BUGS
             plantedBug = limits.plantedBug
+            cache.plantedCommitBug = limits.plantedCommitBug
         #endif
     }
 
@@ -79,7 +80,7 @@ package struct ShardState: Sendable {
         history = StableHash.combine(history, StableHash.combine(entry.index.rawValue, entry.term.rawValue))
         requests.acknowledge(envelope)
         let id = envelope.request
-        if id.origin != 0 {
+        if id.origin != 0, !repeats(envelope.command) {
             switch requests.lookup(id) {
             case .new: break
             case .waiting: return
@@ -133,6 +134,14 @@ package struct ShardState: Sendable {
         }
     }
 
+    /// Whether a planted bug has the command carried out again.
+    private func repeats(_ command: ShardCommand) -> Bool {
+        #if PLANTED_BUGS
+            if case .cache(.commit(.commit)) = command { return cache.leavesOut(.repeatedCommit) }
+        #endif
+        return false
+    }
+
     private mutating func finish(_ request: RequestID, _ answer: ShardAnswer, into effects: inout ShardEffects) {
         requests.noteDone(request, answer)
         effects.answer(request, answer)
@@ -180,7 +189,9 @@ package struct ShardState: Sendable {
 }
 
 extension ShardState {
-    private static let version: UInt8 = 5
+    private static let version: UInt8 = 6
+    /// A shard that has never seen a commit writes at most this version, which nodes of level 2 read.
+    private static let mapVersion: UInt8 = 5
     /// A shard without a cluster map writes at most this version, which nodes of level 1 read.
     private static let accessVersion: UInt8 = 4
     /// A shard that never had a principal writes this version, which nodes without tokens read.
@@ -191,7 +202,7 @@ extension ShardState {
     package func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 4096)
         let older = !access.isUnused ? Self.accessVersion : rules == .first ? Self.plainVersion : Self.rulesVersion
-        let version = cluster.map == nil ? older : Self.version
+        let version = !cache.commits.isUnused ? Self.version : cluster.map == nil ? older : Self.mapVersion
         writer.u8(version)
         writer.put(stamp, applied, Fixed(history))
         requests.encode(into: &writer)
@@ -201,7 +212,8 @@ extension ShardState {
         writer.put(placement)
         if version >= Self.rulesVersion { writer.put(rules, calendar) }
         if version == Self.accessVersion { writer.put(access) }
-        if version == Self.version { writer.put(access.isUnused ? nil : access, cluster.map) }
+        if version >= Self.mapVersion { writer.put(access.isUnused ? nil : access, cluster.map) }
+        if version == Self.version { writer.put(cache.commits) }
         return writer.bytes
     }
 
@@ -233,13 +245,15 @@ extension ShardState {
             calendar = try ClusterCalendar(decoding: &reader)
         }
         if version == Self.accessVersion { access = try reader.read() }
-        if version == Self.version {
+        if version >= Self.mapVersion {
             access = try reader.read() as AccessState? ?? AccessState()
             cluster = try ClusterState(map: reader.read())
         }
+        if version == Self.version { try cache.decodeCommits(&reader) }
         queues.rules = rules
         #if PLANTED_BUGS
             plantedBug = limits.plantedBug
+            cache.plantedCommitBug = limits.plantedCommitBug
         #endif
         try reader.expectEnd()
     }

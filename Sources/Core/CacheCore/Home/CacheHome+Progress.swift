@@ -73,7 +73,12 @@ extension CacheHome {
         open[transaction.gid] = nil
         var command: CacheCommand?
         switch transaction.log {
-        case .filling, .proposed:
+        case .filling, .proposed, .grouped:
+            line.transaction = transaction
+            return
+        case .clearing:
+            cleared(transaction.work)
+            transaction.log = .grouped
             line.transaction = transaction
             return
         case .held:
@@ -146,6 +151,8 @@ extension CacheHome {
             conclude(work)
             effects.send.append((work.from, .putDone(key, gid: gid, data.version, isStored: true)))
         case .expire: statistics.expirations += 1
+        case .group: line.queue.insert(work, at: 0)
+        case .prepared: break
         }
     }
 
@@ -211,10 +218,12 @@ extension CacheHome {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) {
-        if let index {
-            lastPlaced = max(lastPlaced, index)
-            proposed[index] = proposal.command
+        defer { advanceGroups(context, &effects) }
+        lastPlaced = max(lastPlaced, index ?? 0)
+        if case .commit(let command) = proposal.command, let id = proposal.id {
+            return placed(command, of: id, at: index, refusal)
         }
+        if let index { proposed[index] = proposal.command }
         if case .removeAll = proposal.command {
             clearing = index == nil ? .no : .proposed
         } else if index == nil {
@@ -291,11 +300,12 @@ extension CacheHome {
         _ reason: HomeRefusal?,
         _ effects: inout HomeEffects
     ) {
+        if case .group(let id) = work.kind { return turnAway(id, from: key, reason) }
         guard let reason else { return }
         switch work.kind {
         case .write(let write): refuse(write, key, work.from, reason, &effects)
         case .read(let number): effects.send.append((work.from, .refused(key, number: number, isWrite: false, reason)))
-        case .put, .expire: break
+        case .put, .expire, .group, .prepared: break
         }
     }
 
@@ -307,7 +317,11 @@ extension CacheHome {
         into effects: inout HomeEffects
     ) {
         lastApplied = max(lastApplied, index)
-        guard let command = proposed.removeValue(forKey: index) else { return openIfReady(context, &effects) }
+        defer { advanceGroups(context, &effects) }
+        guard let command = proposed.removeValue(forKey: index) else {
+            appliedToGroups(index, response, context, &effects)
+            return openIfReady(context, &effects)
+        }
         guard hasLease(context.now) else { return rest() }
         var isFirst = false
         if case .written(_, let version, _) = response { isFirst = version.index == index }
@@ -351,6 +365,7 @@ extension CacheHome {
             return
         }
         withLine(place) { $0.filled($1, &$2, transaction, current, context, &effects) }
+        advanceGroups(context, &effects)
     }
 
     private mutating func filled(
@@ -365,13 +380,7 @@ extension CacheHome {
         if let current {
             perform(transaction.work, key, &line, current, context, &effects)
         } else {
-            let reason = HomeRefusal.backingStoreDown(reason: "the backing store does not answer")
-            switch transaction.work.kind {
-            case .read(let number):
-                effects.send.append((transaction.work.from, .refused(key, number: number, isWrite: false, reason)))
-            case .write(let write): refuse(write, key, transaction.work.from, reason, &effects)
-            case .put, .expire: break
-            }
+            refuse(transaction.work, key, .backingStoreDown(reason: "the backing store does not answer"), &effects)
         }
         goOn(key, &line, context, &effects)
     }

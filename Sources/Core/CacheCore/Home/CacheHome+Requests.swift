@@ -4,6 +4,7 @@ package import Primitives
 /// What stands around a step of a home.
 package struct HomeContext {
     let store: CacheStore
+    let commits: CommitLedger
     package let now: Instant
     /// Cluster time of the shard, in milliseconds.
     package let stamp: UInt64
@@ -14,12 +15,14 @@ package struct HomeContext {
 
     package init(
         store: CacheStore,
+        commits: CommitLedger = CommitLedger(),
         now: Instant,
         stamp: UInt64,
         maxBytes: Int = .max,
         maxDirtyBytes: Int = .max
     ) {
         self.store = store
+        self.commits = commits
         self.now = now
         self.stamp = stamp
         self.maxBytes = maxBytes
@@ -90,6 +93,7 @@ extension CacheHome {
         case .ack(let key, let gid, let data, let isKept):
             acknowledge(key, gid, from, data, isKept, context, &effects)
         }
+        advanceGroups(context, &effects)
     }
 
     private mutating func stall(_ from: CacheMember, _ request: HomeRequest, _ effects: inout HomeEffects) {
@@ -173,7 +177,8 @@ extension CacheHome {
         case .read(let number):
             effects.send.append((work.from, .refused(key, number: number, isWrite: false, Self.crowded)))
         case .write(let write): refuse(write, key, work.from, Self.crowded, &effects)
-        case .put, .expire: conclude(work)
+        case .group(let id): turnAway(id, from: key, Self.crowded)
+        case .put, .expire, .prepared: conclude(work)
         }
     }
 
@@ -214,7 +219,7 @@ extension CacheHome {
         guard view.contains(work.from) else { return conclude(work) }
         forgetRemoved(&line)
         guard let current = context.store.current(key) else {
-            if case .write(let write) = work.kind, !write.payload.needsCurrent, !line.isSilent {
+            if !needsCurrent(work, key), !line.isSilent {
                 // Nobody need know what stands there.
                 return perform(work, key, &line, context.store.absent, context, &effects)
             }
@@ -226,6 +231,14 @@ extension CacheHome {
             return
         }
         perform(work, key, &line, current, context, &effects)
+    }
+
+    private func needsCurrent(_ work: HomeWork, _ key: CacheKey) -> Bool {
+        switch work.kind {
+        case .write(let write): write.payload.needsCurrent
+        case .group(let id): commits.groups[id]?.awaits(key)?.needsCurrent ?? false
+        case .read, .put, .expire, .prepared: true
+        }
     }
 
     mutating func perform(
@@ -252,7 +265,8 @@ extension CacheHome {
         case .write(let write): self.write(write, work, key, &line, current, context, &effects)
         case .put(let gid, let reason, let data):
             put(gid, reason, data, work, key, &line, current, context, &effects)
-        case .expire: break
+        case .group(let id): take(work, for: id, key, &line, current, context, &effects)
+        case .expire, .prepared: break
         }
     }
 

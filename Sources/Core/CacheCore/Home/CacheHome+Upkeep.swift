@@ -37,6 +37,8 @@ extension CacheHome {
         repeatSynchronisation(context.now, &effects)
         repeatNotices(context, &effects)
         if phase == .active { expireDue(context, &effects) }
+        expireHolds(context, &effects)
+        advanceGroups(context, &effects)
         openIfReady(context, &effects)
     }
 

@@ -68,21 +68,31 @@ extension CacheHome {
                 switch work.kind {
                 case .write(let write): line.gid(of: work.from) == write.gid
                 case .put: true
-                case .read, .expire: false
+                case .read, .expire, .group, .prepared: false
                 }
             if keepsOwn { others.removeAll { $0 == work.from } }
             transaction.targets = others
-            if line.isExclusive {
-                transaction.notice = .recall(key, gid: transaction.gid, toShared: false, current.version)
-                statistics.recalls += UInt64(others.count)
-            } else {
-                transaction.notice = .invalidate(key, gid: transaction.gid)
-                statistics.invalidations += UInt64(others.count)
-            }
+            transaction.notice = dismissal(line, key, transaction.gid, current.version, count: others.count)
         }
         propose(command, work, key, &effects)
         ask(transaction, key, &line, &effects)
         if leavesOut(.noAcknowledgements) { line.transaction?.targets = [] }
+    }
+
+    /// Returns the notice that tells `count` holders to let go of the line.
+    mutating func dismissal(
+        _ line: DirectoryLine,
+        _ key: CacheKey,
+        _ gid: UInt64,
+        _ version: CacheVersion,
+        count: Int
+    ) -> CacheNotice {
+        guard line.isExclusive else {
+            statistics.invalidations += UInt64(count)
+            return .invalidate(key, gid: gid)
+        }
+        statistics.recalls += UInt64(count)
+        return .recall(key, gid: gid, toShared: false, version)
     }
 
     mutating func propose(_ command: CacheCommand, _ work: HomeWork, _ key: CacheKey, _ effects: inout HomeEffects) {

@@ -43,11 +43,14 @@ package struct CacheHome: Sendable {
     /// Owners' data on its way into the log: what comes within one turn goes into one entry.
     var gathered: [CacheKeyData] = []
     var nextGid: UInt64 = 1
+    var commits = HomeCommits()
 
     /// Of this term, whatever the epoch: nobody is granted anything before the earlier epochs' proposals have taken
     /// effect, or their changes would come unannounced.
     var lastPlaced: UInt64 = 0
     var lastApplied: UInt64 = 0
+    /// No epoch begins before this entry is applied, because it would not know which keys are prepared.
+    var lastPrepare: UInt64 = 0
 
     /// Members that this epoch has to tell of itself, as soon as a quorum has confirmed it since they were heard of: a
     /// home that was deposed in the meantime must not become a newcomer's home.
@@ -82,6 +85,7 @@ package struct CacheHome: Sendable {
         epoch = CacheEpoch(term: term, round: 0)
         lastPlaced = 0
         lastApplied = 0
+        lastPrepare = 0
         rest()
     }
 
@@ -131,7 +135,10 @@ package struct CacheHome: Sendable {
     /// do: the next home hears of what was known by then.
     package mutating func confirmed(_ ticket: HomeTicket, _ context: HomeContext, into effects: inout HomeEffects) {
         guard ticket == self.ticket, wantsConfirmation(now: context.now) else { return }
-        if phase == .idle { return begin(context, &effects) }
+        if phase == .idle {
+            if lastApplied >= lastPrepare { begin(context, &effects) }
+            return
+        }
         let waiting = newcomers
         newcomers = []
         for member in waiting { synchronise(member, context.now, &effects) }
@@ -142,6 +149,7 @@ package struct CacheHome: Sendable {
         epoch.round += 1
         phase = .synchronising
         statistics.epochs += 1
+        takePrepared(context)
         for member in view.members { synchronise(member, context.now, &effects) }
         context.store.forEach { if $0.expiresAt != 0 { noteExpiry($0.key, $0.expiresAt, context) } }
         if leavesOut(.noSynchronisation) { unsynchronised = OrderedMap() }
@@ -168,6 +176,7 @@ package struct CacheHome: Sendable {
         stalled = []
         expiries = TimerHeap()
         nextGid = 1
+        commits = HomeCommits()
         clearing = .no
     }
 
@@ -178,9 +187,11 @@ package struct CacheHome: Sendable {
     package var isClearing: Bool { clearing != .no }
 
     /// FLUSHALL: a new epoch, in which nobody has kept anything, begins once everything is removed.
-    /// - Returns: false when there is no epoch to do it in.
+    /// - Returns: false when there is no epoch to do it in, or while keys are prepared.
     package mutating func removeAll(_ context: HomeContext, into effects: inout HomeEffects) -> Bool {
         guard phase == .active, newcomers.isEmpty, hasLease(context.now) else { return false }
+        commits.isClearWanted = true
+        guard lastApplied >= lastPrepare, context.commits.preparedCount == 0 else { return false }
         begin(context, &effects)
         phase = .synchronising
         clearing = .proposed

@@ -10,13 +10,15 @@ package struct HomeEffects: Sendable {
     package var suspects: [CacheMember] = []
     /// To be fetched from the backing store; the answer comes back with the number (`filled`).
     package var fills: [(key: CacheKey, number: UInt64)] = []
+    /// These answer the requests of commits.
+    package var answers: [(id: RequestID, reply: CommitReply)] = []
     /// FLUSHALL is complete; its caller may be told.
     package var isCleared = false
 
     package init() {}
 
     package var isEmpty: Bool {
-        send.isEmpty && proposals.isEmpty && suspects.isEmpty && fills.isEmpty && !isCleared
+        send.isEmpty && proposals.isEmpty && suspects.isEmpty && fills.isEmpty && answers.isEmpty && !isCleared
     }
 
     package mutating func removeAll() {
@@ -24,6 +26,7 @@ package struct HomeEffects: Sendable {
         proposals.clear()
         suspects.clear()
         fills.clear()
+        answers.clear()
         isCleared = false
     }
 }
@@ -33,6 +36,8 @@ package struct HomeProposal: Sendable, Equatable {
     package var id: RequestID?
     package var floor: UInt64
     package var command: CacheCommand
+    /// The sender has the answers of these requests above its floor too.
+    package var acknowledged: [UInt64] = []
 }
 
 package struct HomeConfiguration: Sendable {
@@ -52,9 +57,16 @@ package struct HomeConfiguration: Sendable {
     package var patience = Interval.milliseconds(1_000)
     /// So many times as long is waited while the connection stands.
     package var connectedPatience: UInt64 = 8
+    /// So many requests of commits may be under way or prepared.
+    package var maxGroups: Int = 16_384
+    /// A hold ends after this, unless a request has taken its place.
+    package var holdTime: Interval = .milliseconds(2_000)
+    /// When keys have been prepared for so long, their decider is asked.
+    package var outcomeDelay: Interval = .milliseconds(500)
 
     #if PLANTED_BUGS
         package var plantedBug: PlantedCacheBug?
+        package var plantedCommitBug: PlantedCommitBug?
     #endif
 
     package init() {}
@@ -110,6 +122,10 @@ struct HomeWork: Sendable {
         indirect case put(gid: UInt64, PutReason, LineData)
         /// The home's own: the value's time has come.
         case expire
+        /// The group of this request wants the line, or has it.
+        case group(RequestID)
+        /// The line is kept until this commit is finished.
+        case prepared(CommitID)
     }
 
     var from: CacheMember
@@ -139,6 +155,10 @@ struct HomeTransaction: Sendable {
         /// Waits for the owner's data first.
         case held
         case proposed
+        /// A group has the line, and waits for its holders to let go.
+        case clearing
+        /// A group or a prepared commit has the line, and ends the transaction itself.
+        case grouped
         /// `isFirst`: it was carried out by this entry, not by an earlier one of the same request.
         case applied(CacheResponse, isFirst: Bool)
     }

@@ -35,6 +35,14 @@ extension CacheOperation {
     }
 }
 
+extension CacheCondition {
+    /// - Parameter now: as in `CacheOperation.evaluate`.
+    func isMet(by current: CacheCurrent, now: UInt64) -> Bool {
+        let value = current.isExpired(now) ? nil : current.value
+        return Standing(value: value, version: current.version, expiresAt: current.expiresAt).meets(self)
+    }
+}
+
 /// `CacheCurrent` without what has lapsed.
 private struct Standing {
     let value: [UInt8]?

@@ -83,7 +83,7 @@ extension CacheRequestor {
     ) {
         guard let place = writesOpen[number], transactions.key(place) == key,
             case .writing(let write) = transactions[place].kind,
-            earlier.count + 1 == transactions[place].writers.count
+            earlier.count == write.earlier.count
         else {
             statistics.staleMessages += 1
             return
@@ -95,6 +95,10 @@ extension CacheRequestor {
         settle(key, grant, write, last, data, place, now, &effects)
         for (number, writer) in transactions[place].writers.enumerated() {
             guard let writer else { continue }
+            if !earlier.isEmpty, transactions[place].writers.count == 1 {
+                complete(writer, .run(earlier + [last]), &effects)
+                continue
+            }
             let outcome = number == earlier.count || leavesOut(.oneAnswerForAll) ? last : earlier[number]
             complete(writer, .written(outcome.answer, outcome.version), &effects)
         }

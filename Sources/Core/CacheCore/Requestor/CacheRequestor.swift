@@ -216,8 +216,8 @@ package struct CacheRequestor: ~Copyable {
         _ now: Instant,
         _ effects: inout RequestorEffects
     ) -> Bool {
-        // The log alone knows of a lock's tokens.
-        guard case .write(let payload, let durability) = call.kind, payload.token == 0,
+        // The log alone knows of a lock's tokens, and keeps several operations together.
+        guard case .write(let payload, let durability) = call.kind, payload.token == 0, payload.earlier.isEmpty,
             let (answer, version) = writeSilently(key, payload.operation, durability, now: now, into: &effects)
         else { return false }
         if durability == .local, let slot = lines.find(key), isUnlogged(slot) {

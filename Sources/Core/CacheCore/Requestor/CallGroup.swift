@@ -21,7 +21,8 @@ struct CallGroup {
         }
         calls = [first]
         (self.payload, self.durability) = (payload, durability)
-        if !queue.isEmpty, payload.token == 0, let bytes = payload.operation.sharedBytes { gather(&queue, max, bytes) }
+        guard !queue.isEmpty, payload.token == 0, payload.earlier.isEmpty else { return }
+        if let bytes = payload.operation.sharedBytes { gather(&queue, max, bytes) }
     }
 
     private mutating func gather(_ queue: inout [CacheCall], _ max: Int, _ bytes: Int) {
@@ -36,7 +37,7 @@ struct CallGroup {
             // A plain SET need not wait for a value that only the backing store has, so it does not go behind what
             // must.
             let mayFollow = next.needsCurrent || !payload.needsCurrent
-            guard next.token == 0, durability == self.durability, mayFollow, calls.count < max,
+            guard next.token == 0, next.earlier.isEmpty, durability == self.durability, mayFollow, calls.count < max,
                 let more = next.operation.sharedBytes, bytes + more <= CacheWrite.maxGroupBytes
             else {
                 left += queue[place...]

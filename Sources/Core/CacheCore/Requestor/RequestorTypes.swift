@@ -25,13 +25,16 @@ package struct CacheCall: Sendable {
 
     /// What a write keeps in memory while it waits.
     var bytes: Int {
-        if case .write(let payload, _) = kind { payload.operation.argumentBytes } else { 0 }
+        guard case .write(let payload, _) = kind else { return 0 }
+        return payload.earlier.reduce(payload.operation.argumentBytes) { $0 + $1.argumentBytes }
     }
 }
 
 package enum CacheCallResult: Sendable, Equatable {
     case read(LineData, LineState)
     case written(CacheAnswer, CacheVersion)
+    /// This answers a call with several operations.
+    case run([CacheOutcome])
     case failed(CacheCallFailure)
 }
 
@@ -130,7 +133,8 @@ struct LineTransaction: KeyRecord {
     var isInvalidated = false
     /// Reads that the reply answers.
     var readers: [CacheCall] = []
-    /// The callers of the write's operations, in their order; nil once one was told that its time is up.
+    /// The callers of the write's operations, in their order, or the one caller of all; nil once one was told that its
+    /// time is up.
     var writers: [CacheCall?] = []
     /// What came later.
     var queue: [CacheCall] = []
@@ -158,7 +162,7 @@ struct LineTransaction: KeyRecord {
         let late = writers.indices.filter { writers[$0].map { $0.deadline <= now } ?? false }
         guard !late.isEmpty else { return [] }
         let calls = late.compactMap { writers[$0] }
-        guard !wasSent, case .writing(var write) = kind else {
+        guard !wasSent, case .writing(var write) = kind, write.earlier.count + 1 == writers.count else {
             for place in late { writers[place] = nil }
             return calls
         }

@@ -17,6 +17,13 @@ extension CacheCommand: ByteCodable {
         case .backingStoreChanged(let mark): writer.put(Byte(9), mark)
         case .backingStoreCleared(let version): writer.put(Byte(10), version)
         case .backingStoreFenced(let mark): writer.put(Byte(11), mark)
+        case .commit(.commit(let part)): writer.put(Byte(12), part)
+        case .commit(.prepare(let id, let decider, let part)): writer.put(Byte(13), id, decider, part)
+        case .commit(.decide(let id, let others, let part)): writer.put(Byte(14), id, others, part)
+        case .commit(.finish(let id, let isCommitted)): writer.put(Byte(15), id, isCommitted)
+        case .commit(.abandon(let id)): writer.put(Byte(16), id)
+        case .commit(.forget(let ids)): writer.put(Byte(17), ids)
+        case .commit(.refuse(let refusal)): writer.put(Byte(18), refusal)
         }
     }
 
@@ -42,6 +49,13 @@ extension CacheCommand: ByteCodable {
         case 9: self = try .backingStoreChanged(reader.read())
         case 10: self = try .backingStoreCleared(reader.read())
         case 11: self = try .backingStoreFenced(reader.read())
+        case 12: self = try .commit(.commit(reader.read()))
+        case 13: self = try .commit(.prepare(reader.read(), decider: reader.read(), reader.read()))
+        case 14: self = try .commit(.decide(reader.read(), others: reader.perKey(), reader.read()))
+        case 15: self = try .commit(.finish(reader.read(), isCommitted: reader.read()))
+        case 16: self = try .commit(.abandon(reader.read()))
+        case 17: self = try .commit(.forget(reader.list(limit: Self.maxBatch, "commits")))
+        case 18: self = try .commit(.refuse(reader.read()))
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }
@@ -52,6 +66,8 @@ extension CacheResponse: ByteCodable {
         switch self {
         case .written(let answer, let version, let earlier): writer.put(Byte(1), answer, version, earlier)
         case .done: writer.u8(2)
+        case .commit(let answer): writer.put(Byte(3), answer)
+        case .finished(let id): writer.put(Byte(4), id)
         }
     }
 
@@ -59,6 +75,8 @@ extension CacheResponse: ByteCodable {
         switch try reader.u8() {
         case 1: self = try .written(reader.read(), reader.read(), earlier: reader.earlier())
         case 2: self = .done
+        case 3: self = try .commit(reader.read())
+        case 4: self = try .finished(reader.read())
         case let tag: throw .unknownTag(what: "cache response", value: UInt64(tag))
         }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A change of a shard's cache state, in its log. All but `join` and `remove` are proposed by the shard's home.
+/// A change of a shard's cache state, in its log. All but `join` and `remove` are proposed by the shard's leader.
 package enum CacheCommand: Sendable, Equatable {
     /// A client's write, after earlier ones of the same node.
     case write(CacheKey, WritePayload)
@@ -24,6 +24,7 @@ package enum CacheCommand: Sendable, Equatable {
     /// To the system shard: who may hold lines.
     case join(CacheMember)
     case remove(CacheMember)
+    indirect case commit(CommitCommand)
 
     /// Entries of one `persist`, `expire`, `flushed` or `released`.
     package static let maxBatch = 1_024
@@ -47,7 +48,7 @@ package enum CacheCommand: Sendable, Equatable {
         case .persist(let entries): entries.map(\.key)
         case .expire(let entries): entries.map(\.key)
         case .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join,
-            .remove:
+            .remove, .commit:
             []
         }
     }
@@ -79,13 +80,26 @@ package enum CacheResponse: Sendable, Equatable {
     /// makes the version of the entry's index, each further one the next minor.
     case written(CacheAnswer, CacheVersion, earlier: [CacheOutcome] = [])
     case done
+    indirect case commit(CommitAnswer)
+    /// Nothing of this commit is prepared here any more.
+    case finished(CommitID)
+
+    /// This is the answer to a `CommitRequest`, if the entry was one.
+    package var commitAnswer: CommitAnswer? {
+        switch self {
+        case .commit(let answer): answer
+        case .finished: .ended
+        case .written, .done: nil
+        }
+    }
 }
 
 extension CacheCommand {
     /// Whether a full disk refuses it.
     package var needsRoom: Bool {
         switch self {
-        case .write(_, let payload): if case .remove = payload.operation { false } else { true }
+        case .write(_, let payload): payload.operation.needsRoom || payload.earlier.contains(where: \.needsRoom)
+        case .commit(let command): command.needsRoom
         case .persist, .expire, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
             .backingStoreCleared, .join,
             .remove:

@@ -19,6 +19,10 @@ package struct CacheState: Sendable {
     package private(set) var clearedThrough: UInt64 = 0
     /// The backing store may still have values of before that.
     package private(set) var isBackingStoreToClear = false
+    package internal(set) var commits = CommitLedger()
+    #if PLANTED_BUGS
+        package var plantedCommitBug: PlantedCommitBug?
+    #endif
 
     package init(isWrittenBack: Bool) { store = CacheStore(isWrittenBack: isWrittenBack) }
 
@@ -31,6 +35,7 @@ package struct CacheState: Sendable {
             hash = StableHash.combine(hash, StableHash.combine(clearedThrough, isBackingStoreToClear ? 1 : 0))
             hash = StableHash.combine(hash, StableHash.combine(backingStoreChanges, backingStore.hash))
         }
+        if !commits.isUnused { hash = StableHash.combine(hash, commits.digest) }
         return StableHash.combine(hash, UInt64(fences.count))
     }
 
@@ -95,6 +100,7 @@ package struct CacheState: Sendable {
             if view.join(member) { effects.view = view }
         case .remove(let member):
             if view.remove(member) { effects.view = view }
+        case .commit(let command): return apply(command, version, stamp, &effects)
         }
         return .done
     }
@@ -103,6 +109,7 @@ package struct CacheState: Sendable {
     /// those would come back when the keys are released, so the keys are written back with a version above them.
     package mutating func restore(at index: LogIndex) {
         view = CacheView()
+        restoreCommits(at: index)
         guard store.isWrittenBack else { return }
         let held = store
         held.forEach { entry in
@@ -187,7 +194,7 @@ package struct CacheState: Sendable {
         change(data.value.map { .store($0, expiresAt: end) } ?? .remove, key, data.version, &effects)
     }
 
-    private mutating func change(
+    mutating func change(
         _ effect: CacheEffect,
         _ key: CacheKey,
         _ version: CacheVersion,
@@ -209,6 +216,8 @@ package struct CacheEffects: Sendable {
     package var dirty: [CacheKey] = []
     /// The membership changed.
     package var view: CacheView?
+    /// This commit was prepared, decided or finished. The entry has a response too.
+    package var commit: CommitID?
 
     package init() {}
 
@@ -219,6 +228,7 @@ package struct CacheEffects: Sendable {
         expiries.clear()
         dirty.clear()
         view = nil
+        commit = nil
     }
 }
 

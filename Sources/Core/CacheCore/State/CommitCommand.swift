@@ -39,5 +39,10 @@ package struct CommitPart: Sendable, Equatable {
 }
 
 extension CacheOperation {
-    fileprivate var needsRoom: Bool { if case .remove = self { false } else { self != .get } }
+    var needsRoom: Bool {
+        switch self {
+        case .remove, .expire(.keep, _, _): false
+        default: true
+        }
+    }
 }

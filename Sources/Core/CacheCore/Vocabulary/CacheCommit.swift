@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import Primitives
+import Primitives
 
 /// A commit changes several keys at one moment. If every condition holds, all operations are carried out, and otherwise
 /// none is.
@@ -92,7 +92,7 @@ package struct StepOutcome: Sendable, Equatable {
 }
 
 /// A commit that is refused has changed nothing.
-package enum CommitRefusal: UInt8, ByteCodable, Sendable, CaseIterable {
+package enum CommitRefusal: UInt8, Sendable, CaseIterable {
     /// The commit, its results or its answers are beyond `CommitLimits`.
     case tooLarge = 1
     case keyTooLong = 2
@@ -109,8 +109,8 @@ package enum CommitRefusal: UInt8, ByteCodable, Sendable, CaseIterable {
 package enum CommitLimits {
     package static let keys: Int = 4_096
     package static let operations: Int = 65_536
-    /// This bounds the steps of one shard, and likewise their results and their answers. It leaves room for the
-    /// longest value with its key.
+    /// This bounds the steps of one shard, and likewise the values that they read. It leaves room for the longest
+    /// value with its key.
     package static let shardBytes: Int = CacheLimits.valueBytes + 64 << 10
     /// The operations of one shard may produce so many bytes in all, since each APPEND copies its whole value.
     package static let producedBytes: Int = 256 << 20

@@ -9,9 +9,18 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package static let vacant = ClusterMap(nodes: [], placement: [], replicas: 1)
     /// From this level on the members can change.
     package static let growingLevel: UInt64 = 2
-    package static let newestLevel: UInt64 = 2
+    /// From this level on a commit can have several keys.
+    package static let commitLevel: UInt64 = 3
+    package static let newestLevel: UInt64 = commitLevel
     /// This is the first version of the peer protocol whose nodes understand level 2.
     package static let peerVersion: UInt16 = 5
+    /// This is the first whose nodes understand level 3.
+    package static let commitPeerVersion: UInt16 = 6
+
+    /// Returns the highest level that a node understands if its links have this version.
+    package static func level(ofPeerVersion version: UInt16) -> UInt64 {
+        version >= commitPeerVersion ? commitLevel : version >= peerVersion ? growingLevel : 1
+    }
 
     /// This rises with each change.
     package var version: UInt64 = 0
@@ -40,11 +49,16 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
         sortNodes()
     }
 
-    /// Returns the first map of level 2 for a map of level 1.
+    /// Returns the first map that is kept in the system shard. Its level is 2, or a higher one that all nodes know.
     package func begun() -> ClusterMap {
         var map = self
-        (map.version, map.level) = (1, Self.growingLevel)
+        (map.version, map.level) = (1, max(Self.growingLevel, commonLevel))
         return map
+    }
+
+    /// This program and every node that is not down understand this level.
+    var commonLevel: UInt64 {
+        min(Self.newestLevel, nodes.lazy.filter { $0.state != .down }.map(\.registration.level).min() ?? 0)
     }
 
     package var canGrow: Bool { level >= Self.growingLevel }

@@ -92,8 +92,7 @@ package struct PlacementDriver: Sendable {
             else { continue }
             commands.append(.settle(move.shard, version: move.version))
         }
-        let level = map.nodes.lazy.filter { $0.state != .down }.map(\.registration.level).min() ?? 0
-        if min(level, ClusterMap.newestLevel) > map.level { commands.append(.raise(level: map.level + 1)) }
+        if map.commonLevel > map.level { commands.append(.raise(level: map.level + 1)) }
         guard commands.isEmpty else { return commands }
         let isInformed = map.nodes.allSatisfy { $0.state == .down || contacts[$0.id]?.report != nil }
         return isInformed || now.since(began) >= timing.warmUp ? placements(map, stamp: stamp, now) : []

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+import Primitives
+
+/// Gives lines to the groups of commits and takes them back. A group's work goes through a line's queue like any other,
+/// so Redis is asked, lapsed values are removed and unlogged data is logged before the group has the key.
+extension CacheHome {
+    /// Asks for the group's next key.
+    mutating func gather(_ group: HomeGroup, _ context: HomeContext, _ effects: inout HomeEffects) {
+        guard let own else { return }
+        let (id, key) = (group.call.id, group.keys[group.taken].key)
+        let work = HomeWork(from: own, kind: .group(id))
+        commits.groups.modify(id) { $0.stage = .queued }
+        guard let place = directory.find(key), let present = directory[place].transaction else {
+            return accept(work, key, context, &effects)
+        }
+        if case .group(let holder) = present.work.kind, holder != id, commits.holds[group.call.request.id] == holder,
+            commits.groups[holder]?.isHeld == true
+        {
+            return withLine(place) { home, key, line in
+                home.vacate(&line)
+                if let current = context.store.current(key) ?? present.fill {
+                    home.perform(work, key, &line, current, context, &effects)
+                } else {
+                    line.queue.insert(work, at: 0)
+                }
+                home.goOn(key, &line, context, &effects)
+            }
+        }
+        let isCrowded = mayLast(present.work, for: id) || directory[place].queue.contains { mayLast($0, for: id) }
+        guard !isCrowded || group.waits || leavesOut(.preparesWait) else {
+            return setStage(id, .failed(.answer(.crowded)))
+        }
+        accept(work, key, context, &effects)
+    }
+
+    /// Whether the work is of another commit, whose end may depend on the one that asks.
+    private func mayLast(_ work: HomeWork, for asker: RequestID) -> Bool {
+        switch work.kind {
+        case .group(let id): id != asker && commits.groups[id]?.endsByItself == false
+        case .prepared(let id): commits.prepared[id]?.isEnding != true
+        case .read, .write, .put, .expire: false
+        }
+    }
+
+    /// It is the group's turn at the line.
+    /// - Parameter current: means nothing unless the group needs it or the line is silent.
+    mutating func take(
+        _ work: HomeWork,
+        for id: RequestID,
+        _ key: CacheKey,
+        _ line: inout DirectoryLine,
+        _ current: CacheCurrent,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) {
+        guard let wanted = commits.groups[id]?.awaits(key) else { return }
+        var transaction = newTransaction(work, context.now)
+        let holders = line.holders.map(\.member)
+        if line.isSilent {
+            // The owner's data goes into the log first, and then the work begins again.
+            transaction.targets = holders
+            transaction.notice = .recall(key, gid: transaction.gid, toShared: !wanted.isWritten, current.version)
+            statistics.recalls += 1
+            return ask(transaction, key, &line, &effects)
+        }
+        let mustClear = wanted.isWritten && !holders.isEmpty
+        transaction.log = mustClear ? .clearing : .grouped
+        if wanted.needsCurrent, context.store.isWrittenBack { transaction.fill = current }
+        if mustClear {
+            transaction.targets = holders
+            transaction.notice = dismissal(line, key, transaction.gid, current.version, count: holders.count)
+            if leavesOut(.holdersForgotten) { for holder in holders { line.drop(holder) } }
+        }
+        commits.groups.modify(id) { group in
+            group.taken += 1
+            if mustClear { group.uncleared += 1 }
+        }
+        setStage(id, .gathering)
+        ask(transaction, key, &line, &effects)
+    }
+
+    /// All holders have let go of a line that the work has.
+    mutating func cleared(_ work: HomeWork) {
+        guard case .group(let id) = work.kind else { return }
+        commits.groups.modify(id) { $0.uncleared -= 1 }
+        commits.ready.append(id)
+    }
+
+    /// The line cannot be given to the group that waits for it.
+    mutating func turnAway(_ id: RequestID, from key: CacheKey, _ refusal: HomeRefusal?) {
+        if commits.groups[id]?.awaits(key) != nil { setStage(id, .failed(refusal.map(CommitReply.init))) }
+    }
+
+    /// Gives up the lines that the group still has. What it has left in a queue is dropped when its turn comes.
+    mutating func free(_ group: HomeGroup, _ context: HomeContext, _ effects: inout HomeEffects) {
+        commits.groups.modify(group.call.id) { ($0.taken, $0.uncleared) = (0, 0) }
+        for held in group.keys.prefix(group.taken) {
+            guard case .group(group.call.id)? = directory[held.key]?.transaction?.work.kind else { continue }
+            free(held.key, context, &effects)
+        }
+    }
+
+    mutating func free(_ key: CacheKey, _ context: HomeContext, _ effects: inout HomeEffects) {
+        guard let place = directory.find(key) else { return }
+        withLine(place) { home, key, line in
+            home.vacate(&line)
+            home.goOn(key, &line, context, &effects)
+        }
+    }
+
+    /// Whoever has not acknowledged stays a holder, and the next change asks it again.
+    private mutating func vacate(_ line: inout DirectoryLine) {
+        if let transaction = line.transaction.take() { open[transaction.gid] = nil }
+    }
+
+    /// The group's lines pass to its prepared commit.
+    mutating func keepPrepared(_ group: HomeGroup, _ context: HomeContext, _ effects: inout HomeEffects) {
+        var kept: [CacheKey] = []
+        for held in group.keys {
+            if held.isWritten || !leavesOut(.readsNotHeld) {
+                kept.append(held.key)
+            } else {
+                free(held.key, context, &effects)
+            }
+        }
+        keep(kept, for: group.call.request.id, context.now)
+    }
+
+    /// An epoch takes what is prepared before it serves anything.
+    mutating func takePrepared(_ context: HomeContext) {
+        guard !leavesOut(.unheldAfterReign) else { return }
+        for (id, prepared) in context.commits.tables.prepared {
+            keep(prepared.changes.map(\.key), for: id, context.now)
+        }
+    }
+
+    private mutating func keep(_ keys: [CacheKey], for id: CommitID, _ now: Instant) {
+        guard let own else { return }
+        commits.prepared[id] = HomeCommits.Prepared(keys: keys)
+        for key in keys {
+            withLine(directory.find(key) ?? directory.insert(key, DirectoryLine())) { home, _, line in
+                home.vacate(&line)
+                line.transaction = home.newTransaction(HomeWork(from: own, kind: .prepared(id)), now)
+                line.transaction?.log = .grouped
+            }
+        }
+    }
+}

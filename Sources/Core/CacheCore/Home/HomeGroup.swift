@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Primitives
+
+/// This is a request of a commit as it reaches a home.
+package struct CommitCall: Sendable, Equatable {
+    /// Makes its repetition harmless. With the next two it goes into the request table.
+    package var id: RequestID
+    package var floor: UInt64
+    package var acknowledged: [UInt64]
+    package var from: NodeID
+    package var request: CommitRequest
+
+    package init(id: RequestID, floor: UInt64 = 0, acknowledged: [UInt64] = [], from: NodeID, _ request: CommitRequest)
+    {
+        self.id = id
+        self.floor = floor
+        self.acknowledged = acknowledged
+        self.from = from
+        self.request = request
+    }
+}
+
+/// A group takes the lines of one request's keys, each as that line's one transaction, in ascending order.
+struct HomeGroup: Sendable {
+    enum Stage: Sendable {
+        /// The next key is to be asked for.
+        case gathering
+        /// It waits in the next key's queue, or for that key's value.
+        case queued
+        /// It has all its keys.
+        case gathered
+        case held(until: Instant)
+        case logging
+        case applied(CommitAnswer)
+        /// It cannot go on. Without a reply nobody is told, and its sender asks again.
+        case failed(CommitReply?)
+    }
+
+    struct Key: Sendable {
+        var key: CacheKey
+        var isWritten: Bool
+        var needsCurrent: Bool
+    }
+
+    let call: CommitCall
+    let keys: [Key]
+    var stage = Stage.gathering
+    /// So many of the keys are its own, and so many of those still have holders that must let go.
+    var taken = 0
+    var uncleared = 0
+
+    init(_ call: CommitCall) {
+        self.call = call
+        if case .hold(_, let held, _, let reads) = call.request {
+            keys = held.map { Key(key: $0.key, isWritten: $0.isWritten, needsCurrent: reads) }
+        } else {
+            keys = call.request.steps.map { Key(key: $0.key, isWritten: $0.isWrite, needsCurrent: $0.needsCurrent) }
+        }
+    }
+
+    /// Whether it waits for other commits. Its sender then holds only lower keys, so no circle of waits can form.
+    var waits: Bool {
+        switch call.request {
+        case .hold(_, _, let waits, _), .commit(_, _, let waits): waits
+        case .prepare, .decide, .finish, .outcome, .release: false
+        }
+    }
+
+    /// Whether its entry carries out the whole commit.
+    var isFinal: Bool {
+        switch call.request {
+        case .commit, .decide: true
+        case .hold, .prepare, .finish, .outcome, .release: false
+        }
+    }
+
+    /// Whether its keys will be free whatever other commits do.
+    var endsByItself: Bool { isFinal && taken == keys.count }
+
+    var isHeld: Bool { if case .held = stage { true } else { false } }
+
+    /// Returns what it wants of the key if it waits for that one.
+    func awaits(_ key: CacheKey) -> Key? {
+        guard case .queued = stage, keys[taken].key == key else { return nil }
+        return keys[taken]
+    }
+}
+
+/// This is what a home keeps of commits in one epoch.
+struct HomeCommits: Sendable {
+    struct Prepared: Sendable {
+        var keys: [CacheKey]
+        /// Its `finish` is on the way into the log.
+        var isEnding = false
+    }
+
+    var groups = OrderedMap<RequestID, HomeGroup>()
+    /// The request of each commit's hold.
+    var holds = OrderedMap<CommitID, RequestID>()
+    var prepared = OrderedMap<CommitID, Prepared>()
+    /// The groups whose entries are in the log and not applied, by log index.
+    var proposed = OrderedMap<UInt64, RequestID>()
+    /// These groups can go on. They do so at the end of a step, when no line is out of the directory.
+    var ready: [RequestID] = []
+    /// FLUSHALL waits for what is prepared, and nothing more is prepared meanwhile.
+    var isClearWanted = false
+}
+
+extension CommitStep {
+    /// False if it is enough to know whether the key is there, its version and its expiry.
+    var needsValue: Bool {
+        condition.comparesValue
+            || operations.contains {
+                switch $0 {
+                case .set(_, _, let condition, let wantsOld), .remove(let condition, let wantsOld):
+                    wantsOld || condition.comparesValue
+                case .expire, .add, .addDecimal, .append, .setRange: true
+                }
+            }
+    }
+}
+
+extension CacheCondition {
+    fileprivate var comparesValue: Bool {
+        switch self {
+        case .equals, .differs: true
+        case .always, .absent, .present, .version: false
+        }
+    }
+}
