@@ -16,6 +16,9 @@ package struct CacheMetrics: Sendable {
         Histogram("cache_memory_fetch_seconds", "A read from Redis took this long to succeed or fail.")
     package let losses = Counter("cache_memory_losses_total", "A shard found Redis emptied or restarted this often.")
     package let connected = Gauge("cache_memory_connected", "This is 1 while every shard has a connected Redis server.")
+    package let commits = commitFigures
+    package let preparedCommits =
+        Gauge("cache_commits_prepared", "This many commits keep keys in shards led here until their outcome is known.")
     package let sealing = SealMetrics()
 
     private static var lines: [Figure<CacheStatistics>] {
@@ -76,6 +79,25 @@ package struct CacheMetrics: Sendable {
             ) { $0.staleMessages },
             Figure("cache_synchronisations_total", "This node saw this many new home epochs.") { $0.synchronisations },
             Figure("cache_lease_losses_total", "This node lost its lease and all lines this often.") { $0.leaseLosses },
+        ]
+    }
+
+    /// A commit is a transaction, a script that writes, or a command over several keys.
+    private static var commitFigures: [Figure<CommitStatistics>] {
+        [
+            Figure("cache_commits_total", "This node carried out this many commits.") { $0.committed },
+            Figure("cache_commit_conflicts_total", "This many commits found that a condition did not hold.") {
+                $0.conflicts
+            },
+            Figure("cache_commit_failures_total", "This many commits were refused or got no answer in time.") {
+                $0.failures
+            },
+            Figure("cache_commit_prepares_total", "This many attempts to commit spanned several shards.") {
+                $0.prepares
+            },
+            Figure("cache_commit_ordered_total", "Contention made this node take keys in order this often.") {
+                $0.ordered
+            },
         ]
     }
 

@@ -7,7 +7,7 @@ package import Primitives
 package struct HandshakePolicy: Sendable {
     /// Peer protocol versions that this build speaks, both inclusive.
     package static let minVersion: UInt16 = 1
-    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, ClusterMap.peerVersion)
+    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, ClusterMap.commitPeerVersion)
 
     package var own: Hello
     /// The nodes of the cluster, this one included or not.
@@ -28,7 +28,8 @@ package struct HandshakePolicy: Sendable {
         self.map = map
         knownNodes = map.nodes.map(\.id)
         met.removeAll { map.removed.contains($0.node) }
-        (own.minVersion, own.mapVersion) = (ClusterMap.peerVersion, map.version)
+        own.minVersion = map.level >= ClusterMap.commitLevel ? ClusterMap.commitPeerVersion : ClusterMap.peerVersion
+        own.mapVersion = map.version
     }
 
     /// Remembers a peer whose hello has passed. True when that is news, to be kept on disk.

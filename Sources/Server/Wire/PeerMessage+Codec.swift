@@ -40,6 +40,7 @@ extension PeerMessage: ByteCodable {
         case .member(let shard, let from, let to, let message): writer.put(Byte(20), shard, from, to, message)
         case .map(let map): writer.put(Byte(21), map)
         case .report(let report): writer.put(Byte(22), report)
+        case .scripts(let message): writer.put(Byte(24), Blob(message))
         }
     }
 
@@ -75,6 +76,7 @@ extension PeerMessage: ByteCodable {
         case 20: self = try .member(reader.read(), from: reader.read(), to: reader.read(), reader.read())
         case 21: self = try .map(reader.read())
         case 22: self = try .report(reader.read())
+        case 24: self = try .scripts(reader.blob())
         case let tag: throw .unknownTag(what: "peer message", value: UInt64(tag))
         }
     }

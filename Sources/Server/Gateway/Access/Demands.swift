@@ -62,7 +62,7 @@ extension Request {
             return [.lock(.read, namespace, name)]
         // No front end sends the others in this form.
         case .command(.cancel), .command(.expireSession), .command(.timeoutWait), .command(.endLockDelay),
-            .command(.abortWait), .queue, .queueQuery, .renewConsumer, .cache, .access, .accessTable, .cluster:
+            .command(.abortWait), .queue, .queueQuery, .renewConsumer, .cache, .access, .accessTable, .cluster, .commit:
             return [.all]
         }
     }

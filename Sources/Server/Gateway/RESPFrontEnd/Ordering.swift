@@ -42,7 +42,7 @@ struct Ordering: Equatable {
             mayWait = command.mayWait
         case .query, .queueQuery: kind = .read
         case .renew, .renewConsumer: kind = .renewal
-        case .cache, .accessTable: kind = .read
+        case .cache, .accessTable, .commit: kind = .read
         case .access, .cluster:
             kind = .administration
             isExclusive = true

@@ -12,6 +12,7 @@ extension NodeContext {
     /// After the front ends have ended, as the cache answers nothing from here on. - Parameter limit: the time for the
     /// system shard's leader to answer, who may be ending too.
     func leaveCache(within limit: Interval) async {
+        await endCommits(within: limit)
         guard map.nodes.count > 1, let first = loops.first,
             let member = try? await first.loop.submit({ first.cache?.retire() }).get()
         else { return }
@@ -20,6 +21,18 @@ extension NodeContext {
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             first.loop.execute {
                 first.submit(.cache(.leave(member)), to: .system, timeout: limit) { _ in continuation.resume() }
+            }
+        }
+    }
+
+    /// Other nodes would otherwise wait for keys that this one's commits hold, until the homes have freed them.
+    private func endCommits(within limit: Interval) async {
+        let deadline = NodeClock.now() + limit
+        for loop in loops {
+            while NodeClock.now() < deadline,
+                (try? await loop.loop.submit({ loop.cache?.coordinator.isIdle }).get()) == false
+            {
+                try? await Task.sleep(for: .milliseconds(5))
             }
         }
     }

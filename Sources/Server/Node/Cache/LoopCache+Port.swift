@@ -68,7 +68,7 @@ extension LoopCache: CachePort {
             case .failed(let failure):
                 if options.allowsStale { return self.readStale(key, shard, failure, completion) }
                 completion(.failed(CacheFailure(failure)))
-            case .written: invariantFailure("a read was answered as a write")
+            case .written, .run: invariantFailure("a read was answered as a write")
             }
         }
     }
@@ -136,13 +136,13 @@ extension LoopCache: CachePort {
                 }
                 self.awaitStore(key, shard, answer, version, deadline, completion)
             case .failed(let failure): completion(.failed(CacheFailure(failure)))
-            case .read: invariantFailure("a write was answered as a read")
+            case .read, .run: invariantFailure("a write was answered as something else")
             }
         }
     }
 
     /// Mode `through`: the write is committed, and is answered when Redis has it too.
-    private func awaitStore(
+    func awaitStore(
         _ key: CacheKey,
         _ shard: ShardID,
         _ answer: CacheAnswer,
@@ -159,7 +159,7 @@ extension LoopCache: CachePort {
     }
 
     /// To the requestor, on the shard's loop.
-    private func call(
+    func call(
         _ key: CacheKey,
         _ shard: ShardID,
         _ kind: CacheCall.Kind,
@@ -216,7 +216,7 @@ extension LoopCache: CachePort {
 
 extension CacheAnswer {
     /// False: certainly nothing was changed.
-    fileprivate var mayHaveChanged: Bool {
+    var mayHaveChanged: Bool {
         switch self {
         case .notDone, .refused: false
         case .value(_, let wasApplied): wasApplied

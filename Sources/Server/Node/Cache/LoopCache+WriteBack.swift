@@ -99,7 +99,7 @@ extension LoopCache {
         let token = callers.insert { result in
             switch result {
             case .written(let answer, _): return completion(.success(answer == .done))
-            case .read: invariantFailure("an eviction was answered as a read")
+            case .read, .run: invariantFailure("an eviction was answered as something else")
             case .failed(let failure):
                 guard NodeClock.now() < deadline else { return completion(.failure(CacheFailure(failure))) }
                 self.loop.loop.assumeIsolated().scheduleTask(in: Self.pollInterval) {

@@ -17,6 +17,10 @@ final class LoopCache {
     let cache: NodeCache
     var effects = RequestorEffects()
     var callers = SlotTable<(CacheCallResult) -> Void>()
+    var coordinator: CommitCoordinator
+    var commitEffects = CommitEffects()
+    var commitCallers = SlotTable<(CommitResult) -> Void>()
+    var isCoordinating = false
     var tracking: TrackerTable
     var inspections = NodePolls<LineInspection>()
     var flushes = NodePolls<CacheFlushReport>()
@@ -39,6 +43,8 @@ final class LoopCache {
         self.loop = loop
         self.cache = cache
         tracking = TrackerTable(shards: cache.stripes.count)
+        let origin = loop.router.configuration.origin
+        coordinator = CommitCoordinator(configuration: .init(origin: origin, shardCount: cache.stripes.count))
     }
 
     func owner(_ shard: ShardID) -> ShardLoop { loop.context.loop(ofShard: shard) }
@@ -165,6 +171,7 @@ final class LoopCache {
         for poll in inspections.takeExpired(now) { poll.end() }
         for poll in flushes.takeExpired(now) { poll.end() }
         tickJournal(now)
+        tickCommits()
     }
 
     // MARK: The lease

@@ -16,6 +16,7 @@ struct LoopGauges {
     /// This is what the loop has contributed to each metric so far.
     private var shares: [ObjectIdentifier: Int] = [:]
     private var lastCache = CacheStatistics()
+    private var lastCommits = CommitStatistics()
     private var next = Instant.zero
 
     mutating func publish(_ loop: ShardLoop) {
@@ -26,6 +27,10 @@ struct LoopGauges {
         publish(loop.hosted.compactMap { $0 }, loop.copies.retired, to: metrics)
         loop.publishQueueAge(now: now)
         loop.cache?.shareFigures(now)
+        if let commits = loop.cache?.coordinator.statistics {
+            for figure in metrics.cache.commits { figure.publish(commits, after: lastCommits) }
+            lastCommits = commits
+        }
         guard loop.index == 0 else { return }
         loop.context.movePacer.withLock { $0.observe(applied: Int(metrics.raft.committed.value), now: now) }
         let segments = loop.context.writer.board.current.segments
@@ -58,6 +63,7 @@ struct LoopGauges {
         set(metrics.queues.messages, led.map { $0.replica.state.queues.messageCount })
         set(metrics.queues.consumers, led.map { $0.replica.state.queues.consumerCount })
         set(metrics.queues.waiters, led.map { $0.replica.state.queues.waiterCount })
+        set(metrics.cache.preparedCommits, led.map { $0.replica.state.cache.commits.preparedCount })
         set(metrics.locks.sessions, led.map { $0.replica.state.locks.sessionCount })
         set(metrics.locks.objects, led.map { $0.replica.state.locks.objectCount })
         set(metrics.locks.waiters, led.map { $0.replica.state.locks.waiterCount })

@@ -113,7 +113,7 @@ package final class NodeContext: @unchecked Sendable {
 
     func loop(for message: PeerMessage) -> ShardLoop? {
         switch message {
-        case .cacheView, .inspectLine, .flushLines, .question, .answer, .map, .report: loops.first
+        case .cacheView, .inspectLine, .flushLines, .question, .answer, .map, .report, .scripts: loops.first
         case .lineInspected(let ticket, _), .linesFlushed(let ticket, _): loops[Int(ticket & 0xffff) % loops.count]
         case .raft(let shard, _), .digest(let shard, _, _), .confirmWaits(let shard, _, _),
             .abortWait(let shard, _, _), .watch(let shard, _), .member(let shard, _, _, _),

@@ -161,6 +161,11 @@ extension ShardLoop {
                 enqueue(.cacheNotice(shard, envelope), to: envelope.to.node)
             }
         }
+        for (other, request) in hosted.effects.commitErrands where Int(other.rawValue) < router.shardCount {
+            submit(.commit(request), to: other, timeout: nil) { response in
+                self.step(shard, .cache(.errand(other, request, CommitReply(response))))
+            }
+        }
         for member in hosted.effects.suspects {
             log.warning("a cache does not answer", metadata: ["member": "\(member)", "shard": "\(shard.rawValue)"])
             submit(.cache(.suspect(member)), to: .system, timeout: nil) { _ in }

@@ -21,7 +21,7 @@ struct ReplicaFactory: Sendable {
     private let firstTable: PlacementTable?
     /// The system shard begins level 2 with this map. Only a founder can have it.
     private let firstMap: ClusterMap?
-    private let isNewCluster: Bool
+    let isNewCluster: Bool
 
     init(_ store: NodeStore) {
         (settings, node, arena) = (store.settings, store.directory.node, store.arena)

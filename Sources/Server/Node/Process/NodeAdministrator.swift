@@ -221,14 +221,14 @@ final class MemberAddresses: Sendable {
 
     func find(_ node: NodeID) -> Known? { table.withLock { $0[node] } }
 
-    func note(_ node: NodeID, client: String, http: String, served: UInt8, version: UInt16 = ClusterMap.peerVersion) {
+    func note(_ node: NodeID, client: String, http: String, served: UInt8, version: UInt16 = .max) {
         table.withLock {
             $0[node] = Known(
                 client: client.isEmpty ? nil : client,
                 http: http.isEmpty ? nil : http,
                 isConnected: true,
                 served: ServiceSet(rawValue: served),
-                level: version >= ClusterMap.peerVersion ? ClusterMap.growingLevel : 1
+                level: ClusterMap.level(ofPeerVersion: version)
             )
         }
     }

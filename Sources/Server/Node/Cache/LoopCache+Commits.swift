@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+import CacheCore
+import Gateway
+import PlacementCore
+import Primitives
+import Replica
+
+/// Steps the loop's `CommitCoordinator` for the front ends, and carries out what it wants.
+extension LoopCache {
+    func commit(
+        _ commit: CacheCommit,
+        through hold: CommitHold?,
+        _ options: CacheWriteOptions,
+        completion: @escaping (CacheCommitResult) -> Void
+    ) {
+        let durability = commit.steps.first.map { cache.durability(options.durability, of: $0.key.bytes) }
+        let deadline = deadline(after: options.timeout)
+        counts.writes += UInt64(commit.steps.count(where: \.isWrite))
+        begin(.commit(commit, durability ?? .replicated, through: hold), deadline) { result in
+            switch result {
+            case .committed(let outcomes): self.awaitStore(commit, outcomes, options, deadline, completion)
+            case .conflict(let key): completion(.conflict(key))
+            case .refused(let refusal): completion(.refused(refusal))
+            case .failed(let failure): completion(.failed(CacheFailure(failure)))
+            case .read, .held: invariantFailure("a commit was answered as a read")
+            }
+        }
+    }
+
+    func snapshot(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (CacheSnapshotResult) -> Void) {
+        if let values = snapshotOfLines(keys) { return completion(.found(values, nil)) }
+        begin(.snapshot(keys), deadline(after: timeout)) { completion(CacheSnapshotResult($0)) }
+    }
+
+    func hold(
+        _ keys: [CacheKey],
+        isClusterWide: Bool,
+        timeout: Interval?,
+        completion: @escaping (CacheSnapshotResult) -> Void
+    ) {
+        begin(.hold(keys, isClusterWide: isClusterWide), deadline(after: timeout)) {
+            completion(CacheSnapshotResult($0))
+        }
+    }
+
+    func release(_ hold: CommitHold) { coordinate { $0.release(hold, now: $1, into: &$2) } }
+
+    /// This is due on each tick of the loop.
+    func tickCommits() {
+        guard !coordinator.isIdle else { return }
+        coordinator.reach = reach
+        coordinate { $0.tick(now: $1, into: &$2) }
+    }
+
+    /// Takes both looks at once if all keys are lines of this node, which spares the coordinator most snapshots.
+    private func snapshotOfLines(_ keys: [CacheKey]) -> [LineData]? {
+        var values: [LineData] = []
+        values.reserveCapacity(keys.count)
+        let hits = counts.hits
+        var counted = 0
+        defer { counts.hits = hits + UInt64(counted) }
+        for key in keys {
+            guard let read = held(key) else { return nil }
+            values.append(LineData(value: read.value, version: read.version, remaining: read.remaining))
+        }
+        // The moment is that of the last key's look, so that key needs no second one.
+        let now = hitTime()
+        for (key, data) in zip(keys, values.dropLast()) {
+            var isSame = false
+            key.bytes.withUnsafeBytes { bytes in
+                _ = withHit(bytes, at: now) { isSame = $0.version == data.version && $0.exists == (data.value != nil) }
+            }
+            guard isSame else { return nil }
+        }
+        counted = keys.count
+        return values
+    }
+
+    private func deadline(after timeout: Interval?) -> Instant {
+        NodeClock.now() + (timeout ?? loop.router.configuration.requestTimeout)
+    }
+
+    private func begin(_ task: CommitTask, _ deadline: Instant, _ completion: @escaping (CommitResult) -> Void) {
+        let token = commitCallers.insert(completion)
+        coordinator.reach = reach
+        coordinate { $0.begin(task, token: token, deadline: deadline, now: $1, into: &$2) }
+    }
+
+    /// The level rises within moments once all nodes run this program, unless the cluster still has the ten minutes in
+    /// which it can go back to level 1.
+    private var reach: CommitCoordinator.Reach {
+        guard loop.map.level < ClusterMap.commitLevel else { return .full }
+        guard loop.map.canGrow || loop.context.replicas.isNewCluster else { return .oneKey }
+        let isKnown = loop.map.nodes.allSatisfy {
+            $0.id == loop.context.node || $0.state == .down
+                || loop.peerVersions[$0.id] ?? 0 >= ClusterMap.commitPeerVersion
+        }
+        return isKnown ? .starting : .oneKey
+    }
+
+    /// A hit is answered at once, and a caller may come back from its completion. What such steps want is carried out by
+    /// the outermost call, so the stack stays shallow.
+    private func coordinate(_ body: (inout CommitCoordinator, Instant, inout CommitEffects) -> Void) {
+        body(&coordinator, NodeClock.now(), &commitEffects)
+        guard !isCoordinating else { return }
+        isCoordinating = true
+        defer { isCoordinating = false }
+        while !commitEffects.isEmpty {
+            let effects = exchange(&commitEffects, with: CommitEffects())
+            for (token, shard, request, timeout) in effects.send {
+                loop.submit(.commit(request), to: shard, timeout: timeout) { response in
+                    self.coordinate { $0.answered(token, CommitReply(response), now: $1, into: &$2) }
+                }
+            }
+            for (key, call) in effects.calls { carryOut(call, key) }
+            for (token, result) in effects.completed { commitCallers.remove(token)?(result) }
+        }
+    }
+
+    private func carryOut(_ wanted: CacheCall, _ key: CacheKey) {
+        let completion = { (result: CacheCallResult) in
+            self.coordinate { $0.completed(wanted.token, result, now: $1, into: &$2) }
+        }
+        if case .read = wanted.kind {
+            if let read = held(key) {
+                let data = LineData(value: read.value, version: read.version, remaining: read.remaining)
+                return completion(.read(data, read.state))
+            }
+            counts.misses += 1
+        }
+        let now = NodeClock.now()
+        let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
+        call(key, shard, wanted.kind, now, wanted.deadline.since(now), completion)
+    }
+
+    /// A commit is answered once Redis has each of its keys of mode `through`.
+    private func awaitStore(
+        _ commit: CacheCommit,
+        _ outcomes: [StepOutcome],
+        _ options: CacheWriteOptions,
+        _ deadline: Instant,
+        _ completion: @escaping (CacheCommitResult) -> Void
+    ) {
+        guard loop.backingStore != nil else { return completion(.committed(outcomes)) }
+        let awaited = zip(commit.steps, outcomes).filter { step, outcome in
+            step.isWrite && outcome.answers.contains(where: \.mayHaveChanged)
+                && cache.durability(options.durability, of: step.key.bytes) == .through
+        }
+        var (left, result) = (awaited.count, CacheCommitResult.committed(outcomes))
+        guard left > 0 else { return completion(result) }
+        for (step, outcome) in awaited {
+            let shard = CacheKey.shard(hash: step.key.hash, count: cache.stripes.count)
+            awaitStore(step.key, shard, .done, outcome.version, deadline) { stored in
+                if case .failed(let failure) = stored { result = .failed(failure) }
+                left -= 1
+                if left == 0 { completion(result) }
+            }
+        }
+    }
+}
+
+extension CacheSnapshotResult {
+    fileprivate init(_ result: CommitResult) {
+        switch result {
+        case .read(let values): self = .found(values, nil)
+        case .held(let hold, let values): self = .found(values, hold)
+        case .refused(let refusal): self = .refused(refusal)
+        case .failed(let failure): self = .failed(CacheFailure(failure))
+        case .committed, .conflict: invariantFailure("a read was answered as a commit")
+        }
+    }
+}
