@@ -7,6 +7,7 @@ import QueueCore
 import RaftCore
 import Replica
 import Storage
+import Synchronization
 import Telemetry
 
 /// Publishes one loop's share of the node's metrics a few times a second, as differences, so that the loops add up.
