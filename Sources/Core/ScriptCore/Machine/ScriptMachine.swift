@@ -1,22 +1,171 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Runs one script at a time.
+/// Runs one script at a time, a few steps at once.
+///
+/// All that a script is doing is in `frames` and `stack`, never on the stack of the thread, so it can stop anywhere.
+/// Making a machine builds the libraries. They are read-only, so the runs share them and starting one is cheap.
 package final class ScriptMachine {
-    package private(set) var respVersion = 2
+    /// The protocol in which the script wants the answers of its commands: 2, or 3 after `redis.setresp(3)`.
+    package internal(set) var respVersion = 2
+    /// The bytes that the run has taken, with its garbage.
+    package internal(set) var usedMemory = 0
 
-    package init(memoryLimit: Int = ScriptLimits.memory) {}
+    let memoryLimit: Int
+    /// The steps that are left until the next pause. Work that cannot pause overdraws it.
+    var fuel = 0
 
-    package func start(_ program: ScriptProgram, keys: [[UInt8]], arguments: [[UInt8]]) {}
+    var strings = StringTable()
+    var tables = Pool<Table>()
+    var closures = Pool<Closure>()
+    var upvalues = Pool<Upvalue>()
+    /// Garbage is collected when the used memory exceeds this.
+    var collectionThreshold = 0
 
-    package func run(steps: Int = ScriptLimits.stepsPerSlice) -> ScriptEvent {
-        .failed(ScriptError(message: "ERR scripts cannot be run yet"))
+    /// The prelude comes first, then the script, then what it has loaded.
+    var chunks: [LoadedChunk] = []
+    var constants: [Value] = []
+    var stack: [Value] = []
+    /// The end of a list of values whose length only the run knows.
+    var top = 0
+    var frames: [Frame] = []
+    /// The upvalues that are still in the stack, lowest first.
+    var openUpvalues: [Handle] = []
+
+    var natives: [Native] = []
+    var library = Library()
+    var nativeCall = NativeCall()
+    /// What `run` has to do before the next instruction.
+    var pending = Pending.nothing
+    /// What `run` is about to return.
+    var event: ScriptEvent?
+
+    var randomState: UInt64 = 0
+    var jsonOptions = JSONOptions()
+    private var sha = ""
+
+    enum Pending {
+        case nothing
+        /// The machine has no run.
+        case start
+        /// A library function has used up the steps. This does its next piece and says whether that was the last.
+        case work((ScriptMachine) throws -> Bool)
+        case command(raisesErrors: Bool)
+        case reply(ScriptReply, raisesErrors: Bool)
+        case failure(any Error)
     }
 
-    package func resume(with reply: ScriptReply) {}
+    package init(memoryLimit: Int = ScriptLimits.memory) {
+        self.memoryLimit = memoryLimit
+        do {
+            try installLibraries()
+        } catch {
+            preconditionFailure("The libraries cannot be built within \(memoryLimit) bytes: \(error)")
+        }
+        strings.makePermanent()
+        tables.makePermanent()
+        closures.makePermanent()
+        upvalues.makePermanent()
+        reset()
+    }
 
-    package func abort(_ message: String) -> ScriptError { ScriptError(message: message) }
+    /// Drops the run that the machine may have, and prepares another. `math.random` begins at the seed, whose default
+    /// is that of a Redis that has just started.
+    package func start(
+        _ program: ScriptProgram,
+        keys: [[UInt8]],
+        arguments: [[UInt8]],
+        seed: UInt64 = 0x1234_abcd_330e
+    ) {
+        if case .start = pending {} else { reset() }
+        sha = program.sha
+        randomState = seed
+        pending = .nothing
+        do {
+            setGlobal(library.keys, to: try makeArray(keys) { try makeString($0) })
+            setGlobal(library.arguments, to: try makeArray(arguments) { try makeString($0) })
+            stack[0] = try load(program.chunk, byteCount: program.byteCount)
+            try call(at: 0, count: 0, to: Destination(slot: 0, count: 1))
+        } catch {
+            pending = .failure(error)
+        }
+    }
 
-    package func reset() {}
+    /// Goes on for about this many steps. After `finished` and `failed` the machine has freed all of the run.
+    package func run(steps: Int = ScriptLimits.stepsPerSlice) -> ScriptEvent {
+        fuel = steps
+        while true {
+            do {
+                try finishPending()
+                if case .nothing = pending { try execute() }
+                if let event = event.take() { return event }
+                guard frames.isEmpty else { return .paused }
+                let reply = try reply(for: stack[0])
+                reset()
+                return .finished(reply)
+            } catch Fault.raised(let value) {
+                if !catchError(value) { return .failed(abort(describe(uncaught: value))) }
+            } catch Fault.fatal(let message) {
+                return .failed(abort("ERR \(message)"))
+            } catch {
+                preconditionFailure("The machine has thrown \(error).")
+            }
+        }
+    }
 
-    package var usedMemory: Int { 0 }
+    /// Brings the answer to the command of the last event. The next `run` goes on with it.
+    package func resume(with reply: ScriptReply) {
+        guard case .command(let raisesErrors) = pending else { preconditionFailure("No command waits for an answer.") }
+        pending = .reply(reply, raisesErrors: raisesErrors)
+    }
+
+    /// Ends the run in a way that `pcall` cannot catch. Returns the message with the place at which the script stood.
+    package func abort(_ message: String) -> ScriptError {
+        defer { reset() }
+        guard let frame = frames.last(where: { !$0.isBuiltIn }) else { return ScriptError(message: message) }
+        let origin = Array(chunks[frame.chunk].chunk.origin.utf8).line
+        return ScriptError(message: "\(message) script: \(sha), on \(origin):\(line(of: frame)).")
+    }
+
+    /// Drops the run and frees its memory.
+    package func reset() {
+        strings.reset()
+        tables.reset()
+        closures.reset()
+        upvalues.reset()
+        chunks.removeLast(chunks.count - 1)
+        constants.removeLast(constants.count - chunks[0].chunk.constants.count)
+        if chunks.capacity > Self.keptSlots || constants.capacity > 16 * Self.keptSlots {
+            (chunks, constants) = (chunks.map { $0 }, constants.map { $0 })
+        }
+        if stack.count == Self.keptSlots {
+            for slot in stack.indices { stack[slot] = .none }
+        } else {
+            stack = [Value](repeating: .none, count: Self.keptSlots)
+        }
+        frames.removeAll(keepingCapacity: frames.capacity <= Self.keptSlots)
+        openUpvalues.removeAll(keepingCapacity: openUpvalues.capacity <= Self.keptSlots)
+        (top, usedMemory, respVersion) = (0, 0, 2)
+        planCollection()
+        nativeCall.isRunning = false
+        jsonOptions = JSONOptions()
+        event = nil
+        pending = .start
+    }
+
+    /// The machine keeps this much room for its stacks between runs.
+    static let keptSlots = 64
+
+    private func finishPending() throws {
+        let step = pending
+        pending = .nothing
+        switch step {
+        case .nothing: return
+        case .start: preconditionFailure("No script was started.")
+        case .failure(let error): throw error
+        case .command: preconditionFailure("The script still waits for the answer to its command.")
+        case .work(let piece): try work(piece)
+        case .reply(let reply, let raisesErrors): try receive(reply, raisesErrors: raisesErrors)
+        }
+        try finishNative()
+    }
 }

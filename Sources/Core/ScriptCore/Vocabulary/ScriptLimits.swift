@@ -11,6 +11,14 @@ package enum ScriptLimits {
     /// How deep the arrays of a reply may be nested. Replies are written and freed by recursion.
     package static let replyDepth = 128
 
+    /// The bytes of a status, an error or a line of the log. The rest is cut off.
+    static let message = 1 << 16
+    /// The steps that one operation may take if it cannot pause and memory alone does not bound it. Only keys that
+    /// were made to collide, or the same long string as thousands of arguments, come near it.
+    static let unbrokenSteps = 20_000_000
+    /// How many quantifiers of a pattern may have a choice at once.
+    static let quantifiers = 10_000
+
     // The remaining limits have the values that they have in Redis.
 
     static let callDepth = 20_000
@@ -24,4 +32,17 @@ package enum ScriptLimits {
     /// How many tables an `__index` or `__newindex` may lead through.
     static let metatableChain = 100
     static let jsonDepth = 1_000
+    /// `cmsgpack.pack` writes nil for a table that is deeper.
+    static let packDepth = 16
+}
+
+/// What work costs in steps. A step is about as long as a simple instruction.
+enum Cost {
+    /// For copying, comparing and hashing.
+    static let bytesPerStep = 4
+    static let allocation = 8
+    static let call = 3
+    /// For a number that the C library writes or reads.
+    static let conversion = 40
+    static let error = 200
 }

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// `string.format`
+struct StringFormat {
+    private let template: [UInt8]
+    private var position = 0
+    private var argument = 1
+    private var output: [UInt8] = []
+
+    static func format(_ lua: ScriptMachine) throws {
+        var state = StringFormat(template: try lua.bytes(1))
+        try lua.work { try state.advance($0) }
+    }
+
+    private init(template: [UInt8]) { self.template = template }
+
+    /// Writes the text up to the next directive, and that directive.
+    private mutating func advance(_ lua: ScriptMachine) throws -> Bool {
+        let plain = template[position...].prefix { $0 != "%" }
+        try lua.append(plain, to: &output)
+        position = plain.endIndex + 1
+        guard position <= template.count else {
+            try lua.push(output)
+            return true
+        }
+        if template[padded: position] == "%" {
+            output.add("%")
+            position += 1
+        } else {
+            try lua.append(directive(lua)[...], to: &output)
+        }
+        return false
+    }
+
+    private mutating func directive(_ lua: ScriptMachine) throws -> [UInt8] {
+        argument += 1
+        guard argument <= lua.argumentCount else { throw lua.argumentError(argument, "no value") }
+        let start = position
+        let flags = template[start...].prefix(6).prefix { "-+ #0".utf8.contains($0) }
+        guard flags.count < 6 else { throw lua.error("invalid format (repeated flags)") }
+        position = flags.endIndex
+        let width = twoDigits()
+        var precision: Int?
+        if template[padded: position] == "." {
+            position += 1
+            precision = twoDigits()
+        }
+        let letter = template[padded: position]
+        guard !letter.isDigit else { throw lua.error("invalid format (width or precision too long)") }
+        let head = "%" + template[start..<position].text
+        position += 1
+        lua.fuel -= Cost.conversion + 4 * (precision ?? 0)
+
+        func padded(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
+            let spaces = [UInt8](repeating: 32, count: max(0, width - bytes.count))
+            return flags.contains(UInt8(ascii: "-")) ? bytes + spaces : spaces + bytes
+        }
+        switch letter {
+        case "d", "i": return Numbers.format(head + "ld", Numbers.signed(try lua.number(argument)))
+        case "o", "u", "x", "X":
+            return Numbers.format(head + "l" + letter.text, Numbers.unsigned(try lua.number(argument)))
+        case "e", "E", "f", "g", "G": return Numbers.format(head + letter.text, try lua.number(argument))
+        case "c":
+            let code = Int32(exactly: Numbers.signed(try lua.number(argument))) ?? 0
+            return Array(padded([UInt8(truncatingIfNeeded: code)]).beforeZero)
+        case "q": return Self.quoted(try lua.bytes(argument))
+        case "s":
+            let bytes = try lua.bytes(argument)
+            // Lua takes a long string as it is, and gives a short one to C, where a zero ends it.
+            return precision == nil && bytes.count >= 100 ? bytes : padded(bytes.prefix(precision ?? 100).beforeZero)
+        default: throw lua.error("invalid option '%\(letter.text)' to 'format'")
+        }
+    }
+
+    private mutating func twoDigits() -> Int {
+        let digits = template[position...].prefix(2).prefix(while: \.isDigit)
+        position = digits.endIndex
+        return digits.reduce(0) { $0 * 10 + $1.digit }
+    }
+
+    private static func quoted(_ bytes: [UInt8]) -> [UInt8] {
+        var output = [UInt8(ascii: "\"")]
+        for byte in bytes {
+            switch byte {
+            case "\"", "\\", "\n": output += [UInt8(ascii: "\\"), byte]
+            case "\r": output.add("\\r")
+            case "\0": output.add("\\000")
+            default: output.append(byte)
+            }
+        }
+        output.add("\"")
+        return output
+    }
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension ScriptMachine {
+    /// Throws unless this many more bytes would fit. A library function asks this for what it is building.
+    func require(_ bytes: Int) throws {
+        guard bytes > memoryLimit - usedMemory else { return }
+        throw Fault.fatal("the script needs more than \(memoryLimit) bytes of memory")
+    }
+
+    func charge(_ bytes: Int) throws {
+        try require(bytes)
+        usedMemory += bytes
+        fuel -= Cost.allocation
+    }
+
+    func spend(onBytes count: Int) { fuel -= count / Cost.bytesPerStep }
+
+    /// Adds to a string that a library function is building, if the whole of it would still fit.
+    func append(_ bytes: ArraySlice<UInt8>, to output: inout [UInt8]) throws {
+        try require(output.count + bytes.count)
+        output += bytes
+        fuel -= 1 + bytes.count / Cost.bytesPerStep
+    }
+
+    /// Makes the stack reach up to this slot.
+    @inline(__always)
+    func reserveStack(upTo end: Int) throws {
+        if end > stack.count { try growStack(upTo: end) }
+    }
+
+    private func growStack(upTo end: Int) throws {
+        let added = end + end / 4 - stack.count
+        try charge(added * Self.bytesPerSlot)
+        stack.append(contentsOf: repeatElement(.none, count: added))
+    }
+
+    /// A slot also pays a share for the frames, whose number has its own limit.
+    private static let bytesPerSlot = MemoryLayout<Value>.stride + 8
+
+    // MARK: Objects
+
+    func makeString(_ bytes: [UInt8]) throws -> Value { try makeString(bytes, hash: StringTable.hash(bytes[...])) }
+
+    func makeString(_ text: String) throws -> Value { try makeString(Array(text.utf8)) }
+
+    func makeString(_ bytes: ArraySlice<UInt8>) throws -> Value { try makeString(Array(bytes)) }
+
+    private func makeString(_ bytes: [UInt8], hash: UInt32) throws -> Value {
+        fuel -= Cost.allocation + bytes.count / Cost.bytesPerStep
+        if let known = strings.find(bytes[...], hash: hash, fuel: &fuel) { return .string(known) }
+        try charge(StringTable.Entry.overhead + bytes.count)
+        return .string(strings.add(bytes, hash: hash))
+    }
+
+    func makeTable(items: Int = 0, fields: Int = 0) throws -> Handle {
+        var table = Table()
+        let nodeCount = Table.nodeCount(for: fields)
+        try charge(Table.byteCount(arraySize: items, nodeCount: nodeCount))
+        if items + fields > 0 { try table.resize(array: items, nodes: nodeCount, fuel: &fuel) }
+        return tables.add(table)
+    }
+
+    /// The table has the size that it would have if the items had been added one by one.
+    func makeArray<Item>(_ items: [Item], _ convert: (Item) throws -> Value) throws -> Value {
+        let table = try makeTable(items: Table.nodeCount(for: items.count))
+        for (index, item) in items.enumerated() {
+            let value = try convert(item)
+            tables[table].array[index] = value
+        }
+        return .table(table)
+    }
+
+    func makeClosure(_ closure: Closure) throws -> Value {
+        try charge(closure.byteCount)
+        return .closure(closures.add(closure))
+    }
+
+    /// Returns the function that the chunk is. Its code and constants stay until the run ends.
+    func load(_ chunk: Chunk, byteCount: Int) throws -> Value {
+        try charge(byteCount)
+        chunks.append(LoadedChunk(chunk: chunk, constants: constants.count, byteCount: byteCount))
+        for constant in chunk.constants {
+            switch constant {
+            case .plain(let value): constants.append(value)
+            case .string(let bytes, let hash): constants.append(try makeString(bytes, hash: hash))
+            }
+        }
+        return try makeClosure(Closure(chunk: chunks.count - 1, prototype: chunk.prototypes.last!))
+    }
+
+    // MARK: Garbage
+
+    /// Garbage may be as much as what is in use, but at most half of the room that is left.
+    func planCollection() {
+        collectionThreshold = usedMemory + min(max(usedMemory, 1 << 18), (memoryLimit - usedMemory) / 2)
+    }
+
+    /// Marks and sweeps. It runs only between instructions, when every value in use can be reached from the stack.
+    func collectGarbage() {
+        strings.pool.clearMarks()
+        tables.clearMarks()
+        closures.clearMarks()
+        upvalues.clearMarks()
+        var unsearched: [Value] = []
+        func mark(_ value: Value) {
+            switch value {
+            case .string(let id): _ = strings.pool.mark(id.handle)
+            case .table(let handle): if tables.mark(handle) { unsearched.append(value) }
+            case .closure(let handle): if closures.mark(handle) { unsearched.append(value) }
+            default: break
+            }
+        }
+
+        // What stands above the used slots is cleared, because a later collection may look at it.
+        let end = max(top, frames.last?.end ?? 1)
+        for slot in stack.indices { if slot < end { mark(stack[slot]) } else { stack[slot] = .none } }
+        for frame in frames { mark(.closure(frame.closure)) }
+        for handle in openUpvalues { _ = upvalues.mark(handle) }
+        for constant in constants { mark(constant) }
+        for name in [library.keys, library.arguments] { mark(rawGet(library.globals, name)) }
+        while let value = unsearched.popLast() {
+            if case .table(let handle) = value {
+                let table = tables[handle]
+                if let metatable = table.metatable { mark(.table(metatable)) }
+                for item in table.array { mark(item) }
+                for node in table.nodes where !node.value.isNil {
+                    mark(node.key)
+                    mark(node.value)
+                }
+            } else if case .closure(let handle) = value {
+                for upvalue in closures[handle].upvalues where upvalues.mark(upvalue) { mark(upvalues[upvalue].value) }
+            }
+        }
+
+        fuel -= usedMemory / 32
+        usedMemory = strings.sweep() + tables.sweep() + closures.sweep() + upvalues.sweep()
+        usedMemory += (stack.count - Self.keptSlots) * Self.bytesPerSlot
+        for loaded in chunks.dropFirst() { usedMemory += loaded.byteCount }
+        planCollection()
+    }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+protocol Pooled {
+    /// What stands in a free place.
+    static var vacant: Self { get }
+    /// What the object counts against the memory limit.
+    var byteCount: Int { get }
+}
+
+/// The objects of one kind. The first of them are permanent: they are the libraries, which all runs share.
+struct Pool<Object: Pooled> {
+    /// A pool keeps room for this many objects between runs.
+    private static var keptCapacity: Int { 1_024 }
+
+    var objects: [Object] = []
+    private(set) var permanentCount = 0
+    private var vacancies: [Handle] = []
+    private var marks: [Bool] = []
+
+    subscript(handle: Handle) -> Object {
+        @inline(__always) _read { yield objects[Int(handle)] }
+        @inline(__always) _modify { yield &objects[Int(handle)] }
+    }
+
+    mutating func add(_ object: consuming Object) -> Handle {
+        if let handle = vacancies.popLast() {
+            objects[Int(handle)] = object
+            return handle
+        }
+        objects.append(object)
+        return Handle(objects.count - 1)
+    }
+
+    mutating func makePermanent() { permanentCount = objects.count }
+
+    /// Frees all but the permanent objects.
+    mutating func reset() {
+        objects.removeLast(objects.count - permanentCount)
+        if objects.capacity > Self.keptCapacity { objects = objects.map { $0 } }
+        if !marks.isEmpty { (vacancies, marks) = ([], []) }
+    }
+
+    mutating func clearMarks() { marks = [Bool](repeating: false, count: objects.count) }
+
+    /// Returns whether the object has yet to be searched for others.
+    mutating func mark(_ handle: Handle) -> Bool {
+        guard handle >= permanentCount, !marks[Int(handle)] else { return false }
+        marks[Int(handle)] = true
+        return true
+    }
+
+    func isLive(_ index: Int) -> Bool { index < permanentCount || marks[index] }
+
+    /// Frees what is not marked and returns the bytes of the rest.
+    mutating func sweep() -> Int {
+        var bytes = 0
+        vacancies.removeAll(keepingCapacity: true)
+        for index in (permanentCount..<objects.count).reversed() {
+            if marks[index] {
+                bytes += objects[index].byteCount
+            } else if index == objects.count - 1 {
+                objects.removeLast()
+            } else {
+                objects[index] = .vacant
+                vacancies.append(Handle(index))
+            }
+        }
+        return bytes
+    }
+}
