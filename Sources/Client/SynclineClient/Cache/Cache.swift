@@ -47,7 +47,7 @@ public struct Cache: Sendable {
         try await get(key).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// Returns the latest values of several keys. Each is read separately, so they are not a snapshot.
+    /// Returns the latest values of several keys. They all stood there at one moment.
     public func get(_ keys: [some CacheBytes]) async throws(SynclineError) -> [[UInt8]?] {
         if keys.isEmpty { return [] }
         var command = Command("MGET")

@@ -7,8 +7,8 @@ struct CacheTool: AsyncParsableCommand {
         commandName: "cache",
         abstract: "Read and write keys of the coherent cache, and see where their copies are.",
         subcommands: [
-            CacheGet.self, CacheSet.self, CacheDelete.self, CacheIncrement.self, CacheScan.self, CacheLineCommand.self,
-            CacheStatistics.self, CacheFlush.self, CacheReseal.self,
+            CacheGet.self, CacheSet.self, CacheDelete.self, CacheIncrement.self, CacheCommitCommand.self,
+            CacheScan.self, CacheLineCommand.self, CacheStatistics.self, CacheFlush.self, CacheReseal.self,
         ]
     )
 }

@@ -25,7 +25,7 @@ enum Catalogue {
         Section("queues", .queue, QueueOperations.all),
         Section("messages", .queue, PublishOperations.all + MessageOperations.all + SettleOperations.all),
         Section("consumers", .queue, ConsumerOperations.all),
-        Section("cache", .cache, CacheOperations.values + CacheOperations.administration),
+        Section("cache", .cache, CacheOperations.values + CommitOperations.all + CacheOperations.administration),
         Section("backups", .cluster, BackupOperations.all),
         Section("tokens", .cluster, TokenOperations.all),
         Section("cluster", .cluster, NodeOperations.cluster + ClusterOperations.all),

@@ -21,7 +21,7 @@ enum CommandID: UInt8, Sendable, CaseIterable {
     case eval, evalSHA, evalReadOnly, evalSHAReadOnly, script
     case expire, pexpire, expireAt, pexpireAt, expireTime, pexpireTime, persist, ttl, pttl
     case incr, decr, incrBy, decrBy, incrByFloat, append, strlen, getRange, substr, setRange, type
-    case dbsize, scan, keys, flushAll, flushDB, line, cacheStats, cacheFlush, cacheEvict
+    case dbsize, scan, keys, flushAll, flushDB, line, cacheStats, cacheFlush, cacheEvict, cacheCommit
 
     var isQueue: Bool { rawValue >= CommandID.queueDeclare.rawValue && !isCache }
 
