@@ -151,7 +151,7 @@ extension RealProcesses {
         func strangeVersion() throws {
             let id = "000000000000000000000000000000aa"
             try withCluster(settings: ["--cluster-id", id]) { cluster in
-                try cluster.waitForLevelTwo()
+                try cluster.waitForNewestLevel()
                 let (node, other) = (cluster.nodes[0], cluster.nodes[1])
                 let hello = Hello(
                     minVersion: HandshakePolicy.maxVersion + 1,
@@ -173,8 +173,8 @@ extension RealProcesses {
                 let header = try #require(try PeerFrame.header(answer))
                 let body = answer.dropFirst(FrameHeader.byteCount).prefix(header.bodyBytes)
                 let reply = try Handshake.decodeReply(header, body: Array(body))
-                // Level 2 needs version 5 of the peer protocol.
-                #expect(reply == .refused(.wrongVersion(min: 5, max: HandshakePolicy.maxVersion)))
+                // Level 3 needs version 6 of the peer protocol.
+                #expect(reply == .refused(.wrongVersion(min: 6, max: HandshakePolicy.maxVersion)))
                 try eventually("the node says so") { node.log.contains("no common protocol version") }
                 for member in cluster.nodes { #expect(member.isReady) }
             }

@@ -136,7 +136,7 @@ extension RealProcesses {
         func disagreement() throws {
             let redis = try RedisProcess.start()
             try withCluster(settings: redis.settings) { cluster in
-                try cluster.waitForLevelTwo()
+                try cluster.waitForNewestLevel()
                 let victim = cluster.nodes[1]
                 let settings = victim.settings
                 try victim.kill()

@@ -19,7 +19,7 @@ extension RealProcesses {
             "every example prints what its page shows",
             arguments: [
                 "README.md", "docs/LOCKS.md", "docs/OPERATING.md", "docs/QUEUES.md", "docs/CACHE.md",
-                "docs/MONITORING.md",
+                "docs/TRANSACTIONS.md", "docs/MONITORING.md",
             ]
         )
         func page(_ path: String) throws {

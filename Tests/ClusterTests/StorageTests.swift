@@ -120,7 +120,7 @@ extension RealProcesses {
         @Test("a node with older data is kept out until its operator accepts the loss; then it gets everything back")
         func olderDisk() throws {
             try withCluster { cluster in
-                try cluster.waitForLevelTwo()
+                try cluster.waitForNewestLevel()
                 let victim = cluster.nodes[2]
                 try victim.kill()
                 try require(["cp", "-a", victim.dataDirectory, victim.dataDirectory + "-copy"])
@@ -152,7 +152,7 @@ extension RealProcesses {
         @Test("a node whose disk is lost waits until its name is free, joins anew and gets everything back")
         func lostDisk() throws {
             try withCluster { cluster in
-                try cluster.waitForLevelTwo()
+                try cluster.waitForNewestLevel()
                 let held = try HeldLocks(cluster.nodes[0], count: 5, ttlMilliseconds: 120_000)
                 // The first by name must not found a cluster of its own.
                 let victim = cluster.nodes[0]
@@ -191,7 +191,7 @@ extension RealProcesses {
                 #expect(try refusal(of: "--max-locks", "17").contains("quotas"))
 
                 try cluster.startAll()
-                try cluster.waitForLevelTwo()
+                try cluster.waitForNewestLevel()
                 #expect(try refusal(of: "--max-locks", "17").contains("max-locks is 17 here"))
                 victim.settings = settings + ["--replicas", "1"]
                 try cluster.startAll()
