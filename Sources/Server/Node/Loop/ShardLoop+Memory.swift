@@ -8,7 +8,7 @@ extension ShardLoop {
     /// On each tick.
     func watchMemory(_ now: Instant) {
         let memory = context.memoryGuard
-        memory.look()
+        if isMemoryNear || now >= nextRelief { isMemoryNear = memory.look() }
         guard now >= nextRelief else { return }
         nextRelief = now + .milliseconds(100)
         let isPressed = memory.pressure != .none

@@ -56,6 +56,8 @@ package final class ShardLoop: @unchecked Sendable {
     /// When the first loop looks after memory again, and when it asks the allocator for some.
     var nextRelief = Instant.zero
     var nextTrim = Instant.zero
+    /// Only then is memory looked at on every tick, which is a sixth of what an idle node does.
+    var isMemoryNear = false
     private var pauses = PauseWatch(NodeClock.reading)
     var ticks: RepeatedTask?
     var pace: TurnPace

@@ -39,10 +39,11 @@ final class MemoryGuard: Sendable {
 
     var shortage: Shortage? { pressure == .work ? .memoryLimit : nil }
 
-    /// Looks at the process. Cheap enough for each tick: at full speed clients can fill megabytes in between.
-    func look() {
-        guard let limit, let used = ProcessStatistics.anonymousBytes() else { return }
+    /// Looks at the process, and returns whether the limit is so near that clients could reach it between two rare looks.
+    func look() -> Bool {
+        guard let limit, let used = ProcessStatistics.anonymousBytes() else { return false }
         level.store(Self.pressure(used: used, of: limit, before: pressure), ordering: .relaxed)
+        return limit - used < 2 * Self.reserve(of: limit) + (1 << 30)
     }
 
     /// What is kept free for work that is under way: requests that have come, answers, a snapshot in the making. Where
