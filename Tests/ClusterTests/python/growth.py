@@ -67,14 +67,14 @@ def unrest(cluster, even):
         return f"the nodes hold {copies} copies"
 
 
-def at_rest(cluster, even=True, load=None):
+def at_rest(cluster, even=True, load=None, pause=0.2):
     """Waits until the nodes of the list are the members, with all copies and no move."""
     deadline = time.monotonic() + PATIENCE
     while reason := unrest(cluster, even):
         assert time.monotonic() < deadline, f"the cluster does not come to rest: {reason}"
         if load:
             load.check()
-        time.sleep(0.2)
+        time.sleep(pause)
 
 
 def join(cluster, count=1, flags=()):

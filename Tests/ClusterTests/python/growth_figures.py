@@ -57,7 +57,8 @@ def scaling():
 
     def grow():
         change(cluster, "PATCH", body={"moves": True})
-        at_rest(cluster, load=load)
+        # The questions take time from the clients, which are threads of this process.
+        at_rest(cluster, load=load, pause=1)
 
     def shrink():
         for node in nodes:
