@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A lock's watchers follow its shard, a grown cluster is backed up and restored, and nodes leave when they stop."""
+"""A lock's watchers follow its shard, a grown cluster is restored, nodes leave when they stop, and one is given up."""
 
 import json
 import shutil
 
 from backups import backup, fencing_token, restore
-from growth import at_rest, change, discard, has_moved, join, shard, status, tool
+from growth import at_rest, change, discard, has_moved, join, member, shard, status, tool
 from harness import Cluster, eventually, same
 from nodes import fields
 
@@ -110,3 +110,18 @@ with Cluster(3, flags=[*FLAGS, "--leave-on-stop"], seeded=True) as cluster:
     watches_follow_a_shard(fourth)
     grown_cluster_is_restored()
     nodes_leave_on_stop(fourth)
+
+# The last founder never starts, so the members stay fixed until the operator gives it up.
+with Cluster(3, flags=FLAGS) as cluster:
+    first, second, absent = cluster
+    for each in first, second:
+        each.start(wait=False)
+    for each in first, second:
+        each.wait_ready()
+    first.resp().must("SET", "kept", "before")
+    assert f"--without {absent.name}" in tool(first, "upgrade", "--finish", status=1).stderr
+    tool(first, "upgrade", "--finish", "--without", absent.name)
+    cluster.remove(absent)
+    (heir,) = join(cluster)
+    at_rest(cluster)
+    same((heir.resp()("GET", "kept"), member(cluster, heir.name)["copies"]), ("before", SHARDS))
