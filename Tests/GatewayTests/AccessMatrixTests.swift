@@ -134,7 +134,7 @@ struct AccessMatrixTests {
         } else {
             let answer = try await ask(words, token: token, backend, gatekeeper)
             #expect(
-                !answer.hasPrefix("-ERR") || ["EXEC", "DISCARD", "WATCH"].contains(words[0]),
+                !answer.hasPrefix("-ERR") || ["EXEC", "DISCARD", "RENAME", "RENAMENX"].contains(words[0]),
                 "\(request): \(answer)"
             )
             isRefused = answer.hasPrefix(token == nil ? "-NOAUTH" : "-NOPERM")

@@ -114,11 +114,7 @@ struct CacheCommandTests {
             ("TOUCH a c", ":1/"), ("DEL a a c", ":1/"), ("DEL a", ":0/"), ("UNLINK b x", ":1/"), ("DBSIZE", ":0/"),
             ("MSETNX a 1", ":1/"), ("MSETNX a 2", ":0/"),
             ("MSETNX a 1 b", "-ERR wrong number of arguments for 'msetnx' command/"),
-            (
-                "MSETNX a 1 b 2",
-                "-ERR MSETNX of several keys is not supported: keys live in different shards, which change one by one; "
-                    + "use SET with NX for each/"
-            ),
+            ("MSETNX a 1 b 2", ":0/"), ("MSETNX b 1 e 2", ":1/"),
         ])
         try expect(
             [("SET a 1", "+OK/"), ("MGET a b", "*2/$1/1/_/"), ("GET b", "_/"), ("SET a 1 NX", "_/")],
@@ -293,10 +289,10 @@ struct CacheCommandTests {
             world.cache.refusal = refusal
             #expect(try talk.say("SET a 1") == "-" + Problem(refusal).line + "/")
         }
-        #expect(Problem(.outOfMemory).line == "OOM command not allowed when used memory > 'maxmemory'.")
+        #expect(Problem(CacheRefusal.outOfMemory).line == "OOM command not allowed when used memory > 'maxmemory'.")
         #expect(Problem(CacheRefusal.fenced).firstWord == "FENCED")
-        #expect(Problem(.tooDirty).firstWord == "BUSY")
-        #expect(Problem(.backingStoreDown).firstWord == "BACKENDDOWN")
+        #expect(Problem(CacheRefusal.tooDirty).firstWord == "BUSY")
+        #expect(Problem(CacheRefusal.backingStoreDown).firstWord == "BACKENDDOWN")
         let errors = world.observer.counts.withLock { $0.errors }
         #expect(errors.contains("BACKENDDOWN") && errors.contains("OOM"))
     }
@@ -306,6 +302,8 @@ struct CacheCommandTests {
         let world = CacheWorld()
         let talk = try CacheTalk(world)
         let (b, c, d) = (CacheKey("b"), CacheKey("c"), CacheKey("d"))
+        // Only then does MSET go key by key.
+        world.cache.hasOldNodes = true
         world.cache.failures = [b: .busy(reason: "r")]
         #expect(
             try talk.say("MSET a 1 b 2 c 3")
@@ -342,6 +340,7 @@ struct CacheCommandTests {
         let talk = try CacheTalk(world)
         let odd: [UInt8] = Array("'\\".utf8) + [0x0d, 0x0a, 0xff, 0x00]
         let long = [UInt8](repeating: UInt8(ascii: "k"), count: 100)
+        world.cache.hasOldNodes = true
         var words: [[UInt8]] = [Array("MSET".utf8)]
         for key in [odd, long] + (0..<20).map({ Array("k\($0)".utf8) }) {
             world.cache.failures[CacheKey(key)] = .unknown(reason: "r")

@@ -51,6 +51,16 @@ final class CacheModelPort: CachePort {
     private(set) var options: [CacheWriteOptions] = []
     private(set) var trackings: [Tracking] = []
     private var index: UInt64 = 0
+    /// An absent key has the version of its removal.
+    private var removals: [CacheKey: CacheVersion] = [:]
+    /// Some node of the cluster knows no commits.
+    var hasOldNodes = false
+    var commitRefusal: CommitRefusal?
+    var commitFailure: CacheFailure?
+    /// Other clients do this just before each commit.
+    var beforeCommit: () -> Void = {}
+    private(set) var commits: [CacheCommit] = []
+    private(set) var openHolds: Set<CommitHold> = []
 
     init(clock: @escaping () -> UInt64 = { 1_000_000 }) { self.clock = clock }
 
@@ -101,14 +111,8 @@ final class CacheModelPort: CachePort {
     // MARK: Reads and writes
 
     func read(_ key: CacheKey, _ options: CacheReadOptions, completion: @escaping (CacheReadResult) -> Void) {
-        let found = current(key)
-        let remaining = found.flatMap { $0.expiresAt == 0 ? nil : $0.expiresAt - clock() }
-        let read = CacheRead(
-            value: found?.value,
-            version: found?.version ?? .zero,
-            remaining: remaining,
-            state: .shared
-        )
+        let found = data(key)
+        let read = CacheRead(value: found.value, version: found.version, remaining: found.remaining, state: .shared)
         let failure = failure
         deliver("read \(key)") { completion(failure.map { .failed($0) } ?? .found(read)) }
     }
@@ -126,19 +130,91 @@ final class CacheModelPort: CachePort {
         if let refusal = refusal ?? refusals[key] {
             return deliver("write \(key)") { completion(.answered(.refused(refusal), version: .zero)) }
         }
+        let answer = carryOut(operation, key)
+        let version = entries[key]?.version ?? CacheVersion(index: index)
+        deliver("write \(key)") { completion(.answered(answer, version: version)) }
+    }
+
+    private func data(_ key: CacheKey) -> LineData {
+        guard let found = current(key) else { return LineData(value: nil, version: removals[key] ?? .zero) }
+        let remaining = found.expiresAt == 0 ? nil : found.expiresAt - clock()
+        return LineData(value: found.value, version: found.version, remaining: remaining)
+    }
+
+    private func evaluate(_ operation: CacheOperation, _ key: CacheKey) -> CacheChange {
         let found = current(key)
-        let change = operation.evaluate(
+        return operation.evaluate(
             CacheCurrent(value: found?.value, version: found?.version ?? .zero, expiresAt: found?.expiresAt ?? 0),
             now: clock()
         )
+    }
+
+    private func carryOut(_ operation: CacheOperation, _ key: CacheKey) -> CacheAnswer {
+        let change = evaluate(operation, key)
         switch change.effect {
         case .none: break
         case .store(let value, let expiresAt): store(key, value, expiresAt: expiresAt)
         case .remove: remove(key)
         }
-        let version = entries[key]?.version ?? CacheVersion(index: index)
-        deliver("write \(key)") { completion(.answered(change.answer, version: version)) }
+        return change.answer
     }
+
+    // MARK: Several keys
+
+    func commit(
+        _ commit: CacheCommit,
+        through hold: CommitHold?,
+        _ options: CacheWriteOptions,
+        completion: @escaping (CacheCommitResult) -> Void
+    ) {
+        beforeCommit()
+        commits.append(commit)
+        if let hold { openHolds.remove(hold) }
+        let result = carryOut(commit)
+        deliver(Self.text("commit", commit.steps.map(\.key))) { completion(result) }
+    }
+
+    private func carryOut(_ commit: CacheCommit) -> CacheCommitResult {
+        if let refusal = commit.validate(shardCount: 4) ?? commitRefusal { return .refused(refusal) }
+        if hasOldNodes, commit.steps.count > 1, commit.steps.contains(where: \.isWrite) {
+            return .refused(.needsUpgrade)
+        }
+        if let failure = failure ?? commitFailure { return .failed(failure) }
+        for step in commit.steps where evaluate(.put("", if: step.condition), step.key).answer != .done {
+            return .conflict(step.key)
+        }
+        return .committed(
+            commit.steps.map { step in
+                StepOutcome(step.operations.map { carryOut($0, step.key) }, data(step.key).version)
+            }
+        )
+    }
+
+    func snapshot(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (CacheSnapshotResult) -> Void) {
+        let result: CacheSnapshotResult = failure.map { .failed($0) } ?? .found(keys.map(data), nil)
+        deliver(Self.text("snapshot", keys)) { completion(result) }
+    }
+
+    /// It keeps nobody out, as if every hold were lost.
+    func hold(
+        _ keys: [CacheKey],
+        isClusterWide: Bool,
+        timeout: Interval?,
+        completion: @escaping (CacheSnapshotResult) -> Void
+    ) {
+        let hold = CommitHold(number: UInt64(calls.count))
+        openHolds.insert(hold)
+        let values = keys.map(data)
+        deliver(Self.text(isClusterWide ? "hold" : "turn", keys)) { completion(.found(values, hold)) }
+    }
+
+    func release(_ hold: CommitHold) { openHolds.remove(hold) }
+
+    private static func text(_ call: String, _ keys: [CacheKey]) -> String {
+        ([call] + keys.prefix(8).map(\.description)).joined(separator: " ")
+    }
+
+    // MARK: Other clients
 
     /// As another client would.
     func store(_ key: CacheKey, _ value: [UInt8], expiresAt: UInt64 = 0) {
@@ -150,6 +226,7 @@ final class CacheModelPort: CachePort {
     func remove(_ key: CacheKey) {
         index += 1
         entries[key] = nil
+        removals[key] = CacheVersion(index: index)
         changed(key)
     }
 

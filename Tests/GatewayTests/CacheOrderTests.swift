@@ -63,12 +63,9 @@ struct CacheOrderTests {
         try talk.say("SET b 1|MGET a b|MSET a 1 c 2|EXISTS c")
         #expect(talk.cache.calls == ["write b"])
         talk.cache.complete()
-        #expect(talk.cache.calls.dropFirst() == ["read a", "read b"])
+        #expect(talk.cache.calls.dropFirst() == ["snapshot a b"])
         talk.cache.complete()
-        #expect(talk.cache.calls.count == 3)
-        talk.cache.complete()
-        #expect(talk.cache.calls.dropFirst(3) == ["write a", "write c"])
-        talk.cache.complete()
+        #expect(talk.cache.calls.dropFirst(2) == ["commit a c"])
         talk.cache.complete()
         #expect(talk.cache.calls.last == "read c")
         talk.cache.complete()
@@ -191,10 +188,10 @@ struct CacheOrderTests {
     @Test("one command of more keys than the bound is carried out alone")
     func large() throws {
         let talk = try holding()
-        try talk.say("SET x 1|MSET " + (0..<2_000).map { "k\($0) 1" }.joined(separator: " ") + "|GET x")
+        try talk.say("SET x 1|MSET " + (0..<5_000).map { "k\($0) 1" }.joined(separator: " ") + "|GET x")
         #expect(talk.cache.held.count == 1)
         talk.cache.complete()
-        #expect(talk.cache.held.count == 2_000)
+        #expect(talk.cache.held.count == 5_000)
         talk.cache.completeAll()
         #expect(try talk.heard() == "+OK/+OK/$1/1/")
     }
@@ -228,16 +225,16 @@ struct CacheOrderTests {
         #expect(try talk.say("EXISTS a") == ":1/")
     }
 
-    @Test("MGET reads a window of its keys at a time")
+    @Test("MGET of more keys than a commit may have reads a window of them at a time")
     func window() throws {
         let talk = try holding()
-        try talk.say("MGET " + (0..<200).map { "k\($0)" }.joined(separator: " "))
+        try talk.say("MGET " + (0..<5_000).map { "k\($0)" }.joined(separator: " "))
         #expect(talk.cache.held.count == 64)
         talk.cache.complete(5)
         #expect(talk.cache.held.count == 64)
         talk.cache.completeAll()
-        #expect(talk.cache.calls.count == 200)
-        #expect(try talk.heard() == "*200/" + String(repeating: "$-1/", count: 200))
+        #expect(talk.cache.calls.count == 5_000)
+        #expect(try talk.heard() == "*5000/" + String(repeating: "$-1/", count: 5_000))
     }
 
     @Test("a client that goes away leaves its writes to end by themselves")

@@ -21,8 +21,6 @@ struct CacheRedisTests {
         // Redis checks the time only when it has found the key.
         "GETEX missing EX 0": Difference(redis: null, ours: "-ERR invalid expire time in 'getex' command/"),
         "GETEX missing PX x": Difference(redis: null, ours: "-ERR value is not an integer or out of range/"),
-        // Keys live in different shards, which change one by one.
-        "MSETNX m2 1 m3 2": Difference(redis: ":1/", ours: "-ERR MSETNX of several keys is not supported"),
         // Of Redis 8 and Valkey.
         "SET a 1 IFEQ 2": Difference(redis: "-ERR syntax error/", ours: null),
         "SET a 1 IFNE 2": Difference(redis: "-ERR syntax error/", ours: "+OK/"),
@@ -35,6 +33,15 @@ struct CacheRedisTests {
         "SCAN -1": Difference(redis: "*2/", ours: "-ERR invalid cursor/"),
         // A value may have 8 MiB, not 512.
         "SETRANGE far 8388608 x": Difference(redis: ":8388609/", ours: "-ERR string exceeds maximum allowed size"),
+    ]
+
+    private static let transactionDifferences: [String: Difference] = [
+        // Redis keeps what a script wrote before its error.
+        "GET half": Difference(redis: "$1/1/", ours: null),
+        // Redis 7.0 goes on after a nested MULTI. Valkey aborts, as we do.
+        "Exec": Difference(redis: "*0/", ours: "-EXECABORT Transaction discarded because of previous errors./"),
+        // No commit can hold all keys.
+        "FLUSHDB": Difference(redis: "+QUEUED/", ours: "-ERR Command not allowed inside a transaction/"),
     ]
 
     /// In both versions of the protocol.
@@ -62,9 +69,9 @@ struct CacheRedisTests {
         }
     }
 
-    private static func script() throws -> [Line] {
+    private static func script(_ name: String) throws -> [Line] {
         let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-            .appendingPathComponent("Scripts/cache-commands.txt")
+            .appendingPathComponent("Scripts/\(name).txt")
         return try String(contentsOf: file, encoding: .utf8).split(separator: "\n").compactMap { try Line($0) }
     }
 
@@ -101,17 +108,26 @@ struct CacheRedisTests {
 
     @Test("every command of the script, in RESP2 and RESP3", arguments: ["2", "3"])
     func script(version: String) async throws {
-        let lines = try Self.script()
+        let lines = try Self.script("cache-commands")
         #expect(lines.count > 500)
+        try await compare(lines, version, Self.differences)
+    }
+
+    @Test("transactions and scripts, in RESP2 and RESP3", arguments: ["2", "3"])
+    func transactions(version: String) async throws {
+        try await compare(Self.script("transactions"), version, Self.transactionDifferences)
+    }
+
+    private func compare(_ lines: [Line], _ version: String, _ differences: [String: Difference]) async throws {
         try await withServers { redis, ours in
             let hello = ["HELLO", version].map { Array($0.utf8) }
             _ = try await redis.ask(hello)
             _ = try await ours.ask(hello)
-            #expect(Self.differences.keys.allSatisfy { text in lines.contains { $0.text == text } })
+            #expect(differences.keys.allSatisfy { text in lines.contains { $0.text == text } })
             for line in lines {
                 let expected = try await redis.ask(line.words)
                 let answer = try await ours.ask(line.words)
-                if let difference = Self.differences[line.text] {
+                if let difference = differences[line.text] {
                     #expect(Self.meets(expected, difference.redis), "redis: \(line.text): \(Self.text(expected))")
                     #expect(Self.meets(answer, difference.ours), "ours: \(line.text): \(Self.text(answer))")
                     #expect(answer != expected, "no longer a difference: \(line.text)")

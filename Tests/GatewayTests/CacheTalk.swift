@@ -18,7 +18,11 @@ final class CacheWorld {
     /// Milliseconds since 1970, of the node and of its cache.
     static let now: UInt64 = 1_700_000_000_000
 
-    init(_ configuration: RESPServerConfiguration = RESPServerConfiguration(), gatekeeper: Gatekeeper = Gatekeeper()) {
+    init(
+        _ configuration: RESPServerConfiguration = RESPServerConfiguration(),
+        gatekeeper: Gatekeeper = Gatekeeper(),
+        scripts: ScriptStore = ScriptStore()
+    ) {
         cache = CacheModelPort { Self.now }
         port = FakePort(eventLoop: loop)
         services = RESPServices(
@@ -28,6 +32,7 @@ final class CacheWorld {
             observer: observer,
             logger: Logger(label: "test"),
             gatekeeper: gatekeeper,
+            scripts: scripts,
             wallClock: { Int64(Self.now) }
         )
     }
@@ -78,6 +83,12 @@ final class CacheTalk {
         for word in words { writer.bulk(word) }
         try channel.writeInbound(writer.buffer)
         return try bytes()
+    }
+
+    /// Sends one command whose words may have blanks.
+    @discardableResult
+    func say(words: String...) throws -> String {
+        String(decoding: try say(words.map { Array($0.utf8) }), as: UTF8.self).replacing("\r\n", with: "/")
     }
 
     func heard() throws -> String {

@@ -33,6 +33,7 @@ enum CommandsPage {
             (section.name.prefix(1).uppercased() + section.name.dropFirst(), section.operations.flatMap(describe))
         }
         parts.append(("Redis commands for values", [commands(CommandTable.values)]))
+        parts.append(("Transactions and scripts", [commands(CommandTable.transactions)]))
         parts.append(("Watches and subscriptions", [commands(CommandTable.pushes)]))
         parts.append(("Connection commands", [commands(CommandTable.connection)]))
         parts.append(("Objects", OpenAPIDocument.definitions.flatMap(describe)))

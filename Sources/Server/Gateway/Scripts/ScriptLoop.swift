@@ -13,10 +13,17 @@ final class ScriptLoop {
     private var machines: [ScriptMachine] = []
     private var paused = CircularBuffer<() -> Void>()
     private var isScheduled = false
+    private var seed = UInt64.random(in: 0 ... .max)
 
     init(_ loop: any EventLoop) { self.loop = loop }
 
     func takeMachine() -> ScriptMachine { machines.popLast() ?? ScriptMachine() }
+
+    /// `math.random` differs from run to run, as in Redis 7. Asking the system each time would cost more than a run.
+    func nextSeed() -> UInt64 {
+        seed = seed &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
+        return seed >> 16
+    }
 
     /// The machine's run must have ended.
     func giveBack(_ machine: ScriptMachine) { if machines.count < Self.idleMachines { machines.append(machine) } }

@@ -35,7 +35,7 @@ final class ScriptRunner {
         self.host = host
         machine = host.loop.takeMachine()
         isReadOnly = call.isReadOnly || program.isReadOnly
-        machine.start(program, keys: call.keys, arguments: call.arguments)
+        machine.start(program, keys: call.keys, arguments: call.arguments, seed: host.loop.nextSeed())
         host.store.metrics.runs.increment()
     }
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import Gateway
 import PlacementCore
 import Primitives
 import Replica
 
 /// Carries what the nodes' script stores tell each other. Any thread may call it.
-struct ScriptRelay: Sendable {
+struct ScriptRelay: ScriptPeers {
     unowned let context: NodeContext
 
     /// These other nodes are connected and know scripts.

@@ -62,6 +62,7 @@ package final class NodeContext: @unchecked Sendable {
     var loops: [ShardLoop] = []
     var transport: PeerTransport!
     var sealer: ValueSealer?
+    private(set) var scripts: ScriptStore!
     private var loopOfOrigin: [UInt64: ShardLoop] = [:]
 
     init(
@@ -91,6 +92,7 @@ package final class NodeContext: @unchecked Sendable {
         segmentBytes = settings.walSegmentBytes
         (pool, readers) = pools
         board = StatusBoard(shards: shardCount, metrics: metrics.raft)
+        scripts = ScriptStore(peers: ScriptRelay(context: self), metrics: metrics.scripts)
     }
 
     func adopt(_ loops: [ShardLoop]) {

@@ -275,6 +275,7 @@ struct Node: Sendable {
             observer: GatewayMetricsObserver(metrics: context.metrics.gateway),
             logger: context.log,
             gatekeeper: gatekeeper,
+            scripts: context.scripts,
             cache: { context.cachePort(on: $0) }
         ) { context.port(on: $0) }
     }
