@@ -14,8 +14,16 @@ extension CommitCoordinator {
     mutating func look(_ job: inout CommitJob, before: [LineData]?, _ effects: inout CommitEffects) -> CommitResult? {
         job.enter(.looking(before: before))
         job.values = Array(repeating: LineData(value: nil, version: .zero), count: job.keys.count)
-        for place in job.keys.indices { call(&job, place, .read, &effects) }
+        job.looked = (0, 0)
+        fillWindow(&job, &effects)
         return nil
+    }
+
+    private mutating func fillWindow(_ job: inout CommitJob, _ effects: inout CommitEffects) {
+        while job.looked.keys < job.keys.count, job.awaited < configuration.window {
+            call(&job, job.looked.keys, .read, &effects)
+            job.looked.keys += 1
+        }
     }
 
     mutating func completed(
@@ -29,6 +37,9 @@ extension CommitCoordinator {
         case (_, .failed(let failure)): return .failed(failure)
         case (.looking(let before), .read(let data, _)):
             job.values[place] = data
+            job.looked.bytes += data.value?.count ?? 0
+            guard job.looked.bytes <= CommitLimits.snapshotBytes else { return .refused(.tooLarge) }
+            fillWindow(&job, &effects)
             return job.awaited == 0 ? compare(&job, with: before, now, &effects) : nil
         case (.writing(let answers), .written(let answer, let version)):
             return written(&job, [CacheOutcome(answer, version)], answers, now, &effects)

@@ -142,9 +142,9 @@ extension CommitCoordinator {
         }
         switch job.goal {
         case .commit: break
-        case .hold: return .held(CommitHold(number: job.number), job.askedValues)
+        case .hold(isClusterWide: true): return seen(&job, now, &effects)
         // A hold may have been lost, or given by a deposed home, so the logs have to confirm what was read.
-        case .snapshot: job.steps = zip(job.keys, job.values).map { CommitStep($0, if: $1.condition) }
+        case .snapshot, .hold: job.steps = zip(job.keys, job.values).map { CommitStep($0, if: $1.condition) }
         }
         return attempt(&job, now, &effects)
     }
@@ -176,7 +176,7 @@ extension CommitCoordinator {
         case .answer(.done):
             // The decider tells the others.
             job.prepared = []
-            return job.isCommit ? .committed(job.outcomes) : .read(job.askedValues)
+            return job.isCommit ? .committed(job.outcomes) : seen(&job, now, &effects)
         case .failed(let failure):
             // Only the decider's log knows what becomes of the commit, and the others will ask it.
             job.prepared = []

@@ -11,6 +11,8 @@ package struct CommitConfiguration: Sendable {
     package var patience: Int = 3
     /// A snapshot whose keys cannot be held is refused after so many looks that differ.
     package var maxLooks: Int = 32
+    /// A look waits for so many keys at a time, which bounds the values that are on their way.
+    package var window: Int = 64
     /// A commit waits so long for a level that is about to begin.
     package var levelWait: Interval = .milliseconds(2_000)
     /// The router tries so long to give keys back. After that the homes free them by themselves.

@@ -52,6 +52,8 @@ struct CommitJob: Sendable {
     /// Why its keys cannot be held, once that is known.
     var obstacle: CommitRefusal?
     var values: [LineData] = []
+    /// The present look has asked for so many keys, and has got so many bytes.
+    var looked = (keys: 0, bytes: 0)
 
     // One attempt at the homes.
     var id = CommitID.internal

@@ -114,4 +114,6 @@ package enum CommitLimits {
     package static let shardBytes: Int = CacheLimits.valueBytes + 64 << 10
     /// The operations of one shard may produce so many bytes in all, since each APPEND copies its whole value.
     package static let producedBytes: Int = 256 << 20
+    /// The values of a snapshot may have so many bytes.
+    package static let snapshotBytes: Int = 64 << 20
 }

@@ -57,10 +57,12 @@ extension LoopCache {
         var values: [LineData] = []
         values.reserveCapacity(keys.count)
         let hits = counts.hits
-        var counted = 0
+        var (counted, bytes) = (0, 0)
         defer { counts.hits = hits + UInt64(counted) }
         for key in keys {
             guard let read = held(key) else { return nil }
+            bytes += read.value?.count ?? 0
+            guard bytes <= CommitLimits.snapshotBytes else { return nil }
             values.append(LineData(value: read.value, version: read.version, remaining: read.remaining))
         }
         // The moment is that of the last key's look, so that key needs no second one.
