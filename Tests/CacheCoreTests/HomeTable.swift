@@ -14,6 +14,10 @@ struct HomeTable {
         case ownedUnlogged = "2 owns, unlogged"
         case ownedBySender = "owned by 1"
         case busy = "busy"
+        /// Another commit has the key.
+        case held, prepared
+        /// The key is held under the id of the commit that asks.
+        case heldBySender = "held by 1"
     }
 
     enum Event: String, CaseIterable {
@@ -26,6 +30,8 @@ struct HomeTable {
         case put, oldPut
         case expire
         case otherEpochsAck
+        /// A commit holds the key to read or to write it, writes it, only checks it, prepares it, or decides.
+        case hold, holdToWrite, commit, check, prepare, decide
     }
 
     static let key = CacheKey("k")
@@ -42,7 +48,9 @@ struct HomeTable {
     private var isExpired = false
     private(set) var output: [String] = []
 
-    private var context: HomeContext { HomeContext(store: state.store, now: .zero, stamp: isExpired ? 9_000 : 1_000) }
+    private var context: HomeContext {
+        HomeContext(store: state.store, commits: state.commits, now: .zero, stamp: isExpired ? 9_000 : 1_000)
+    }
 
     init(_ wanted: State) {
         let view = CacheView(version: 1, members: Self.members)
@@ -73,6 +81,12 @@ struct HomeTable {
             unloggedOwner = Self.members[1]
         case .ownedBySender: own(1, .replicated)
         case .busy: write(2, .replicated)
+        case .held, .heldBySender:
+            let id = wanted == .held ? Self.otherCommit : Self.ownCommit
+            commit(.hold(id, [HeldKey(Self.key, isWritten: true)], waits: true, reads: false))
+        case .prepared:
+            commit(.prepare(Self.otherCommit, decider: .system, Self.steps))
+            settle()
         }
     }
 
@@ -108,7 +122,23 @@ struct HomeTable {
             isExpired = true
             request(1, .read(Self.key, number: next(1)))
         case .otherEpochsAck: request(1, .ack(Self.key, gid: 10_000, data: nil, isKept: false))
+        case .hold, .holdToWrite:
+            let isRead = event == .hold
+            commit(.hold(Self.ownCommit, [HeldKey(Self.key, isWritten: !isRead)], waits: isRead, reads: isRead))
+        case .commit: commit(.commit(Self.ownCommit, Self.steps, waits: true))
+        case .check: commit(.commit(Self.ownCommit, [CommitStep(Self.key, if: .version(current))], waits: true))
+        case .prepare: commit(.prepare(Self.ownCommit, decider: .system, Self.steps))
+        case .decide: commit(.decide(Self.ownCommit, others: [.system], Self.steps))
         }
+    }
+
+    private static let ownCommit = CommitID(origin: 1, number: 1)
+    private static let otherCommit = CommitID(origin: 2, number: 1)
+    private static let steps = [CommitStep(key, [.append([7])])]
+
+    private mutating func commit(_ request: CommitRequest) {
+        let call = CommitCall(id: RequestID(origin: 1, number: next(1)), from: Self.members[0].node, request)
+        step { $0.receive(call, known: nil, $1, into: &$2) }
     }
 
     private mutating func write(_ node: Int, _ durability: CacheDurability, _ condition: CacheCondition = .always) {
@@ -157,6 +187,7 @@ struct HomeTable {
             let wanted = effects
             effects.removeAll()
             for (member, notice) in wanted.send { note(member, notice) }
+            for (_, reply) in wanted.answers { output.append(name(reply)) }
             for proposal in wanted.proposals {
                 index += 1
                 waiting.append((index, proposal.command))
@@ -210,13 +241,25 @@ struct HomeTable {
         case .write(_, let payload): payload.data == nil ? "write" : "write on data"
         case .persist: "data"
         case .expire: "expiry"
+        case .commit(let command): String("\(command)".prefix { $0 != "(" })
         default: "\(command)"
         }
     }
 
+    private func name(_ reply: CommitReply) -> String {
+        guard case .answer(let answer) = reply else { return "\(reply)" }
+        if case .held(let values) = answer, let value = values.first?.value { return "held \(value[0])" }
+        return String("\(answer)".prefix { $0 != "(" })
+    }
+
     var line: String {
         guard let line = home.directory[Self.key] else { return "nobody" }
-        if line.transaction != nil { return line.queue.isEmpty ? "busy" : "busy, \(line.queue.count) wait" }
+        if let kind = line.transaction?.work.kind {
+            var word = "busy"
+            if case .prepared = kind { word = "prepared" }
+            if case .group(let id) = kind, home.commits.groups[id]?.isHeld == true { word = "held" }
+            return line.queue.isEmpty ? word : "\(word), \(line.queue.count) wait"
+        }
         let holders = line.holders.map { "\($0.member.node.rawValue)" }.sorted().joined(separator: ", ")
         return holders.isEmpty ? "nobody" : "\(line.isExclusive ? "owned" : "shared") by \(holders)"
     }

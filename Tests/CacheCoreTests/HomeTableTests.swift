@@ -72,6 +72,53 @@ struct HomeTableTests {
         busy | oldPut | busy, 1 wait |  | nobody | done as I → 2; put too late → 1
         busy | expire | busy, 1 wait |  | owned by 1 | done as I → 2; 2 as E → 1
         busy | otherEpochsAck | busy |  | nobody | done as I → 2
+
+        nobody | hold | held | held 3 | held |
+        nobody | holdToWrite | held | held | held |
+        nobody | commit | busy | log commit | nobody | done
+        nobody | check | busy | log commit | nobody | done
+        nobody | prepare | busy | log prepare | prepared | done
+        nobody | decide | busy | log decide | nobody | done
+
+        shared by 2, 3 | hold | held | held 3 | held |
+        shared by 2, 3 | holdToWrite | busy | invalidate → 2, 3 | held | held
+        shared by 2, 3 | commit | busy | invalidate → 2, 3; log commit | nobody | done
+        shared by 2, 3 | check | busy | log commit | shared by 2, 3 | done
+        shared by 2, 3 | prepare | busy | invalidate → 2, 3; log prepare | prepared | done
+        shared by 2, 3 | decide | busy | invalidate → 2, 3 | nobody | log decide; done
+
+        owned by 1 | commit | busy | recall → 1; log commit | nobody | done
+        owned by 2 | hold | held | held 2 | held |
+        owned by 2 | check | busy | log commit | owned by 2 | done
+        owned by 2 | decide | busy | recall → 2 | nobody | log decide; done
+
+        2 owns, unlogged | hold | busy | recall to shared → 2 | held | log data; put done → 2; held 8
+        2 owns, unlogged | commit | busy | recall → 2 | nobody | log data; put done → 2; log commit; done
+        2 owns, unlogged | prepare | busy | recall → 2 | prepared | log data; put done → 2; log prepare; done
+
+        busy | holdToWrite | busy, 1 wait |  | held | done as I → 2; held
+        busy | check | busy, 1 wait |  | nobody | done as I → 2; log commit; conflict
+        busy | prepare | busy, 1 wait |  | prepared | done as I → 2; log prepare; done
+
+        held | read | held, 1 wait |  | held, 1 wait |
+        held | write | held, 1 wait |  | held, 1 wait |
+        held | hold | held, 1 wait |  | held, 1 wait |
+        held | holdToWrite | held | crowded | held |
+        held | commit | held, 1 wait |  | held, 1 wait |
+        held | prepare | held | crowded | held |
+        held | decide | held | log refuse | held | crowded
+
+        held by 1 | commit | busy | log commit | nobody | done
+        held by 1 | prepare | busy | log prepare | prepared | done
+        held by 1 | decide | busy | log decide | nobody | done
+
+        prepared | read | prepared, 1 wait |  | prepared, 1 wait |
+        prepared | write | prepared, 1 wait |  | prepared, 1 wait |
+        prepared | put | prepared, 1 wait |  | prepared, 1 wait |
+        prepared | hold | prepared, 1 wait |  | prepared, 1 wait |
+        prepared | commit | prepared, 1 wait |  | prepared, 1 wait |
+        prepared | prepare | prepared | crowded | prepared |
+        prepared | decide | prepared | log refuse | prepared | crowded
         """
 
     @Test("every request in every state")

@@ -6,7 +6,7 @@ import RaftCore
 import Replica
 import Testing
 
-@Suite("Reaching level 2")
+@Suite("Reaching levels 2 and 3")
 struct LevelTests {
     private let peer = NodeID(name: "b")
 
@@ -38,6 +38,22 @@ struct LevelTests {
         let state = solo.replica.state
         #expect(state.cluster.map?.level == 2)
         #expect(try ShardState(decoding: state.encoded(), shard: .system, limits: ShardLimits()).digest == state.digest)
+    }
+
+    @Test("level 3 begins with the map if all know it, and otherwise when the last node has registered anew")
+    func commitLevel() throws {
+        for (version, level) in [(ClusterMap.commitPeerVersion, UInt64(3)), (ClusterMap.peerVersion, 2)] {
+            var solo = try leader()
+            solo.step(.peerConnected(peer, version: version))
+            _ = try solo.answer(.cluster(.finishUpgrade(without: [])))
+            for _ in 0..<5 { solo.pass(milliseconds: 100) }
+            #expect(solo.replica.state.cluster.map?.level == level)
+            var report = MemberReport()
+            report.registration.incarnation = 2
+            solo.step(.cluster(.report(from: peer, report)))
+            for _ in 0..<5 { solo.pass(milliseconds: 100) }
+            #expect(solo.replica.state.cluster.map?.level == 3)
+        }
     }
 
     @Test("an operator can finish the upgrade, but must name whom it gives up")

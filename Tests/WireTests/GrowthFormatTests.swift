@@ -15,15 +15,17 @@ struct GrowthFormatTests {
     private let second = NodeID(name: "node-1")
 
     private var map: ClusterMap {
-        let nodes = ["node-0", "node-1"].map { ClusterNode(name: $0) }
+        var nodes = ["node-0", "node-1"].map { ClusterNode(name: $0) }
+        for place in nodes.indices { nodes[place].registration = Samples.registration }
         return ClusterMap(nodes: nodes, placement: [[second]], replicas: 1).begun()
     }
 
     private var commands: [ClusterCommand] {
         [
-            .join(name: "n", ticket: [1, 2], Registration(), replacing: first), .leave(first), .cancelLeave(first),
+            .join(name: "n", ticket: [1, 2], Samples.registration, replacing: first), .leave(first),
+            .cancelLeave(first),
             .remove(first), .move(ShardID(2), to: first, from: second), .configure([ClusterSetting(.movesIn, 3)]),
-            .finishUpgrade(without: [first]), .begin(map), .register(first, Registration()),
+            .finishUpgrade(without: [first]), .begin(map), .register(first, Samples.registration),
             .setState(first, from: .active, to: .down), .place(ShardID(1), after: 4, holders: [first]),
             .settle(ShardID(1), version: 5), .forget(first), .raise(level: 3),
         ]
@@ -31,6 +33,7 @@ struct GrowthFormatTests {
 
     private var messages: [PeerMessage] {
         var report = MemberReport()
+        report.registration = Samples.registration
         report.moves = [MoveReport(shard: ShardID(3), version: 8)]
         let answers: [ClusterAnswer] = [.done(version: 2), .joined(first, version: 3), .refused(.answers, reason: "r")]
         return [.member(ShardID(1), from: number, to: .zero, .timeoutNow(term: Term(4))), .map(map), .report(report)]
@@ -74,6 +77,10 @@ struct GrowthFormatTests {
     func handshakes() throws {
         #expect(refusal(by: map) { _ in } == nil)
         #expect(refusal(by: map) { $0.maxVersion = 4 } == .wrongVersion(min: 5, max: HandshakePolicy.maxVersion))
+        var raised = map
+        raised.level = ClusterMap.commitLevel
+        #expect(refusal(by: map) { $0.maxVersion = 5 } == nil)
+        #expect(refusal(by: raised) { $0.maxVersion = 5 } == .wrongVersion(min: 6, max: HandshakePolicy.maxVersion))
         #expect(refusal(by: map) { $0.target = NodeID(9) } == .otherNode(name: "node-1"))
         #expect(refusal(by: map) { $0.nodeName = "node-7" } == .unknownNode(name: "node-7"))
         #expect(refusal(by: map) { $0.node = NodeID(9) } == .unknownNode(name: "node-0"))

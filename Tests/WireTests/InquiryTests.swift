@@ -9,7 +9,7 @@ import Wire
 
     /// Every text in it has its greatest length.
     private var largestCharter: Charter {
-        var registration = Registration()
+        var registration = Samples.registration
         let address = String(repeating: "a", count: Registration.maxAddressBytes)
         (registration.peerAddress, registration.clientAddress, registration.httpAddress) = (address, address, address)
         let terms = FoundingTerms(quorum: FoundingTerms.maxQuorum, shards: 4, replicas: 3)
@@ -29,7 +29,7 @@ import Wire
     @Test("every question fits its frame and comes back as it was") func questions() throws {
         let all: [Inquiry] = [
             .who(mapVersion: .max), .found(.accept(FoundingBallot(round: 3, ticket: ticket), largestCharter)),
-            .join(clusterID: ticket, ticket: ticket, Registration()),
+            .join(clusterID: ticket, ticket: ticket, Samples.registration),
         ]
         for inquiry in all {
             let bytes = try InquiryFrame.encode(inquiry, from: "a")

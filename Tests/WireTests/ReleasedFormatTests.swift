@@ -48,8 +48,8 @@ struct ReleasedFormatTests {
         #expect(formatPin(Samples.records, LogRecord.encode, LogRecord.init(decoding:)) == "2a7820bc e3d6d5e3")
         #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "9d5b096 8a59df03")
         #expect(formatPin(requests, Request.encode, Request.init(decoding:)) == "efa52817 9592c959")
-        #expect(formatPin(responses, Response.encode, Response.init(decoding:)) == "7ee5b0eb 408c90c8")
+        #expect(formatPin(responses, Response.encode, Response.init(decoding:)) == "7ee5b0eb cfcd459")
         #expect(formatPin(commands, ShardCommand.encode, ShardCommand.init(decoding:)) == "a58a1ca0 844efc2a")
-        #expect(formatPin(answers, ShardAnswer.encode, ShardAnswer.init(decoding:)) == "45b6b1de 48521ee0")
+        #expect(formatPin(answers, ShardAnswer.encode, ShardAnswer.init(decoding:)) == "45b6b1de d73b03c6")
     }
 }

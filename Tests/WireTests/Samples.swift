@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import LockCore
+import PlacementCore
 import Primitives
 import RaftCore
 import Replica
@@ -138,6 +139,13 @@ enum Samples {
         all.append(.flushLines(ticket: 1 << 20, within: 4_700))
         all.append(.linesFlushed(ticket: .max, CacheFlushReport(lines: 9, left: 2)))
         return all
+    }
+
+    /// A program of level 2 says this of itself, whatever the newest level is.
+    static var registration: Registration {
+        var registration = Registration()
+        registration.level = ClusterMap.growingLevel
+        return registration
     }
 
     static let hello = Hello(
