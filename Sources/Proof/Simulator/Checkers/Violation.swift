@@ -29,6 +29,8 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case cacheLines = "cache-lines"
     case cacheHistory = "cache-history"
     case cacheDurability = "cache-durability"
+    case commitAtomicity = "commit-atomicity"
+    case commitOrder = "commit-order"
     case members = "members"
     case copies = "copies"
     case map = "map"
