@@ -105,17 +105,29 @@ struct CallGroupTests {
         #expect(verdicts.count == 0)
     }
 
-    @Test("operations in one entry answer and leave what the same ones in entries of their own would")
-    func equivalence() {
+    /// Writes of several callers never remove, but the operations of one transaction may.
+    @Test(
+        "operations in one entry answer and leave what the same ones in entries of their own would",
+        arguments: [false, true],
+        [false, true]
+    )
+    func equivalence(mayRemove: Bool, isWrittenBack: Bool) {
         var samples = CacheSamples(seed: 7)
-        for _ in 0..<20_000 {
+        var revivals = 0
+        defer { #expect((revivals > 100) == mayRemove, "\(revivals) entries removed their key and wrote it again") }
+        for _ in 0..<5_000 {
             let operations = (0..<5).map { _ in samples.operation() }.filter {
                 // Versions are numbered otherwise: what depends on one may end otherwise.
-                if case .set(_, _, .version, _) = $0 { false } else { $0.sharedBytes != nil }
+                switch $0 {
+                case .set(_, _, .version, _), .remove(.version, _): false
+                // Values of megabytes would only cost time.
+                case .setRange(100...UInt64(CacheLimits.valueBytes), _): false
+                default: mayRemove || $0.sharedBytes != nil
+                }
             }
             guard let last = operations.last else { continue }
-            var apart = CacheState(isWrittenBack: false)
-            var together = CacheState(isWrittenBack: false)
+            var apart = CacheState(isWrittenBack: isWrittenBack)
+            var together = apart
             var effects = CacheEffects()
             let key = CacheKey("k")
             let number = CacheCommand.write(key, Self.set("10"), data: nil, token: 0)
@@ -125,6 +137,7 @@ struct CallGroupTests {
             }
             var answers: [CacheAnswer] = []
             var changes: [Bool] = []
+            var isRemoved = false
             for (place, operation) in operations.enumerated() {
                 let index = UInt64(place + 2)
                 let command = CacheCommand.write(key, operation, data: nil, token: 0)
@@ -135,7 +148,9 @@ struct CallGroupTests {
                 }
                 answers.append(answer)
                 changes.append(version.index == index)
+                if version.index == index, apart.current(key)?.value == nil { isRemoved = true }
             }
+            if isRemoved, apart.current(key)?.value != nil { revivals += 1 }
             let earlier = Array(operations.dropLast())
             let command = CacheCommand.write(key, earlier: earlier, last, data: nil, token: 0)
             let response = together.apply(command, index: LogIndex(2), stamp: 9, into: &effects)
@@ -146,7 +161,9 @@ struct CallGroupTests {
             #expect(before.map(\.answer) + [answer] == answers, "\(operations)")
             #expect(together.current(key)?.value == apart.current(key)?.value)
             #expect(together.current(key)?.expiresAt == apart.current(key)?.expiresAt)
-            #expect(together.current(key)?.version == version || together.current(key)?.value == nil)
+            // An absent key has the version of its shard's floor, which may be higher.
+            let left = together.current(key) ?? together.store.absent
+            #expect(left.value == nil ? left.version >= version : left.version == version, "\(operations)")
             // Each change has the next minor of the entry's index, and what changes nothing has what stood there.
             var made: UInt32 = 0
             for (outcome, isChange) in zip(before + [CacheOutcome(answer, version)], changes) {
