@@ -192,7 +192,7 @@ final class RequestorTable {
         let answers = effects.completed.map { completed in
             switch completed.result {
             case .read(let data, _): "read \(data.value.map { "\($0[0])" } ?? "nothing")"
-            case .written: "done"
+            case .written, .run: "done"
             case .failed: "failed"
             }
         }

@@ -184,6 +184,8 @@ extension WorldHash {
         case .filling: add(2 as UInt64)
         case .held: add(3 as UInt64)
         case .proposed: add(4 as UInt64)
+        case .clearing: add(6 as UInt64)
+        case .grouped: add(7 as UInt64)
         case .applied(_, let isFirst):
             add(5 as UInt64)
             add(isFirst)
@@ -207,6 +209,7 @@ extension WorldHash {
             add(UInt64(reason.rawValue))
             add(data)
         case .expire: add(4 as UInt64)
+        case .group, .prepared: invariantFailure("this world has no commits")
         }
     }
 }

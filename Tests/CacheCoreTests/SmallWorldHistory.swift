@@ -189,7 +189,8 @@ extension SmallWorld {
             let base = entry.proposal.command == .removeAll ? history.latest : old.version
             if let wrong = history.create(new.version, new.value, after: base) { fail(wrong) }
             if entry.proposal.command == .removeAll { history.clearing = new.version }
-        case .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join, .remove:
+        case .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join, .remove,
+            .commit:
             fail("a home does not propose \(entry.proposal.command)")
         }
     }

@@ -439,6 +439,7 @@ extension CacheCallResult {
         switch self {
         case .read(let data, _): data.version
         case .written(_, let version): version
+        case .run(let outcomes): outcomes.last?.version ?? .zero
         case .failed: .zero
         }
     }

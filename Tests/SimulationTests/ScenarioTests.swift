@@ -132,6 +132,41 @@ struct ScenarioTests {
         #expect(probes[.cacheTogether] > 0 && probes[.cacheWritten] > 0 && probes[.cacheConditionFailed] > 0)
     }
 
+    @Test("commits are whole and have one order, whatever befalls them between their steps")
+    func commits() throws {
+        let probes = try run("commits", seeds: 1..<21)
+        let expected: [Probe] = [
+            .commitDone, .commitConflict, .commitUnknown, .commitSnapshot, .commitKeysHeld, .commitCrowded,
+            .commitDecided, .commitAbandoned, .commitOutcomeTold, .commitAmbushed, .commitFlushed, .cacheExpired,
+            .snapshotInstalled, .recoveredFromSnapshot,
+        ]
+        for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
+    }
+
+    @Test("crowded commits all end, although no time limit helps")
+    func commitsCalm() throws {
+        let probes = try run("commits-calm", seeds: 1..<5)
+        #expect(probes[.commitCrowded] > 0 && probes[.commitKeysHeld] > 0 && probes[.commitUnknown] == 0)
+    }
+
+    @Test("commits get their values from Redis, and do nothing while it is down")
+    func commitsRedis() throws {
+        let probes = try run("commits-redis", seeds: 1..<9)
+        #expect(probes[.redisFetched] > 0 && probes[.commitWithoutRedis] > 0 && probes[.commitDecided] > 0)
+    }
+
+    @Test("commits survive the moves of their shards")
+    func commitsMoving() throws {
+        let probes = try run("commits-moving", seeds: 1..<7)
+        #expect(probes[.jointCommitted] > 0 && probes[.copyDeleted] > 0 && probes[.commitDecided] > 0)
+    }
+
+    @Test("an old program is sent no part of a commit, and several keys work once it has gone")
+    func commitsUpgrade() throws {
+        let probes = try run("commits-upgrade", seeds: 1..<5)
+        #expect(probes[.commitNeedsUpgrade] > 0 && probes[.commitDecided] > 0)
+    }
+
     @Test("a change of the principals takes effect once, and every later read shows it")
     func tokens() throws {
         let probes = try run("tokens", seeds: 1..<9)
@@ -181,7 +216,8 @@ struct ScenarioTests {
             "slow-disk", "full-disk", "clock-drift", "transfers", "leases", "stale-read", "figure-8", "deposed-expiry",
             "sessions", "old-disk", "damage", "snapshots", "owner-deadlock", "queues", "queue-snapshots",
             "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together", "tokens",
-            "membership", "growth", "hundred", "rolling-upgrade", "founding",
+            "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
+            "commits-redis", "commits-moving", "commits-upgrade",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import CacheCore
 import Primitives
 import RaftCore
 import Replica
@@ -38,7 +39,9 @@ enum OldFormats {
 
     private static func reads(_ entry: Entry) -> Bool {
         guard entry.kind == .command else { return entry.kind == .noop }
-        return (try? CommandEnvelope(decoding: entry.payload)).map { tag($0.command.encode) <= 4 } ?? false
+        guard let command = try? CommandEnvelope(decoding: entry.payload).command else { return false }
+        if case .cache(let change) = command { return tag(change.encode) <= 11 }
+        return tag(command.encode) <= 4
     }
 
     private static func tag(_ encode: (inout ByteWriter) -> Void) -> UInt8 {

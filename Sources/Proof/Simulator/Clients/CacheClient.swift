@@ -72,7 +72,7 @@ struct CacheClientCall {
             if case .read = action { return nil }
             // It may be carried out at any time from now on.
             entry.returnedAt = nil
-        case .failed: return nil
+        case .failed, .run: return nil
         }
         return entry
     }

@@ -20,6 +20,7 @@ extension Simulation {
 
     func wakeCacheClients() {
         for index in cacheClients.indices { thinkAgain(index) }
+        if let commits { for client in commits.clients.indices { think(client, commits) } }
     }
 
     private func thinkAgain(_ index: Int) {
@@ -139,13 +140,17 @@ extension Simulation {
                 requestor.write(key.key, waiting, now: local, into: &effects)
             }
         case .evict:
-            step(stripe, node, local) { requestor, effects in
-                guard let slot = requestor.lines.find(key.key), !requestor.isWriting(key.key) else { return }
-                probes.hit(.cacheEvicted)
-                requestor.evict(slot, now: local, into: &effects)
-                requestor.sendHints(into: &effects)
-            }
+            evict(key.key, stripe, node, local)
             answerCacheCall(number, nil)
+        }
+    }
+
+    func evict(_ key: CacheKey, _ stripe: SimStripe, _ node: SimNode, _ local: Instant) {
+        step(stripe, node, local) { requestor, effects in
+            guard let slot = requestor.lines.find(key), !requestor.isWriting(key) else { return }
+            probes.hit(.cacheEvicted)
+            requestor.evict(slot, now: local, into: &effects)
+            requestor.sendHints(into: &effects)
         }
     }
 
@@ -191,6 +196,7 @@ extension Simulation {
 
     /// A node has an answer.
     func cacheCompleted(_ number: Int, _ result: CacheCallResult, _ node: SimNode, _ local: Instant) {
+        if SimCoordinator.tokens.contains(UInt64(number)) { return commitCallCompleted(UInt64(number), result, node) }
         let call = cacheCalls[number]
         trace.note(14, UInt64(number), UInt64(node.index))
         checkers.cache.told(call.operation, call.key, result)
@@ -203,6 +209,7 @@ extension Simulation {
             probes.hit(mayBeSilent && version.minor > 0 ? .cacheSilentWrite : .cacheWritten)
         case .failed(.unknown): probes.hit(.cacheUnknown)
         case .failed: probes.hit(.cacheNotDone)
+        case .run: violations.report(.replies, "call \(number) had one operation, and got several answers")
         }
         answerCacheCall(number, result)
     }
@@ -216,6 +223,7 @@ extension Simulation {
         for client in cacheClients {
             if let call = client.call, cacheCalls[call].node == node.index { answerCacheCall(call, nil) }
         }
+        loseCommitJobs(on: node)
     }
 
     func cacheAnswered(_ number: Int, _ result: CacheCallResult?) {
@@ -236,7 +244,7 @@ extension Simulation {
                 cacheClients[index].nextFinalRead += 1
             }
         case .written(_, let version): cacheClients[index].seen[call.key] = version
-        case .failed: if cacheClients[index].random.chance(1, in: 3) { moveCacheClient(index) }
+        case .failed, .run: if cacheClients[index].random.chance(1, in: 3) { moveCacheClient(index) }
         case nil: if case .evict = call.action {} else { moveCacheClient(index) }
         }
         thinkAgain(index)
@@ -251,10 +259,11 @@ extension Simulation {
     var isCacheAtRest: Bool {
         cacheClients.allSatisfy { $0.call == nil && $0.nextFinalRead == checkers.cache.keys.count }
             && nodes.allSatisfy { $0.condition != .running || $0.cache?.isIdle ?? true }
+            && whatIsMissingInCommits.isEmpty
     }
 
     var whatIsMissingInCache: [String] {
-        var missing: [String] = []
+        var missing = whatIsMissingInCommits
         for client in cacheClients {
             if let call = client.call {
                 let asked = cacheCalls[call]
@@ -276,6 +285,7 @@ extension Simulation {
     }
 
     func checkFinalCache() {
+        checkFinalCommits()
         guard !cacheClients.isEmpty else { return }
         let keys = checkers.cache.keys
         var history: [CacheHistoryOperation] = []

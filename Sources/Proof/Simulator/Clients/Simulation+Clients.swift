@@ -123,6 +123,7 @@ extension Simulation {
         guard caller != Self.leaseCaller else { return leaseAnswered(response, node) }
         guard !Self.accessCallers.contains(caller.rawValue) else { return accessAnswered(response, caller) }
         guard !Self.errandCallers.contains(caller.rawValue) else { return errandAnswered(response, caller) }
+        if SimCoordinator.tokens.contains(caller.rawValue) { return commitRequestAnswered(caller, response, node) }
         complete(Int(caller.rawValue), response, node)
     }
 

@@ -60,7 +60,7 @@ extension Scenario {
         },
     ]
 
-    private static func growth(
+    static func growth(
         _ name: String,
         _ summary: String,
         _ tune: @escaping @Sendable (inout Swarm, inout GrowthSwarm, inout SeededRandom) -> Void

@@ -27,6 +27,7 @@ enum Event {
     case cacheCall(node: Int, incarnation: UInt32, call: Int)
     /// Nil: the node died, or does not answer.
     case cacheAnswer(call: Int, CacheCallResult?)
+    case deferred(() -> Void)
     case errand(Int)
     case scriptStep
     case kill(node: Int)

@@ -99,6 +99,8 @@ package struct PlantedBug: Sendable {
 
         var plantedCacheBug: PlantedCacheBug? { bug() }
 
+        var plantedCommitBug: PlantedCommitBug? { bug() }
+
         var plantedMembershipBug: PlantedMembershipBug? { bug() }
 
         var plantedClusterBug: PlantedClusterBug? { bug() }

@@ -26,7 +26,7 @@ package struct Scenario: Sendable {
         swarm.patience = [1, 2, 8, 8][Int(random.below(4))]
     }
 
-    package static let all: [Scenario] = fixed + growing
+    package static let all: [Scenario] = fixed + growing + committing
 
     private static let fixed: [Scenario] = [
         mix,

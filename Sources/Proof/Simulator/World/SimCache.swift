@@ -11,6 +11,13 @@ final class SimStripe {
         self.shard = shard
         requestor = CacheRequestor(configuration: configuration)
     }
+
+    /// Returns what a read would be answered without a message.
+    func line(_ key: CacheKey, now: Instant) -> LineData? {
+        guard let slot = key.bytes.withUnsafeBytes({ requestor.hit(key.hash, $0, now: now) }) else { return nil }
+        let value = requestor.lines.exists(slot) ? [UInt8](requestor.lines.value(slot)) : nil
+        return LineData(value: value, version: requestor.lines.version(slot))
+    }
 }
 
 /// The cache of one process of a node: empty at its start, and gone with it.
@@ -23,6 +30,7 @@ final class SimCache {
     /// Counts uses of lines.
     var tick: UInt64 = 1
     var isShedding = false
+    var coordinator: SimCoordinator?
 
     init(node: NodeID, incarnation: UInt32, swarm: Swarm, configuration: RequestorConfiguration) {
         stripes = (0..<swarm.shards).map { SimStripe(shard: ShardID(UInt16($0)), configuration: configuration) }
@@ -41,6 +49,13 @@ final class SimCache {
 
     func stripe(_ key: CacheKey) -> SimStripe {
         stripes[Int(CacheKey.shard(hash: key.hash, count: stripes.count).rawValue)]
+    }
+
+    /// Whether the node may have written the key without the log.
+    func mayOwn(_ key: CacheKey) -> Bool {
+        let stripe = stripe(key)
+        let isOwned = stripe.requestor.lines.find(key).map { stripe.requestor.lines.state($0) != .shared } ?? false
+        return isOwned || stripe.requestor.isWriting(key)
     }
 
     /// How long it still runs is not known.

@@ -23,6 +23,7 @@ enum NodeInput {
     case clientRequest(Int)
     case clientCancel(Int)
     case cacheCall(Int)
+    case deferred(() -> Void)
     case errand(Int)
 }
 
@@ -35,6 +36,7 @@ extension NodeInput {
         case .batchSynced, .snapshotWritten, .snapshotRead, .snapshotStored, .snapshotInstalled, .bodiesRead: -2
         case .clientRequest(let operation), .clientCancel(let operation): 1000 + operation
         case .cacheCall(let call): 1_000_000_000 + call
+        case .deferred: -3
         }
     }
 }

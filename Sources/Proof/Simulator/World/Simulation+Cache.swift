@@ -10,7 +10,7 @@ extension Simulation {
     static let leaseCaller = CallerToken(.max - 1)
 
     func startCache(_ node: SimNode) {
-        guard swarm.cache.clients > 0 else { return }
+        guard swarm.cache.clients > 0 || commits != nil else { return }
         // Not an origin that the router's requests have.
         let origin = 1 << 63 | UInt64(node.index + 1) << 32 | UInt64(node.incarnation)
         var configuration = RequestorConfiguration(origin: origin, policy: swarm.cache.policy)
@@ -20,6 +20,7 @@ extension Simulation {
             configuration.plantedBug = options.plantedCacheBug
         #endif
         node.cache = SimCache(node: node.id, incarnation: node.incarnation, swarm: swarm, configuration: configuration)
+        startCoordinator(node, origin: origin)
     }
 
     // MARK: Steps
@@ -112,6 +113,8 @@ extension Simulation {
             probes.hit(.cacheSuspected)
             ask(.suspect(member), Self.nobody, node, local)
         }
+        runCommitErrands(effects, node, shard)
+        fetchFromRedis(effects.cacheFills, node, Int(shard.rawValue))
         if let view = effects.cacheView {
             for other in nodes where other !== node { node.send(.cacheView(view), to: other.index) }
             learn(view, node, local)
@@ -146,6 +149,8 @@ extension Simulation {
         for stripe in cache.stripes where !stripe.requestor.isIdle {
             step(stripe, node, local) { $0.tick(now: local, into: &$1) }
         }
+        coordinate(node) { $0.tick(now: $1, into: &$2) }
+        writeBackToRedis(node, local)
     }
 
     func leaseAnswered(_ response: Response, _ node: SimNode) {
@@ -191,11 +196,9 @@ extension Simulation {
     /// What the node has written without the log, and not written back, is lost.
     func losesLines(_ cache: SimCache) {
         for number in checkers.cache.keys.indices where checkers.cache.keys[number].durability == .volatile {
-            let key = checkers.cache.keys[number].key
-            let stripe = cache.stripe(key)
-            let isOwned = stripe.requestor.lines.find(key).map { stripe.requestor.lines.state($0) != .shared } ?? false
-            if isOwned || stripe.requestor.isWriting(key) { checkers.cache.losesOwner(of: number) }
+            if cache.mayOwn(checkers.cache.keys[number].key) { checkers.cache.losesOwner(of: number) }
         }
+        losesCommitLines(cache)
     }
 
     /// The requestors first: a home that learns of a member synchronises it.

@@ -121,12 +121,16 @@ extension Simulation {
         configuration.digestInterval = swarm.digestInterval
         configuration.cacheLease = swarm.cache.lease
         configuration.home.connectedPatience = swarm.patience
+        if let commits = swarm.commits {
+            (configuration.home.holdTime, configuration.home.outcomeDelay) = (commits.holdTime, commits.outcomeDelay)
+        }
         if let growth = swarm.growth, node.version >= ClusterMap.peerVersion {
             configuration.firstMap = growth.origin == .seeds ? firstMap?.begun() : firstMap
             (configuration.upgradeDelay, configuration.driver) = (growth.upgradeDelay, growth.timing)
         }
         #if PLANTED_BUGS
             configuration.home.plantedBug = options.plantedCacheBug
+            configuration.home.plantedCommitBug = options.plantedCommitBug
         #endif
         return configuration
     }
@@ -142,11 +146,12 @@ extension Simulation {
         #if PLANTED_BUGS
             queueLimits.plantedBug = options.plantedQueueBug
         #endif
+        var all = ShardLimits(locks: limits, queues: queueLimits)
+        all.isCacheWrittenBack = swarm.commits?.hasRedis ?? false
         #if PLANTED_BUGS
-            return ShardLimits(locks: limits, queues: queueLimits).planting(options.plantedClusterBug)
-        #else
-            return ShardLimits(locks: limits, queues: queueLimits)
+            all = all.planting(options.plantedClusterBug).planting(commitBug: options.plantedCommitBug)
         #endif
+        return all
     }
 
     private func routerConfiguration(_ node: SimNode) -> RouterConfiguration {

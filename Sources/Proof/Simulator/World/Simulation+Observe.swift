@@ -214,6 +214,7 @@ extension Simulation {
         checkQueueClients(outcome, shard)
         if shard == 0 { observeMap(after: outcome.envelope.command) }
         if case .cache(.remove(let member)) = outcome.envelope.command { cacheMemberRemoved(member) }
+        observeCommits(outcome, shard)
         guard case .lock = outcome.envelope.command else { return }
         checkers.locks[shard].apply(outcome, &violations)
         checkSessions(outcome, shard)

@@ -67,6 +67,7 @@ extension Simulation {
         case .clientRequest(let operation): submit(operation, node, local)
         case .clientCancel(let operation): cancelAbandoned(operation, node, local)
         case .cacheCall(let call): begin(call, node, local)
+        case .deferred(let body): body()
         case .errand(let position): submitErrand(position, node, local)
         }
     }
@@ -107,7 +108,8 @@ extension Simulation {
             step(.cache(.request(from: member, epoch, request)), node, Int(shard.rawValue), local)
         case .cacheNotice(let shard, let envelope): receive(envelope, shard, from: from, node, local)
         case .cacheView(let view): learn(view, node, local)
-        case .watch, .events, .inspectLine, .lineInspected, .flushLines, .linesFlushed, .question, .answer: break
+        case .watch, .events, .inspectLine, .lineInspected, .flushLines, .linesFlushed, .question, .answer, .scripts:
+            break
         }
     }
 

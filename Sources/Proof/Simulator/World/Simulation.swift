@@ -66,6 +66,7 @@ package final class Simulation {
     @exclusivity(unchecked) var cacheClients: [CacheClient] = []
     @exclusivity(unchecked) var cacheCalls: [CacheClientCall] = []
     @exclusivity(unchecked) var cacheRandom: SeededRandom
+    let commits: SimCommits?
     var sessionOwners = LookupTable<SessionID, (client: Int, session: Int)>()
     var consumerOwners = LookupTable<Name, (client: Int, consumer: Int)>()
     var snapshotBodies = LookupTable<SnapshotKey, SnapshotBodies>()
@@ -102,6 +103,9 @@ package final class Simulation {
         let founders = firstMap?.shards.map(\.founders) ?? Array(repeating: ids, count: swarm.shards)
         checkers = Checkers(swarm: swarm, founders: founders, limits: Self.limits(swarm, options))
         cacheRandom = SeededRandom(seed: StableHash.combine(options.seed, 7))
+        commits = swarm.commits.map { [shards = swarm.shards] in
+            SimCommits($0, shards: shards, seed: StableHash.combine(options.seed, 8))
+        }
         if options.verbose { eventLog = EventLog(nodes: network.nodeCount + 1) }
         for id in ids { addFounder(id) }
         for index in 0..<swarm.clients {
@@ -205,6 +209,7 @@ package final class Simulation {
         case .cacheClient(let client): wakeCacheClient(client)
         case .cacheCall(let node, let incarnation, let call): arriveCacheCall(call, at: nodes[node], incarnation)
         case .cacheAnswer(let call, let result): cacheAnswered(call, result)
+        case .deferred(let body): body()
         case .errand(let position): runErrand(position)
         case .scriptStep: followScript()
         case .kill(let node): killForAWhile(nodes[node])

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+import Primitives
+
+/// A run whose clients use several keys at a time has these settings.
+struct CommitSwarm: Sendable {
+    var clients = 5
+    /// The keys take turns among the shards.
+    var keys = 5
+    /// In a hundred, so many keys expire and are removed.
+    var mortal: UInt64 = 0
+    /// In a hundred, so many keys get single writes without the log.
+    var volatile: UInt64 = 0
+    var thinkMax = Interval.milliseconds(60)
+    var timeout = Interval.milliseconds(3_000)
+    var holdTime = Interval.milliseconds(2_000)
+    var outcomeDelay = Interval.milliseconds(500)
+    /// Redis is the backing store.
+    var hasRedis = false
+    /// At most this long passes between two faults that are aimed at a commit. Zero means that there are none.
+    var ambushGap = Interval.zero
+    /// If this is set, no time limit helps, and yet every job must succeed within it.
+    var patience: Interval?
+    /// These are the relative weights of `ClientJob.Kind`.
+    var weights: [UInt64] = [20, 20, 25, 20, 15, 3, 0]
+
+    static func mixed(_ random: inout SeededRandom) -> CommitSwarm {
+        var swarm = CommitSwarm()
+        swarm.clients = 3 + Int(random.below(4))
+        swarm.keys = 2 + Int(random.below(7))
+        swarm.mortal = random.chance(1, in: 3) ? 40 : 0
+        swarm.volatile = random.chance(1, in: 3) ? 50 : 0
+        swarm.thinkMax = .milliseconds(40 << random.below(3))
+        swarm.timeout = .milliseconds(500 + random.below(4_000))
+        // Limits that end while their commit is still under way must do no harm.
+        swarm.holdTime = .milliseconds([1, 30, 2_000][Int(random.below(3))])
+        swarm.outcomeDelay = .milliseconds([1, 30, 500][Int(random.below(3))])
+        swarm.ambushGap = .milliseconds(500 << random.below(3))
+        if random.chance(1, in: 4) { swarm.weights[ClientJob.Kind.flush.rawValue] = 1 }
+        return swarm
+    }
+}
+
+/// In these scenarios clients commit several keys at a time.
+extension Scenario {
+    static let committing: [Scenario] = [
+        commits("commits", "commits, snapshots and scripts meet faults that are aimed at them") { _, _, _ in },
+        commits("commits-calm", "crowded commits all end, although no time limit helps") { swarm, commits, _ in
+            let never = Interval.milliseconds(3_600_000)
+            (commits.timeout, commits.holdTime, commits.outcomeDelay) = (never, never, never)
+            (commits.ambushGap, commits.patience) = (.zero, .milliseconds(10_000))
+            (commits.mortal, commits.thinkMax) = (0, .milliseconds(10))
+            (swarm.faults, swarm.preferLeaders, swarm.leaveMinorityDead) = ([], false, false)
+            swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
+            swarm.chaos = .milliseconds(3_000)
+        },
+        commits("commits-redis", "commits need values that only Redis has, and Redis comes and goes") { _, commits, _ in
+            commits.hasRedis = true
+        },
+        growth("commits-moving", "shards move while commits are prepared in them") { swarm, growth, random in
+            var commits = CommitSwarm.mixed(&random)
+            commits.thinkMax = .milliseconds(200)
+            swarm.makeRoom(for: commits, &random)
+            swarm.nodes = 3 + Int(random.below(2))
+            swarm.faults += [.moveShard, .moveShard, .moveShard, .leaveNode, .wipeNode, .killInJoint]
+            swarm.calmMax = .milliseconds(1_000)
+            growth.script = [.joinNode]
+        },
+        growth("commits-upgrade", "commits of one key go on beside old nodes, and others wait") {
+            swarm,
+            growth,
+            random in
+            var commits = CommitSwarm.mixed(&random)
+            commits.thinkMax = .milliseconds(200)
+            swarm.makeRoom(for: commits, &random)
+            swarm.nodes = 3
+            growth.origin = .oldProgram
+            growth.script = Array(repeating: .upgradeNode, count: swarm.nodes + 3) + [.joinNode]
+        },
+    ]
+
+    private static func commits(
+        _ name: String,
+        _ summary: String,
+        _ tune: @escaping @Sendable (inout Swarm, inout CommitSwarm, inout SeededRandom) -> Void
+    ) -> Scenario {
+        Scenario(name, summary) { swarm, random in
+            var commits = CommitSwarm.mixed(&random)
+            swarm.nodes = max(swarm.nodes, 3)
+            // The ambushes do not know how many nodes a shard can do without.
+            swarm.faults.removeAll(where: \.costsNode)
+            swarm.chaos = .milliseconds(10_000)
+            tune(&swarm, &commits, &random)
+            swarm.makeRoom(for: commits, &random)
+        }
+    }
+}
+
+extension Swarm {
+    /// The other clients of the cache would be surprised by FLUSHALL, and queues would only cost time.
+    fileprivate mutating func makeRoom(for commits: CommitSwarm, _ random: inout SeededRandom) {
+        self.commits = commits
+        shards = 2 + Int(random.below(3))
+        (clients, queues.clients, cache.clients) = (1, 0, 0)
+        cache.limitBytes = max(cache.limitBytes, 2 << 10)
+    }
+}
