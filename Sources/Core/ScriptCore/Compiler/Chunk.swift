@@ -79,6 +79,14 @@ struct Prototype {
     var captures = 0..<0
 }
 
+/// A finished chunk. A run retains this one object instead of all the arrays, whose counts other threads share.
+final class SharedChunk: Sendable {
+    let chunk: Chunk
+    let byteCount: Int
+
+    init(_ chunk: Chunk) { (self.chunk, byteCount) = (chunk, chunk.byteCount) }
+}
+
 /// The compiled form of one text. Its last prototype is the text itself.
 struct Chunk {
     struct Note {

@@ -41,7 +41,7 @@ struct Compiler {
     var wordConstants: [Int] = []
 
     /// Throws the message as Lua words it.
-    static func compile(_ source: [UInt8], from start: Int = 0, origin: String) throws(ScriptError) -> Chunk {
+    static func compile(_ source: [UInt8], from start: Int = 0, origin: String) throws(ScriptError) -> SharedChunk {
         guard source.count <= ScriptLimits.source else {
             throw ScriptError(message: "a script may have at most \(ScriptLimits.source) bytes")
         }
@@ -57,7 +57,7 @@ struct Compiler {
             throw ScriptError(message: "\(compiler.chunk.title(width: 80)):\(fault.line): \(fault.message)")
         }
         compiler.chunk.words = compiler.lexer.words.pool.objects.map(\.bytes)
-        return compiler.chunk
+        return SharedChunk(compiler.chunk)
     }
 
     private init(lexer: Lexer, chunk: Chunk) {
@@ -183,6 +183,7 @@ struct Compiler {
             return Expression(.local(register), Name(kind: .local, word: word))
         }
         for level in enclosing.indices.reversed() {
+            lexer.fuel -= 16 + enclosing[level].locals.count / 4
             guard let register = enclosing[level].locals.lastIndex(where: { $0.word == word }) else { continue }
             enclosing[level].locals[register].isCaptured = true
             var source = Prototype.Capture(isRegister: true, index: register)

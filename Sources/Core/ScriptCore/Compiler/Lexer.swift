@@ -8,7 +8,8 @@ struct Lexer {
     private(set) var line = 1
     /// The keywords come first, and then all names and strings.
     private(set) var words = StringTable()
-    private var fuel = ScriptLimits.unbrokenSteps
+    /// The steps that looking up names may still take. Compiling cannot pause.
+    var fuel = ScriptLimits.unbrokenSteps
 
     init(_ source: [UInt8], from position: Int) {
         self.source = source
@@ -53,7 +54,7 @@ struct Lexer {
             token.kind = try symbol()
         }
         token.range = start..<position
-        guard fuel > 0 else { throw SyntaxError(line: line, message: "too many names and strings collide") }
+        guard fuel > 0 else { throw SyntaxError(line: line, message: "chunk takes too long to compile") }
         return token
     }
 

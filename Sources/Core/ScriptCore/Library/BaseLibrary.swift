@@ -154,15 +154,15 @@ enum BaseLibrary {
     private static func loadstring(_ lua: ScriptMachine) throws {
         let source = try lua.bytes(1)
         let origin = try lua[2].isNil ? source : lua.bytes(2)
-        lua.fuel -= 1_000 + 8 * source.count
-        let chunk: Chunk
+        lua.fuel -= 1_000 + 8 * source.count + origin.count
+        let chunk: SharedChunk
         do {
             chunk = try Compiler.compile(source, origin: origin.text)
         } catch {
             try lua.push(.none)
             return try lua.push(error.message)
         }
-        try lua.push(lua.load(chunk, byteCount: chunk.byteCount))
+        try lua.push(lua.load(chunk))
     }
 
     /// The machine decides when it collects, so only `collect`, `step` and `count` do something.

@@ -60,7 +60,7 @@ extension ScriptMachine {
         tables[globals].metatable = guardian
         (library.globals, library.stringMetatable) = (globals, methods)
 
-        stack[0] = try load(Prelude.chunk, byteCount: 0)
+        stack[0] = try load(Prelude.chunk)
         stack[1] = native(PatternLibrary.search, isHelper: true)
         try call(at: 0, count: 1, to: Destination(slot: 0, count: Destination.all))
         fuel = .max

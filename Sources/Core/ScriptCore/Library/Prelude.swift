@@ -6,7 +6,7 @@ enum Prelude {
     /// In the order in which the text returns them.
     enum Function: Int { case pcall, attempt, xpcall, apply, load, foreach, foreachi, sort, gmatch, gsub }
 
-    static let chunk: Chunk = {
+    static let chunk: SharedChunk = {
         do throws(ScriptError) {
             return try Compiler.compile(Array(text.utf8), origin: "=prelude")
         } catch {

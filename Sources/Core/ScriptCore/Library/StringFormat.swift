@@ -80,11 +80,11 @@ struct StringFormat {
 
     private static func quoted(_ bytes: [UInt8]) -> [UInt8] {
         var output = [UInt8(ascii: "\"")]
-        for byte in bytes {
+        for byte in bytes where output.count <= ScriptLimits.string {
+            if byte == "\"" || byte == "\\" || byte == 0 || byte.isLineBreak { output.append(UInt8(ascii: "\\")) }
             switch byte {
-            case "\"", "\\", "\n": output += [UInt8(ascii: "\\"), byte]
-            case "\r": output.add("\\r")
-            case "\0": output.add("\\000")
+            case "\r": output.append(UInt8(ascii: "r"))
+            case "\0": for _ in 0..<3 { output.append(UInt8(ascii: "0")) }
             default: output.append(byte)
             }
         }

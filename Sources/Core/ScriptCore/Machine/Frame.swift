@@ -39,10 +39,11 @@ struct Frame {
 }
 
 struct LoadedChunk {
-    var chunk: Chunk
+    var shared: SharedChunk
     /// Where its constants begin among those of the machine.
     var constants: Int
-    var byteCount: Int
+
+    var chunk: Chunk { @inline(__always) _read { yield shared.chunk } }
 }
 
 struct Closure: Pooled {

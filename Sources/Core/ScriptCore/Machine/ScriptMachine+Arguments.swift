@@ -94,7 +94,7 @@ extension ScriptMachine {
     func requireProgress() throws {
         fuel -= 1
         guard fuel > -ScriptLimits.unbrokenSteps else {
-            throw Fault.fatal("one call of the script takes too many steps")
+            throw Fault.fatal("one operation of the script takes too many steps")
         }
     }
 

@@ -8,7 +8,8 @@ extension ScriptMachine {
     /// The beginning of a message about the running function (level 1), its caller (level 2), and so on.
     func position(level: Int) -> String {
         var remaining = level - 1
-        for frame in frames.reversed() where remaining >= 0 {
+        for frame in frames.reversed() {
+            if remaining < 0 { break }
             if remaining == 0 {
                 return frame.isBuiltIn ? "" : "\(chunks[frame.chunk].chunk.title()):\(line(of: frame)): "
             }

@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension ScriptMachine {
-    /// Throws unless this many more bytes would fit. A library function asks this for what it is building.
-    func require(_ bytes: Int) throws {
-        guard bytes > memoryLimit - usedMemory else { return }
-        throw Fault.fatal("the script needs more than \(memoryLimit) bytes of memory")
+    /// Throws unless a string of this length would fit. A library function asks this for what it is building.
+    func require(_ length: Int) throws {
+        guard length <= ScriptLimits.string else {
+            throw Fault.fatal("a string of a script may have at most \(ScriptLimits.string) bytes")
+        }
+        guard length <= memoryLimit - usedMemory else { throw outOfMemory }
     }
 
+    private var outOfMemory: Fault { .fatal("the script needs more than \(memoryLimit) bytes of memory") }
+
     func charge(_ bytes: Int) throws {
-        try require(bytes)
+        guard bytes <= memoryLimit - usedMemory else { throw outOfMemory }
         usedMemory += bytes
         fuel -= Cost.allocation
     }
@@ -48,6 +52,7 @@ extension ScriptMachine {
     private func makeString(_ bytes: [UInt8], hash: UInt32) throws -> Value {
         fuel -= Cost.allocation + bytes.count / Cost.bytesPerStep
         if let known = strings.find(bytes[...], hash: hash, fuel: &fuel) { return .string(known) }
+        try require(bytes.count)
         try charge(StringTable.Entry.overhead + bytes.count)
         return .string(strings.add(bytes, hash: hash))
     }
@@ -76,16 +81,16 @@ extension ScriptMachine {
     }
 
     /// Returns the function that the chunk is. Its code and constants stay until the run ends.
-    func load(_ chunk: Chunk, byteCount: Int) throws -> Value {
-        try charge(byteCount)
-        chunks.append(LoadedChunk(chunk: chunk, constants: constants.count, byteCount: byteCount))
-        for constant in chunk.constants {
+    func load(_ shared: SharedChunk) throws -> Value {
+        try charge(shared.byteCount)
+        chunks.append(LoadedChunk(shared: shared, constants: constants.count))
+        for constant in shared.chunk.constants {
             switch constant {
             case .plain(let value): constants.append(value)
             case .string(let bytes, let hash): constants.append(try makeString(bytes, hash: hash))
             }
         }
-        return try makeClosure(Closure(chunk: chunks.count - 1, prototype: chunk.prototypes.last!))
+        return try makeClosure(Closure(chunk: chunks.count - 1, prototype: shared.chunk.prototypes.last!))
     }
 
     // MARK: Garbage
@@ -132,10 +137,12 @@ extension ScriptMachine {
             }
         }
 
-        fuel -= usedMemory / 32
+        // Vacancies and buckets are swept too, and take no memory of the script.
+        fuel -= usedMemory / 32 + strings.bucketCount + tables.objects.count + closures.objects.count
+        fuel -= upvalues.objects.count
         usedMemory = strings.sweep() + tables.sweep() + closures.sweep() + upvalues.sweep()
         usedMemory += (stack.count - Self.keptSlots) * Self.bytesPerSlot
-        for loaded in chunks.dropFirst() { usedMemory += loaded.byteCount }
+        for loaded in chunks.dropFirst() { usedMemory += loaded.shared.byteCount }
         planCollection()
     }
 }

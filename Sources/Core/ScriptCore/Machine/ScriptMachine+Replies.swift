@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The conversions between the answers of commands and the values of Lua.
+/// How the answer of a command becomes a value of Lua.
 extension ScriptMachine {
     /// Ends `redis.call` or `redis.pcall`.
     func receive(_ reply: ScriptReply, raisesErrors: Bool) throws {
@@ -46,62 +46,5 @@ extension ScriptMachine {
             return try wrap(.table(table), as: .set)
         case .array(let items), .map(let items), .set(let items): return try makeArray(items, value(for:))
         }
-    }
-
-    /// What the script has returned. A table may be in it many times, so the reply has a memory limit of its own.
-    func reply(for value: Value) throws -> ScriptReply {
-        fuel = memoryLimit / Self.replyBytesPerStep
-        return try reply(for: value, depth: 0)
-    }
-
-    /// The conversion cannot pause, so its bytes and its steps come out of one budget.
-    private static let replyBytesPerStep = 8
-
-    private func reply(for value: Value, depth: Int) throws -> ScriptReply {
-        fuel -= 8
-        guard fuel > 0 else { throw Fault.fatal("the reply of the script needs more than \(memoryLimit) bytes") }
-        switch value {
-        case .number(let number): return .integer(Int64(Numbers.signed(number)))
-        case .string(let id): return .bulk(replyBytes(id))
-        case .bool(let truth): return respVersion == 3 ? .bool(truth) : truth ? .integer(1) : .null
-        case .table(let table):
-            guard depth < ScriptLimits.replyDepth else { return .error("ERR reached lua stack limit") }
-            if !tables[table].nodes.isEmpty, let reply = try taggedReply(for: value, depth: depth) { return reply }
-            var items: [ScriptReply] = []
-            while case let item = rawGet(table, .integer(items.count + 1)), !item.isNil {
-                items.append(try reply(for: item, depth: depth + 1))
-            }
-            return .array(items)
-        default: return .null
-        }
-    }
-
-    private func replyBytes(_ id: StringID) -> [UInt8] {
-        fuel -= strings[id].count / Self.replyBytesPerStep
-        return strings[id]
-    }
-
-    /// What a table stands for if it has one of the fields that name a type.
-    private func taggedReply(for value: Value, depth: Int) throws -> ScriptReply? {
-        if case .string(let id) = field(.err, of: value) { return .error(replyBytes(id).line) }
-        if case .string(let id) = field(.ok, of: value) { return .status(replyBytes(id).line) }
-        if case .number(let number) = field(.double, of: value) { return .double(number) }
-        if case .string(let id) = field(.bigNumber, of: value) { return .bigNumber(replyBytes(id).line) }
-        let verbatim = field(.verbatim, of: value)
-        if case .string(let format) = field(.format, of: verbatim), case .string(let id) = field(.string, of: verbatim)
-        {
-            let letters = strings[format].prefix(3).beforeZero.map { $0 < 128 ? $0 : UInt8(ascii: "?") }
-            return .verbatim(format: (letters + "   ".utf8).prefix(3).line, replyBytes(id))
-        }
-        for word in [Word.map, .set] {
-            guard case .table(let table) = field(word, of: value) else { continue }
-            var (items, position) = ([ScriptReply](), 0)
-            while let entry = entry(of: table, from: &position) {
-                items.append(try reply(for: entry.key, depth: depth + 1))
-                if word == .map { items.append(try reply(for: entry.value, depth: depth + 1)) }
-            }
-            return word == .map ? .map(items) : .set(items)
-        }
-        return nil
     }
 }

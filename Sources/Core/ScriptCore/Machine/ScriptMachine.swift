@@ -78,12 +78,12 @@ package final class ScriptMachine {
     ) {
         if case .start = pending {} else { reset() }
         sha = program.sha
-        randomState = seed
+        (randomState, fuel) = (seed, 0)
         pending = .nothing
         do {
             setGlobal(library.keys, to: try makeArray(keys) { try makeString($0) })
             setGlobal(library.arguments, to: try makeArray(arguments) { try makeString($0) })
-            stack[0] = try load(program.chunk, byteCount: program.byteCount)
+            stack[0] = try load(program.chunk)
             try call(at: 0, count: 0, to: Destination(slot: 0, count: 1))
         } catch {
             pending = .failure(error)
@@ -92,14 +92,15 @@ package final class ScriptMachine {
 
     /// Goes on for about this many steps. After `finished` and `failed` the machine has freed all of the run.
     package func run(steps: Int = ScriptLimits.stepsPerSlice) -> ScriptEvent {
-        fuel = steps
+        fuel = max(steps, 1)
         while true {
             do {
                 try finishPending()
                 if case .nothing = pending { try execute() }
                 if let event = event.take() { return event }
                 guard frames.isEmpty else { return .paused }
-                let reply = try reply(for: stack[0])
+                var builder = ReplyBuilder(self)
+                let reply = try builder.reply(for: stack[0])
                 reset()
                 return .finished(reply)
             } catch Fault.raised(let value) {
@@ -138,7 +139,7 @@ package final class ScriptMachine {
             (chunks, constants) = (chunks.map { $0 }, constants.map { $0 })
         }
         if stack.count == Self.keptSlots {
-            for slot in stack.indices { stack[slot] = .none }
+            stack.withUnsafeMutableBufferPointer { $0.update(repeating: .none) }
         } else {
             stack = [Value](repeating: .none, count: Self.keptSlots)
         }

@@ -17,6 +17,8 @@ struct StringTable {
     private var buckets = [Handle](repeating: -1, count: 64)
     private var permanentBuckets: [Handle] = []
 
+    var bucketCount: Int { buckets.count }
+
     subscript(id: StringID) -> [UInt8] { pool[id.handle].bytes }
 
     /// This is the function of Redis' Lua, because it decides the order in which `pairs` visits the keys.

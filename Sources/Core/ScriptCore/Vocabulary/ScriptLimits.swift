@@ -4,18 +4,22 @@
 package enum ScriptLimits {
     /// The bytes that the strings, tables, functions and stack of a run may take.
     package static let memory = 64 << 20
-    /// The bytes of a script's text. It is compiled in one piece.
-    package static let source = 1 << 20
+    /// The bytes of a script's text. It is compiled in one piece, which must be far shorter than an election timeout.
+    package static let source = 256 << 10
+    /// The bytes of a string, which is as many as a value of the cache may have. It is copied and hashed in one piece.
+    package static let string = 8 << 20
     /// About as many steps as an optimised build takes in 0.2 ms.
     package static let stepsPerSlice = 10_000
     /// How deep the arrays of a reply may be nested. Replies are written and freed by recursion.
     package static let replyDepth = 128
+    /// How many values a reply may have, with those in nested arrays. It is converted in one piece.
+    package static let replyValues = 250_000
 
     /// The bytes of a status, an error or a line of the log. The rest is cut off.
     static let message = 1 << 16
     /// The steps that one operation may take if it cannot pause and memory alone does not bound it. Only keys that
     /// were made to collide, or the same long string as thousands of arguments, come near it.
-    static let unbrokenSteps = 20_000_000
+    static let unbrokenSteps = 10_000_000
     /// How many quantifiers of a pattern may have a choice at once.
     static let quantifiers = 10_000
 

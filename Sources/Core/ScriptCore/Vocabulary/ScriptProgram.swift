@@ -12,8 +12,8 @@ package final class ScriptProgram: Sendable {
     /// Whether the text begins with `#!lua`. Redis refuses such a script in `EVAL_RO` unless it has `no-writes`.
     package let hasHeader: Bool
     /// About how many bytes the program takes.
-    package let byteCount: Int
-    let chunk: Chunk
+    package var byteCount: Int { chunk.byteCount }
+    let chunk: SharedChunk
 
     package init(source: [UInt8]) throws(ScriptError) {
         hasHeader = source.starts(with: "#!".utf8)
@@ -27,7 +27,6 @@ package final class ScriptProgram: Sendable {
             throw ScriptError(message: "ERR Error compiling script (new function): \(Array(error.message.utf8).line)")
         }
         sha = SHA1.hexadecimal(source)
-        byteCount = chunk.byteCount
     }
 
     private static func flags(inHeader header: String) throws(ScriptError) -> [String] {
