@@ -116,6 +116,7 @@ let inner: [Target] = [
     tests("QueueCoreTests", ["QueueCore", "Primitives", "ScriptTesting"], data: "Scripts"),
     tests("CacheCoreTests", ["CacheCore", "Primitives", "ScriptTesting"], common + removable),
     tests("AccessCoreTests", ["AccessCore", "Primitives"]),
+    tests("ScriptCoreTests", ["ScriptCore", "ScriptTesting"], data: "Scripts"),
     tests("PlacementCoreTests", ["PlacementCore", "Primitives", "Replica"], common + planted),
     tests("ReplicaTests", cores),
     tests("CChecksumTests", ["CChecksum"]),
