@@ -7,6 +7,7 @@ A call that needs only strings must work there too. Any other must be refused wi
 """
 
 import logging
+import warnings
 
 import redis
 
@@ -24,6 +25,7 @@ def failure(work, port):
 
 
 logging.disable()
+warnings.simplefilter("ignore")
 with Cluster(3) as cluster, redis_server(cluster.folder) as (redis_port, _):
     cluster.start()
     working, surprises = 0, []
@@ -33,7 +35,8 @@ with Cluster(3) as cluster, redis_server(cluster.folder) as (redis_port, _):
         error = failure(work, cluster[number % 3].port)
         working += not error
         print(f"{library:18} {what:34} {f'{type(error).__name__}: {error}'[:150] if error else 'works'}", flush=True)
-        if not (isinstance(error, redis.ResponseError) if lacks else error is None):
+        is_refused = error and isinstance(error.__cause__ or error, redis.ResponseError)
+        if not (is_refused if lacks else error is None):
             surprises.append(f"{library}: {what}")
     print(f"{working} of {len(CALLS)} calls of {len({each[0] for each in CALLS})} libraries work.")
 if surprises:

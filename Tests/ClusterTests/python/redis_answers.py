@@ -8,6 +8,7 @@ over a second connection, and with Syncline to another node. `@` stands for a pr
 import shlex
 
 from harness import same
+from nodes import Client
 
 CONVERSATIONS = r"""
 MULTI|EXEC|EXEC|DISCARD|UNWATCH
@@ -24,7 +25,7 @@ WATCH @a|>SET @a 1|>DEL @a|MULTI|SET @a 2|EXEC|GET @a
 SET @a 1|WATCH @a|>EXPIRE @a 1000|MULTI|PING|EXEC
 SET @a 1|WATCH @a|INCR @a|UNWATCH|MULTI|INCR @a|EXEC
 SET @a 1|WATCH @a|>SET @a 2 NX|>GET @a|MULTI|INCR @a|EXEC
-MULTI|SET @a 1|RESET|EXEC|GET @a
+MULTI|SET @a 1|RESET|>GET @a
 MSETNX @a 1 @b 2|MSETNX @b 3 @c 4|>MGET @a @b @c
 SET @a 1 EX 1000|RENAME @a @b|>MGET @a @b|PERSIST @b|RENAME @a @b|RENAME @b @b|SET @c 3|RENAMENX @b @c|RENAMENX @b @d
 SET @a 1 EX 1000|COPY @a @b|INCR @a|COPY @a @b|COPY @a @b REPLACE|COPY @x @b|>MGET @a @b|PERSIST @b
@@ -44,13 +45,13 @@ SCRIPT LOAD "return 'loaded'"|>EVALSHA b534286061d4b9e4026607613b95c06c06015ae8 
 """  # noqa: E501
 
 
-def check_answers(ours, theirs, prefix="answers:"):
-    """`ours` and `theirs` are two connections each."""
+def check_answers(nodes, redis_port, prefix="answers:"):
     differences = []
     for number, line in enumerate(CONVERSATIONS.strip().splitlines()):
+        ours, theirs = [nodes[0].resp(), nodes[1].resp()], [Client(redis_port), Client(redis_port)]
         for command in line.replace("@", f"{prefix}{number}:").split("|"):
             side, words = command.startswith(">"), shlex.split(command.lstrip(">"))
             answer, wanted = ours[side](*words), theirs[side](*words)
             if (answer, type(answer)) != (wanted, type(wanted)):
                 differences.append(f"{command}: Redis says {wanted!r}, but Syncline says {answer!r}")
-    same(differences, [])
+    assert not differences, "\n".join(differences)

@@ -18,7 +18,6 @@ from commit_route import check_commit_route
 from counter import count, count_with_a_kill
 from growth import say
 from harness import Cluster, same
-from nodes import Client
 from redis_answers import check_answers
 from redis_server import redis_server
 
@@ -91,7 +90,7 @@ def main():
     options = parser.parse_args()
     with Cluster(3, options.program, FLAGS) as cluster, redis_server(cluster.folder) as (port, _):
         cluster.start()
-        check_answers([cluster[0].resp(), cluster[1].resp()], [Client(port), Client(port)])
+        check_answers(cluster, port)
         check_commit_route(cluster)
         check_lock(cluster)
         say(f"four threads counted to 400 in {count(cluster):.2f} s")

@@ -5,7 +5,6 @@ import secrets
 
 from bank import Bank, transaction
 from harness import HOST, Cluster, eventually, same
-from nodes import Client
 from redis_answers import check_answers
 from redis_server import redis_server
 
@@ -57,7 +56,7 @@ def check_values_in_redis(cluster, store):
     prefix = store.keys("*:fence")[0].decode().partition("{")[0]
     keys = [f"through:{number}" for number in range(6)]
     # The key's shard is not asked for, because no node may have seen the key yet.
-    store.mset({f"{prefix}{{{shard}}}:k:{key}": "0" * 24 + "41" for key in keys for shard in range(1, 5)})
+    store.mset({f"{prefix}{{{shard}}}:k:{key}": "0" * 24 + "41" for key in keys for shard in range(4)})
     same(transaction(client, *[("INCR", key) for key in keys]), [42] * len(keys))
     for key in keys:
         assert b"42" in [store.get(name)[24:] for name in store.keys(f"*:k:{key}")], key
@@ -72,7 +71,7 @@ with Cluster(3, env={"SYNCLINE_CACHE_SEALED": "sealed:"}) as cluster:
         cluster.use_admin_token()
         cluster.start()
         check_grants(cluster)
-        check_answers([cluster[0].resp(), cluster[1].resp()], [Client(model), Client(model)], "sealed:")
+        check_answers(cluster, model, "sealed:")
         check_sealing(cluster, store)
         check_values_in_redis(cluster, store)
         with Bank(cluster, ["bank:", "sealed:", "volatile:", "through:"]) as bank:
