@@ -187,7 +187,8 @@ let outer: [Target] = [
     tests(
         "ClusterTests",
         cores + nio + ["FaultProxy", "Wire", "Simulator", "SynclineClient"],
-        data: "python",
+        data: "Compatibility",
+        "python",
         "Released"
     ),
     tests("TidyTests", []),
