@@ -16,7 +16,8 @@ struct PlantedBugTests {
         )
         #expect(outcome.status == 1, "not found in \(bug.seeds) seeds")
         let violation = outcome.output.split(separator: "\n").first { $0.hasPrefix("violation: ") } ?? ""
-        #expect(violation.hasPrefix("violation: \(bug.checker.rawValue) "), "\(violation)")
+        let checkers = [bug.checker] + bug.others
+        #expect(checkers.contains { violation.hasPrefix("violation: \($0.rawValue) ") }, "\(violation)")
     }
 
     @Test("without a bug the same seeds are clean", arguments: Set(PlantedBug.all.map(\.scenario)).sorted())

@@ -14,6 +14,8 @@ struct CommitSwarm: Sendable {
     var timeout = Interval.milliseconds(3_000)
     var holdTime = Interval.milliseconds(2_000)
     var outcomeDelay = Interval.milliseconds(500)
+    /// Node 1 hears so much later what the homes tell it, so that logs are quicker than its acknowledgements.
+    var lag: Interval?
     /// Redis is the backing store.
     var hasRedis = false
     /// At most this long passes between two faults that are aimed at a commit. Zero means that there are none.
@@ -21,7 +23,7 @@ struct CommitSwarm: Sendable {
     /// If this is set, no time limit helps, and yet every job must succeed within it.
     var patience: Interval?
     /// These are the relative weights of `ClientJob.Kind`.
-    var weights: [UInt64] = [20, 20, 25, 20, 15, 3, 0]
+    var weights: [UInt64] = [30, 15, 25, 15, 20, 3, 0]
 
     static func mixed(_ random: inout SeededRandom) -> CommitSwarm {
         var swarm = CommitSwarm()
@@ -33,8 +35,9 @@ struct CommitSwarm: Sendable {
         swarm.timeout = .milliseconds(500 + random.below(4_000))
         // Limits that end while their commit is still under way must do no harm.
         swarm.holdTime = .milliseconds([1, 30, 2_000][Int(random.below(3))])
-        swarm.outcomeDelay = .milliseconds([1, 30, 500][Int(random.below(3))])
-        swarm.ambushGap = .milliseconds(500 << random.below(3))
+        swarm.outcomeDelay = .milliseconds([1, 30, 500, 500][Int(random.below(4))])
+        swarm.ambushGap = .milliseconds(500 << random.below(4))
+        if random.chance(1, in: 2) { swarm.lag = .milliseconds(10 << random.below(3)) }
         if random.chance(1, in: 4) { swarm.weights[ClientJob.Kind.flush.rawValue] = 1 }
         return swarm
     }
@@ -47,7 +50,7 @@ extension Scenario {
         commits("commits-calm", "crowded commits all end, although no time limit helps") { swarm, commits, _ in
             let never = Interval.milliseconds(3_600_000)
             (commits.timeout, commits.holdTime, commits.outcomeDelay) = (never, never, never)
-            (commits.ambushGap, commits.patience) = (.zero, .milliseconds(10_000))
+            (commits.ambushGap, commits.lag, commits.patience) = (.zero, nil, .milliseconds(10_000))
             (commits.mortal, commits.thinkMax) = (0, .milliseconds(10))
             (swarm.faults, swarm.preferLeaders, swarm.leaveMinorityDead) = ([], false, false)
             swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
@@ -88,6 +91,10 @@ extension Scenario {
             swarm.nodes = max(swarm.nodes, 3)
             // The ambushes do not know how many nodes a shard can do without.
             swarm.faults.removeAll(where: \.costsNode)
+            // Under other faults, clients spend most of the run waiting.
+            if random.chance(2, in: 3) {
+                (swarm.faults, swarm.latencyMax) = ([], min(swarm.latencyMax, .milliseconds(2)))
+            }
             swarm.chaos = .milliseconds(10_000)
             tune(&swarm, &commits, &random)
             swarm.makeRoom(for: commits, &random)

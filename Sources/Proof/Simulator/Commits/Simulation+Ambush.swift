@@ -14,6 +14,25 @@ extension Simulation {
         case cutHolder
     }
 
+    /// Returns how long the sender is busy before it sends the request. A decision and its announcement are the last
+    /// steps of a commit, so the prepared keys wait meanwhile, and sometimes they get another home.
+    func stall(before request: CommitRequest, to shard: ShardID) -> Interval? {
+        guard let commits, commits.swarm.ambushGap > .zero, phase == .chaos else { return nil }
+        let waiting: [ShardID]
+        switch request {
+        case .decide(_, let others, _): waiting = others
+        case .finish(_, isCommitted: true): waiting = [shard]
+        default: return nil
+        }
+        guard commits.random.chance(1, in: 15) else { return nil }
+        for shard in waiting.map({ Int($0.rawValue) }) where commits.random.chance(1, in: 3) {
+            if let leader = nodes.first(where: { $0.leads(shard) }) {
+                post(.transferLeadership(shard: shard), to: leader)
+            }
+        }
+        return commits.random.interval(from: .milliseconds(10), to: .milliseconds(400))
+    }
+
     /// Now and then a fault strikes while this request is under way.
     func ambush(_ request: CommitRequest, to shard: Int, from sender: SimNode) {
         guard let commits, commits.swarm.ambushGap > .zero, now >= commits.nextAmbush else { return }
@@ -21,8 +40,8 @@ extension Simulation {
         let odds: UInt64 = if case .decide = request { 2 } else { 8 }
         guard commits.random.chance(1, in: odds), let leader = nodes.first(where: { $0.leads(shard) }) else { return }
         commits.nextAmbush = now + commits.random.interval(from: .zero, to: commits.swarm.ambushGap)
-        let ambush = commits.draw(Ambush.allCases + [.cutHolder])
-        let length = commits.random.interval(from: .milliseconds(20), to: .milliseconds(1_500))
+        let ambush = commits.draw(Ambush.allCases)
+        let length = commits.random.interval(from: .milliseconds(20), to: .milliseconds(800))
         let strike = { [unowned self] in
             guard phase == .chaos else { return }
             probes.hit(.commitAmbushed)

@@ -49,6 +49,7 @@ extension Simulation {
     private func end(_ job: ClientJob, _ commits: SimCommits, _ result: CommitResult?) {
         commits.clients[job.client].job = nil
         commits.clients[job.client].ended += 1
+        readAllLines(commits)
         switch result {
         case .committed where phase != .chaos && job.steps.count == commits.keys.count:
             return commits.clients[job.client].hasFinished = true
@@ -164,7 +165,6 @@ extension Simulation {
             case .committed(let outcomes):
                 probes.hit(.commitDone)
                 commits.order.end(number, .done(seen: data?.map { SerialOrder.list($0.value) } ?? outcomes.map(\.seen)))
-                readAllLines(job.steps.map(\.key), commits)
             case .failed(let failure):
                 if case .unknown = failure { probes.hit(.commitUnknown) }
                 commits.order.end(number, failure.outcome)
@@ -174,10 +174,10 @@ extension Simulation {
         }
     }
 
-    /// Right after a commit, every node answers the reads that need no message. Few clients would come so soon.
-    private func readAllLines(_ keys: [Int], _ commits: SimCommits) {
+    /// Right after a job, every node answers the reads that need no message. Few clients would come so soon.
+    private func readAllLines(_ commits: SimCommits) {
         for node in nodes where node.isUp {
-            for number in keys {
+            for number in commits.keys.indices {
                 let key = commits.keys[number].key
                 guard let stripe = node.cache?.stripe(key), let data = stripe.line(key, now: node.clock.local(now))
                 else {

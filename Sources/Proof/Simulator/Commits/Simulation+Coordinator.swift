@@ -91,6 +91,19 @@ extension Simulation {
         timeout: Interval?,
         then: @escaping (CommitReply) -> Void
     ) {
+        guard let delay = stall(before: request, to: shard) else {
+            return sendNow(request, to: shard, node, timeout: timeout, then: then)
+        }
+        after(delay, on: node) { [unowned self] in sendNow(request, to: shard, node, timeout: timeout, then: then) }
+    }
+
+    private func sendNow(
+        _ request: CommitRequest,
+        to shard: ShardID,
+        _ node: SimNode,
+        timeout: Interval?,
+        then: @escaping (CommitReply) -> Void
+    ) {
         note(node.index, "asks shard \(shard): \(request)")
         ambush(request, to: Int(shard.rawValue), from: node)
         route(.commit(request), to: shard, node, timeout: timeout) { [unowned self] response in

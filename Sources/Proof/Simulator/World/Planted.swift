@@ -15,6 +15,8 @@ package struct PlantedBug: Sendable {
     package let checker: CheckerName
     /// Seeds within which it has to be found.
     package let seeds: Int
+    /// The bug breaks the rules of these checkers too, and one of them may be the first to see it.
+    package var others: [CheckerName] = []
 
     package static let all: [PlantedBug] = [
         PlantedBug(name: "vote-before-persist", scenario: "crashes", checker: .durableVote, seeds: 20),
@@ -62,6 +64,32 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "removed-with-lease", scenario: "membership", checker: .cacheLines, seeds: 60),
         PlantedBug(name: "early-level", scenario: "rolling-upgrade", checker: .oldFormats, seeds: 60),
         PlantedBug(name: "promise-not-synced", scenario: "founding", checker: .founding, seeds: 5_000),
+        PlantedBug(name: "abort-unlogged", scenario: "commits", checker: .commitAtomicity, seeds: 20),
+        PlantedBug(name: "late-decision", scenario: "commits", checker: .commitAtomicity, seeds: 20),
+        PlantedBug(name: "presumed-commit", scenario: "commits", checker: .commitAtomicity, seeds: 20),
+        PlantedBug(name: "decided-by-some", scenario: "commits", checker: .commitAtomicity, seeds: 100),
+        PlantedBug(name: "forget-early", scenario: "commits", checker: .commitAtomicity, seeds: 200),
+        PlantedBug(name: "prepared-before-acks", scenario: "commits", checker: .commitOrder, seeds: 100),
+        PlantedBug(name: "decide-before-acks", scenario: "commits", checker: .commitOrder, seeds: 100),
+        PlantedBug(name: "snapshot-once", scenario: "commits", checker: .commitOrder, seeds: 20),
+        PlantedBug(
+            name: "unheld-after-reign",
+            scenario: "commits",
+            checker: .commitAtomicity,
+            seeds: 200,
+            others: [.commitOrder, .exactlyOnce]
+        ),
+        PlantedBug(name: "reads-not-held", scenario: "commits", checker: .commitOrder, seeds: 300),
+        PlantedBug(name: "repeated-commit", scenario: "commits", checker: .exactlyOnce, seeds: 100),
+        PlantedBug(
+            name: "conditions-ignored",
+            scenario: "commits",
+            checker: .commitAtomicity,
+            seeds: 20,
+            others: [.exactlyOnce, .commitOrder]
+        ),
+        PlantedBug(name: "holders-forgotten", scenario: "commits", checker: .commitOrder, seeds: 400),
+        PlantedBug(name: "prepares-wait", scenario: "commits-calm", checker: .liveness, seeds: 6),
     ]
 
     package static func named(_ name: String) -> PlantedBug? { all.first { $0.name == name } }

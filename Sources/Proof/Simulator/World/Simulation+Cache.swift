@@ -86,6 +86,19 @@ extension Simulation {
     }
 
     func receive(_ envelope: CacheNoticeEnvelope, _ shard: ShardID, from: NodeID, _ node: SimNode, _ local: Instant) {
+        guard node.index == 1, let lag = commits?.swarm.lag else {
+            return take(envelope, shard, from: from, node, local)
+        }
+        after(lag, on: node) { [unowned self] in take(envelope, shard, from: from, node, node.clock.local(now)) }
+    }
+
+    private func take(
+        _ envelope: CacheNoticeEnvelope,
+        _ shard: ShardID,
+        from: NodeID,
+        _ node: SimNode,
+        _ local: Instant
+    ) {
         guard let cache = node.cache else { return }
         step(cache.stripes[Int(shard.rawValue)], node, local) { requestor, effects in
             requestor.receive(
