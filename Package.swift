@@ -122,7 +122,7 @@ let inner: [Target] = [
     tests("CChecksumTests", ["CChecksum"]),
     tests("WireTests", cores + ["Wire", "ScriptTesting"]),
     tests("StorageTests", ["Storage", "Wire", "Primitives", "RaftCore", "PlacementCore"]),
-    tests("SimulationTests", ["Simulator", "CacheCore", "Primitives"]),
+    tests("SimulationTests", ["Simulator", "Wire", "Replica", "CacheCore", "RaftCore", "Primitives"]),
 ]
 
 let simulator = program("Sources/Proof/syncline-sim", ["Simulator", "Primitives", arguments], server + planted)
@@ -172,7 +172,9 @@ let outer: [Target] = [
     tests("TransportTests", cores + nio + ["Transport", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", logging]),
     tests(
         "BackingStoreTests",
-        nio + ["BackingStore", "CacheCore", "ScriptCore", "Primitives", "RESP", "Secrets", "ClientTestSupport", logging]
+        nio + [
+            "BackingStore", "CacheCore", "ScriptCore", "Primitives", "RESP", "Secrets", "ClientTestSupport", logging,
+        ]
     ),
     tests(
         "GatewayTests",
