@@ -33,7 +33,9 @@ extension Schema {
         case .boolean: .bool(true)
         case .words(let words): .string(words[0])
         case .array(let element, _): .array([element.example(name)])
-        case .object(let all, _): .object(all.filter(\.isRequired).map { .init($0.name, $0.schema.example($0.name)) })
+        // A key is not required by itself, because it may come in base 64 instead.
+        case .object(let all, _):
+            .object(all.filter { $0.isRequired || $0.name == "key" }.map { .init($0.name, $0.schema.example($0.name)) })
         case .map: .object([])
         case .oneOf(let options): options[0].example(name)
         case .named(_, let inner), .nullable(let inner): inner.example(name)

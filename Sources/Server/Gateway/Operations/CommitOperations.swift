@@ -54,8 +54,9 @@ enum CommitOperations {
     static let all: [CacheDefinition] = [
         CacheDefinition("commit", "Tests, reads and changes any keys in one atomic step.")
             .note("The answer has one result for each step that is not a condition.")
-            .note("In RESP a step is `GET key`, `SET key value [TTL ms]`, `REMOVE key`, `INCREMENT key [BY n]`,")
-            .note("`EXPIRE key [TTL ms]`, `IFABSENT key`, `IFPRESENT key`, `IFEQUALS key value` or `IFVERSION key v`.")
+            .note("In RESP a step is `GET key`, `SET key value [TTL ms]`, `REMOVE key` or `INCREMENT key [BY n]`.")
+            .note("It may also be `EXPIRE key [TTL ms]`, or a condition.")
+            .note("The conditions are `IFABSENT key`, `IFPRESENT key`, `IFEQUALS key value` and `IFVERSION key v`.")
             .note("Each step needs only the grants that it would need by itself.")
             .command(.cacheCommit, "CACHE.COMMIT", "write").route(.post, "/v1/cache/commit").body(.messages)
             .takes([steps], transaction)
