@@ -91,6 +91,12 @@ final class CacheTalk {
         String(decoding: try say(words.map { Array($0.utf8) }), as: UTF8.self).replacing("\r\n", with: "/")
     }
 
+    /// Returns what came back once the runs that have paused are through.
+    func heardLater() throws -> String {
+        world.loop.advanceTime(by: .seconds(1))
+        return try heard()
+    }
+
     func heard() throws -> String {
         String(decoding: try bytes(), as: UTF8.self).replacing("\r\n", with: "/")
     }

@@ -123,7 +123,7 @@ final class QueuePort: RequestPort {
                 answer(number, .queue(QueueAnswer(.refused(.noConsumer(id)))))
             }
         case .query(.check, _): answer(number, .lock(.check(holdsLock)))
-        case .command, .query, .renew, .cache, .access, .accessTable, .cluster:
+        case .command, .query, .renew, .cache, .access, .accessTable, .commit, .cluster:
             answer(number, .busy(reason: "no locks here"))
         }
     }

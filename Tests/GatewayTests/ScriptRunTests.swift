@@ -47,7 +47,8 @@ struct ScriptRunTests {
     func givesUp() throws {
         let talk = try CacheTalk()
         talk.cache.beforeCommit = { [a, unowned cache = talk.cache] in cache.store(a, [0x35]) }
-        #expect(try talk.say(words: "EVAL", increment, "1", "a").hasPrefix("-BUSY other writes"))
+        try talk.say(words: "EVAL", increment, "1", "a")
+        #expect(try talk.heardLater().hasPrefix("-BUSY other writes"))
         #expect(talk.cache.commits.count == TransactionRun.maxAttempts && talk.cache.openHolds.isEmpty)
     }
 
@@ -101,20 +102,17 @@ struct ScriptRunTests {
     @Test("keys and memory of a run are bounded")
     func bounds() throws {
         let talk = try CacheTalk()
-        func run(_ script: String) throws -> String {
-            let answer = try talk.say(words: "EVAL", script, "0")
-            talk.world.loop.advanceTime(by: .seconds(1))
-            return try answer + talk.heard()
-        }
+        talk.cache.store(a, [UInt8](repeating: 0, count: CacheLimits.valueBytes))
+        func run(_ script: String) throws -> String { try talk.say(words: "EVAL", script, "0") + talk.heardLater() }
         #expect(try run("for i = 0, 4096 do redis.call('set', i, 1) end").hasPrefix("-ERR a transaction may have 4096"))
         #expect(
-            try run("for i = 1, 20 do redis.call('setrange', i, 8e6, 1) end").hasPrefix("-ERR a transaction may read")
+            try run("for i = 1, 20 do redis.call('copy', 'a', i) end").hasPrefix("-ERR a transaction may read")
         )
         let memory = talk.world.services.scripts.memory
         let all = try #require(memory.take(memory.limit))
-        #expect(try run("redis.call('setrange', 'a', 1e6, 1) redis.call('get', 'b')").hasPrefix("-BUSY the running"))
+        #expect(try run("redis.call('copy', 'a', 'b') redis.call('get', 'c')").hasPrefix("-BUSY the running"))
         withExtendedLifetime(all) {}
-        #expect(talk.cache.entries.isEmpty)
+        #expect(talk.cache.commits.allSatisfy { !$0.steps.contains(where: \.isWrite) })
     }
 
     @Test("a script can do what its caller can, and the keys of others are neither read nor listed")
@@ -124,7 +122,8 @@ struct ScriptRunTests {
         let answer = try talk.say(words: "EVAL", "redis.call('del', 'a') return redis.call('get', 'b')", "2", "a", "b")
         #expect(answer.hasPrefix("-NOPERM principal 'ada' needs the grant 'read cache:b'"))
         #expect(talk.cache.calls == ["snapshot a"])
-        #expect(try talk.say(words: "EVAL", "return redis.call('keys', '*')", "0") == "*1/$1/a/")
+        try talk.say(words: "EVAL", "return redis.call('keys', '*')", "0")
+        #expect(try talk.heardLater() == "*1/$1/a/")
     }
 
     @Test("a client that keeps copies is told of the keys that its script read")

@@ -155,10 +155,9 @@ struct TransactionTests {
         #expect(allowance.used == 0)
         let large = RESPCommand(bytes: QueuedTransaction.maxBytes)
         #expect(throws: Problem.self) { try QueuedTransaction(slot: 0).append(.set, large, from: allowance) }
-        try talk.say("SETRANGE a \(CacheLimits.valueBytes - 1) x")
-        #expect(
-            try talk.say("MULTI|\(String(repeating: "GET a|", count: 16))EXEC").contains("-ERR a transaction may read")
-        )
+        talk.cache.store(a, [UInt8](repeating: 0, count: CacheLimits.valueBytes))
+        try talk.say("MULTI|\(String(repeating: "STRLEN a|", count: 16))EXEC")
+        #expect(try talk.heardLater().hasPrefix("-ERR a transaction may read"))
     }
 
     @Test("the transactions of all connections share one bound of memory")
