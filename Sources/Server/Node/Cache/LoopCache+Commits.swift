@@ -4,6 +4,8 @@ import Gateway
 import PlacementCore
 import Primitives
 import Replica
+import Synchronization
+import Telemetry
 
 /// Steps the loop's `CommitCoordinator` for the front ends, and carries out what it wants.
 extension LoopCache {
@@ -29,6 +31,7 @@ extension LoopCache {
 
     func snapshot(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (CacheSnapshotResult) -> Void) {
         if let values = snapshotOfLines(keys) { return completion(.found(values, nil)) }
+        countReads(keys)
         begin(.snapshot(keys), deadline(after: timeout)) { completion(CacheSnapshotResult($0)) }
     }
 
@@ -38,6 +41,7 @@ extension LoopCache {
         timeout: Interval?,
         completion: @escaping (CacheSnapshotResult) -> Void
     ) {
+        countReads(keys)
         begin(.hold(keys, isClusterWide: isClusterWide), deadline(after: timeout)) {
             completion(CacheSnapshotResult($0))
         }
@@ -56,26 +60,39 @@ extension LoopCache {
     private func snapshotOfLines(_ keys: [CacheKey]) -> [LineData]? {
         var values: [LineData] = []
         values.reserveCapacity(keys.count)
-        let hits = counts.hits
-        var (counted, bytes) = (0, 0)
-        defer { counts.hits = hits + UInt64(counted) }
+        var bytes = 0
         for key in keys {
-            guard let read = held(key) else { return nil }
-            bytes += read.value?.count ?? 0
+            guard let (data, _) = peek(key) else { return nil }
+            bytes += data.value?.count ?? 0
             guard bytes <= CommitLimits.snapshotBytes else { return nil }
-            values.append(LineData(value: read.value, version: read.version, remaining: read.remaining))
+            values.append(data)
         }
         // The moment is that of the last key's look, so that key needs no second one.
         let now = hitTime()
         for (key, data) in zip(keys, values.dropLast()) {
-            var isSame = false
-            key.bytes.withUnsafeBytes { bytes in
-                _ = withHit(bytes, at: now) { isSame = $0.version == data.version && $0.exists == (data.value != nil) }
+            let isSame = cache.stripe(key.hash).requestor.withLock { requestor in
+                guard let slot = key.bytes.withUnsafeBytes({ requestor.hit(key.hash, $0, now: now) }) else {
+                    return false
+                }
+                return requestor.lines.version(slot) == data.version
+                    && requestor.lines.exists(slot) == (data.value != nil)
             }
             guard isSame else { return nil }
         }
-        counted = keys.count
+        counts.hits += UInt64(keys.count)
         return values
+    }
+
+    /// Reads a line without counting a hit, because a key counts once however many looks it takes.
+    private func peek(_ key: CacheKey) -> (LineData, LineState)? {
+        guard let read = held(key) else { return nil }
+        counts.hits -= 1
+        return (LineData(value: read.value, version: read.version, remaining: read.remaining), read.state)
+    }
+
+    private func countReads(_ keys: [CacheKey]) {
+        let now = hitTime()
+        for key in keys where !key.bytes.withUnsafeBytes({ withHit($0, at: now) { _ in } }) { counts.misses += 1 }
     }
 
     private func deadline(after timeout: Interval?) -> Instant {
@@ -100,8 +117,8 @@ extension LoopCache {
         return isKnown ? .starting : .oneKey
     }
 
-    /// A hit is answered at once, and a caller may come back from its completion. What such steps want is carried out by
-    /// the outermost call, so the stack stays shallow.
+    /// A hit is answered at once, and a caller may come back from its completion. The outermost call carries out what
+    /// such steps want, so the stack stays shallow.
     private func coordinate(_ body: (inout CommitCoordinator, Instant, inout CommitEffects) -> Void) {
         body(&coordinator, NodeClock.now(), &commitEffects)
         guard !isCoordinating else { return }
@@ -120,19 +137,19 @@ extension LoopCache {
     }
 
     private func carryOut(_ wanted: CacheCall, _ key: CacheKey) {
-        let completion = { (result: CacheCallResult) in
+        var time = loop.context.metrics.cache.writeTime
+        if case .read = wanted.kind {
+            if let (data, state) = peek(key) {
+                return coordinate { $0.completed(wanted.token, .read(data, state), now: $1, into: &$2) }
+            }
+            time = loop.context.metrics.cache.fillTime
+        }
+        let begun = NodeClock.now()
+        let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
+        call(key, shard, wanted.kind, begun, wanted.deadline.since(begun)) { [time] result in
+            time.observe(NodeClock.now().since(begun).nanoseconds)
             self.coordinate { $0.completed(wanted.token, result, now: $1, into: &$2) }
         }
-        if case .read = wanted.kind {
-            if let read = held(key) {
-                let data = LineData(value: read.value, version: read.version, remaining: read.remaining)
-                return completion(.read(data, read.state))
-            }
-            counts.misses += 1
-        }
-        let now = NodeClock.now()
-        let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
-        call(key, shard, wanted.kind, now, wanted.deadline.since(now), completion)
     }
 
     /// A commit is answered once Redis has each of its keys of mode `through`.
