@@ -12,6 +12,9 @@ extension RealProcesses {
         @Test("they keep to grants, seal their values and work with Redis as the backing store")
         func protected() throws { try runScript("transactions_protected.py") }
 
+        @Test("random Lua expressions and library calls are answered as Redis answers them")
+        func language() throws { try runScript("script_differential.py") }
+
         @Test("a full disk refuses them whole", .enabled(if: Installation.hasLoopMounts, "needs root and mounts"))
         func fullDisk() throws { try runScript("transactions_full_disk.py") }
 

@@ -19,9 +19,9 @@ INCREMENT = "if redis.call('EXISTS', KEYS[1]) == 1 then return redis.call('INCRB
 _names = (f"hits-{number}" for number in itertools.count())
 
 
-def count(nodes, fault=None):
-    """Returns the seconds that it took. `fault` gets the key once a tenth is counted."""
-    name = next(_names)
+def count(nodes, name=None, fault=None):
+    """Returns the seconds that it took. `fault` is called once a tenth is counted."""
+    name = name or next(_names)
     key, client = f":1:{name}", nodes[0].resp()
     client.must("SET", key, 0)
 
@@ -37,21 +37,17 @@ def count(nodes, fault=None):
         results = pool.map(work, itertools.islice(itertools.cycle(nodes), 4))
         if fault:
             eventually("the count has begun", lambda: int(client.must("GET", key)) >= 40)
-            fault(key)
+            fault()
         same(sorted(sum(results, [])), list(range(1, 401)))
     seconds = time.monotonic() - began
     same(client("GET", key), "400")
     return seconds
 
 
-def count_with_a_kill(cluster, victim):
-    """No client uses the node that dies, because such a client could not know whether its last increment counted."""
-    homes = []
-
-    def kill(key):
-        homes.append(victim.http("GET", f"/v1/cache/{key}/line").json["home"])
-        victim.kill()
-
-    count([node for node in cluster if node is not victim], kill)
+def count_with_a_kill(cluster):
+    """The key's home dies. No client uses it, because that one could not know whether its last increment counted."""
+    name = next(_names)
+    home = eventually("the key has a home", lambda: cluster[0].http("GET", f"/v1/cache/:1:{name}/line").json["home"])
+    [victim] = [node for node in cluster if node.name == home]
+    count([node for node in cluster if node is not victim], name, victim.kill)
     victim.start()
-    return homes == [victim.name]

@@ -95,9 +95,9 @@ def main():
         check_lock(cluster)
         say(f"four threads counted to 400 in {count(cluster):.2f} s")
         check_transfers(cluster, options.seconds)
-        if options.counts:
-            homes = sum(count_with_a_kill(cluster, cluster[run % 3]) for run in range(options.counts))
-            say(f"each of {options.counts} counts gave 400, and in {homes} of them the key's home was killed")
+        for run in range(options.counts):
+            count_with_a_kill(cluster)
+            say(f"count {run + 1} gave 400, although the key's home was killed")
 
 
 if __name__ == "__main__":
