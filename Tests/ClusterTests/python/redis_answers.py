@@ -7,7 +7,6 @@ over a second connection, and with Syncline to another node. `@` stands for a pr
 
 import shlex
 
-from harness import same
 from nodes import Client
 
 CONVERSATIONS = r"""
