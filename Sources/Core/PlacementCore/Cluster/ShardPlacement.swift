@@ -39,7 +39,7 @@ package struct ShardPlacement: FieldList, Sendable, Equatable {
         holders = nodes
     }
 
-    /// A goal that was replaced before it settled may have changed the voters, and then any node with a copy may be one.
+    /// A goal that was replaced before it settled may have changed the voters, so any node with a copy may be one.
     mutating func assumeVoters(except outsiders: [NodeID]) {
         voters = (holders + leaving).filter { !outsiders.contains($0) }
     }

@@ -39,7 +39,7 @@ final class MemoryGuard: Sendable {
 
     var shortage: Shortage? { pressure == .work ? .memoryLimit : nil }
 
-    /// Looks at the process, and returns whether the limit is so near that clients could reach it between two rare looks.
+    /// Looks at the process, and returns whether clients could reach the limit between two rare looks.
     func look() -> Bool {
         guard let limit, let used = ProcessStatistics.anonymousBytes() else { return false }
         level.store(Self.pressure(used: used, of: limit, before: pressure), ordering: .relaxed)
