@@ -149,6 +149,12 @@ struct ScenarioTests {
         #expect(probes[.commitCrowded] > 0 && probes[.commitKeysHeld] > 0 && probes[.commitUnknown] == 0)
     }
 
+    @Test("a node that lets go late reads nothing old")
+    func commitsLag() throws {
+        let probes = try run("commits-lag", seeds: 1..<5)
+        #expect(probes[.commitCrowded] > 0 && probes[.commitDecided] > 0)
+    }
+
     @Test("commits get their values from Redis, and do nothing while it is down")
     func commitsRedis() throws {
         let probes = try run("commits-redis", seeds: 1..<9)
@@ -217,7 +223,7 @@ struct ScenarioTests {
             "sessions", "old-disk", "damage", "snapshots", "owner-deadlock", "queues", "queue-snapshots",
             "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together", "tokens",
             "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
-            "commits-redis", "commits-moving", "commits-upgrade",
+            "commits-lag", "commits-redis", "commits-moving", "commits-upgrade",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

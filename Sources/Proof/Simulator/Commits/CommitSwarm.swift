@@ -56,6 +56,14 @@ extension Scenario {
             swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
             swarm.chaos = .milliseconds(3_000)
         },
+        commits("commits-lag", "one node lets go of its lines late, and holds end early") { swarm, commits, _ in
+            (commits.clients, commits.keys, commits.thinkMax) = (8, 8, .milliseconds(40))
+            (commits.lag, commits.ambushGap) = (.milliseconds(50), .milliseconds(60_000))
+            (commits.holdTime, commits.outcomeDelay) = (.milliseconds(1), .milliseconds(500))
+            (commits.mortal, commits.volatile) = (0, 0)
+            (swarm.nodes, swarm.faults, swarm.chaos) = (3, [], .milliseconds(5_000))
+            (swarm.latencyMax, swarm.syncMax) = (.microseconds(400), .microseconds(400))
+        },
         commits("commits-redis", "commits need values that only Redis has, and Redis comes and goes") { _, commits, _ in
             commits.hasRedis = true
         },

@@ -69,8 +69,8 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "presumed-commit", scenario: "commits", checker: .commitAtomicity, seeds: 20),
         PlantedBug(name: "decided-by-some", scenario: "commits", checker: .commitAtomicity, seeds: 100),
         PlantedBug(name: "forget-early", scenario: "commits", checker: .commitAtomicity, seeds: 200),
-        PlantedBug(name: "prepared-before-acks", scenario: "commits", checker: .commitOrder, seeds: 100),
-        PlantedBug(name: "decide-before-acks", scenario: "commits", checker: .commitOrder, seeds: 100),
+        PlantedBug(name: "prepared-before-acks", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
+        PlantedBug(name: "decide-before-acks", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
         PlantedBug(name: "snapshot-once", scenario: "commits", checker: .commitOrder, seeds: 20),
         PlantedBug(
             name: "unheld-after-reign",
@@ -79,8 +79,8 @@ package struct PlantedBug: Sendable {
             seeds: 200,
             others: [.commitOrder, .exactlyOnce]
         ),
-        PlantedBug(name: "reads-not-held", scenario: "commits", checker: .commitOrder, seeds: 300),
-        PlantedBug(name: "repeated-commit", scenario: "commits", checker: .exactlyOnce, seeds: 100),
+        PlantedBug(name: "reads-not-held", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
+        PlantedBug(name: "repeated-commit", scenario: "commits-lag", checker: .exactlyOnce, seeds: 100),
         PlantedBug(
             name: "conditions-ignored",
             scenario: "commits",
@@ -88,7 +88,7 @@ package struct PlantedBug: Sendable {
             seeds: 20,
             others: [.exactlyOnce, .commitOrder]
         ),
-        PlantedBug(name: "holders-forgotten", scenario: "commits", checker: .commitOrder, seeds: 400),
+        PlantedBug(name: "holders-forgotten", scenario: "commits-lag", checker: .commitOrder, seeds: 30),
         PlantedBug(name: "prepares-wait", scenario: "commits-calm", checker: .liveness, seeds: 6),
     ]
 
