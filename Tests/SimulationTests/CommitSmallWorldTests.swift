@@ -9,13 +9,16 @@ struct CommitWorldPlan: CustomTestStringConvertible {
     struct Call {
         enum Kind { case read, transaction, script, heldScript }
 
-        let node: Int
+        /// Even clients use node 0 and odd ones node 1. Each makes its calls one after the other.
+        let client: Int
         let kind: Kind
         let steps: [SerialOrder.Step]
 
+        var node: Int { client % 2 }
+
         /// The keys are `a` and `b`, and a capital letter appends to its key.
-        init(_ node: Int, _ kind: Kind, _ keys: String) {
-            (self.node, self.kind) = (node, kind)
+        init(_ client: Int, _ kind: Kind, _ keys: String) {
+            (self.client, self.kind) = (client, kind)
             steps = keys.map { SerialOrder.Step("aA".contains($0) ? 0 : 1, $0.isUppercase ? .append : .nothing) }
         }
     }
@@ -69,6 +72,13 @@ struct CommitWorldPlan: CustomTestStringConvertible {
             "each reads what the other writes",
             [Call(0, .transaction, "Ab"), Call(1, .transaction, "Ba")],
             needs: [.readsNotHeld]
+        ),
+        .init(
+            "an owner has not heard that its write is done",
+            Array(repeating: Call(1, .transaction, "B"), count: 3) + [
+                Call(0, .transaction, "Ab"), Call(3, .read, "b"),
+            ],
+            prologue: 2
         ),
         .init("a script and a write", [Call(0, .script, "Ab"), Call(1, .transaction, "B")]),
         .init("a hold ends early", [Call(0, .heldScript, "AB"), Call(1, .transaction, "A")], Faults(timeOuts: 1)),

@@ -99,10 +99,9 @@ final class CommitWorld {
         for actor in 2..<4 where shard(actor, state)?.unsynced.isEmpty == false {
             events.append(Event(actor: actor, input: .sync))
         }
-        for actor in 0..<2 where actor > 0 || !state.hasCrashed {
-            // Each node makes its calls one after the other.
-            let next = plan.calls.indices.first { plan.calls[$0].node == actor && outcome($0, state) == nil }
-            if let next, state.began[next] == nil { events.append(Event(actor: actor, input: .start(call: next))) }
+        for client in 0..<4 where client % 2 > 0 || !state.hasCrashed {
+            let next = plan.calls.indices.first { plan.calls[$0].client == client && outcome($0, state) == nil }
+            if let next, state.began[next] == nil { events.append(Event(actor: client % 2, input: .start(call: next))) }
         }
         guard events.isEmpty else { return events }
         if state.mayResend, node(1, state)?.isIdle == false { return [Event(actor: 1, input: .resend)] }

@@ -56,8 +56,9 @@ extension CacheHome {
         guard let wanted = commits.groups[id]?.awaits(key) else { return }
         var transaction = newTransaction(work, context.now)
         let holders = line.holders.map(\.member)
-        if line.isSilent {
-            // The owner's data goes into the log first, and then the work begins again.
+        if line.isSilent || line.isExclusive && !wanted.isWritten {
+            // The owner's data goes into the log first, and then the work begins again. An owner without such data is
+            // asked too, because it reads its old value until it has the answer to its last write.
             transaction.targets = holders
             transaction.notice = .recall(key, gid: transaction.gid, toShared: !wanted.isWritten, current.version)
             statistics.recalls += 1
