@@ -88,8 +88,8 @@ struct HomeTableTests {
         shared by 2, 3 | decide | busy | invalidate → 2, 3 | nobody | log decide; done
 
         owned by 1 | commit | busy | recall → 1; log commit | nobody | done
-        owned by 2 | hold | held | held 2 | held |
-        owned by 2 | check | busy | log commit | owned by 2 | done
+        owned by 2 | hold | busy | recall to shared → 2 | held | held 2
+        owned by 2 | check | busy | recall to shared → 2 | shared by 2 | log commit; done
         owned by 2 | decide | busy | recall → 2 | nobody | log decide; done
 
         2 owns, unlogged | hold | busy | recall to shared → 2 | held | log data; put done → 2; held 8
