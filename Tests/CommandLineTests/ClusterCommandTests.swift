@@ -64,7 +64,7 @@ struct ClusterCommandTests {
 
     @Test("the doctor names nodes that are down, missing copies and an unfinished upgrade")
     func doctor() throws {
-        func findings(_ states: String..., level: Int = 2, missing: Int = 0) throws -> [String] {
+        func findings(_ states: String..., level: Int = 3, missing: Int = 0) throws -> [String] {
             let nodes = states.enumerated().map { member("n\($0)", $1) }.joined(separator: ",")
             let status: NodeSample.Status = try decoded(
                 #"{"node":"n0","version":"1","cluster_id":"c","incarnation":1,"ready":true,"shards":[],"#
@@ -79,6 +79,6 @@ struct ClusterCommandTests {
         )
         #expect(try findings("active", "active", "active", "down") == [#"warning ["n3"] Follow"#])
         #expect(try findings("active", "active", "draining") == [#"warning ["n2"] Add a "#])
-        #expect(try findings("active", level: 1) == ["warning [] Run 's"])
+        for level in 1...2 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
     }
 }
