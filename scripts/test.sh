@@ -28,14 +28,11 @@ finish_beside() {
     return "$status"
 }
 
-core_and_planted() {
+core() {
     step "make core, which also runs the checks that only debug builds have"
     scripts/core.sh
     # No other build of the tests has Raft's planted bugs.
     scripts/core.sh --filter '^RaftCoreTests\.PlantedBugTests'
-
-    step "build of the simulator with planted bugs, which the tests require it to find"
-    scripts/swift.sh planted build --product syncline-sim
 }
 
 # Nothing is built here, so two runs may share the folder.
@@ -45,6 +42,9 @@ run_tests() { scripts/swift.sh test test --skip-build --ignore-lock "$@"; }
 computing='^(PrimitivesTests|CChecksumTests|RaftCoreTests|LockCoreTests|QueueCoreTests|PlacementCoreTests|CacheCoreTests|ReplicaTests'
 computing+='|AccessCoreTests|ScriptCoreTests|WireTests|SimulationTests|TidyTests)\.'
 unit_and_simulation() {
+    step "build of the simulator with planted bugs, which the tests require it to find"
+    scripts/swift.sh planted build --product syncline-sim
+
     step "unit and simulation tests"
     SYNCLINE_SIM_PLANTED=$PWD/.build-planted/release/syncline-sim run_tests --filter "$computing"
 }
@@ -55,7 +55,7 @@ scripts/setup.sh test
 step "formatting"
 make --no-print-directory lint
 
-start_beside core_and_planted
+start_beside core
 step "build"
 scripts/swift.sh test build --build-tests
 
