@@ -107,6 +107,21 @@ struct CommitReplicaTests {
         #expect(solo.pass(milliseconds: 1_999).words.isEmpty && solo.pass(milliseconds: 1).words == ["done"])
     }
 
+    @Test("the commits that wait at a leader have 64 MiB together, and those that were given up do not count")
+    func waitingBytes() throws {
+        var solo = try SoloReplica.serving()
+        let value = [UInt8](repeating: 0, count: 7 << 20)
+        let large = [CommitStep(key, [.set(value: value, expiry: .never, condition: .always, wantsOld: false)])]
+        func request(_ number: UInt64) -> CommitRequest {
+            .commit(CommitID(origin: 6, number: number), large, waits: true)
+        }
+        solo.commit(prepare)
+        for number in UInt64(1)...9 { #expect(solo.commit(request(number)).isEmpty) }
+        #expect(solo.commit(request(10)) == ["busy"])
+        solo.pass(milliseconds: 3_000)
+        #expect(solo.commit(request(11)).isEmpty)
+    }
+
     @Test("FLUSHALL waits for what is prepared, and nothing more is prepared meanwhile")
     func removeAll() throws {
         var solo = try SoloReplica.serving()
