@@ -44,6 +44,12 @@ def kill(bank, node):
     node.start()
 
 
+def stop(bank, node):
+    node.stop()
+    bank.advance()
+    node.start()
+
+
 def pause(bank, node):
     node.process.send_signal(signal.SIGSTOP)
     try:
@@ -66,9 +72,9 @@ def check_transfers(cluster, seconds):
         bank.advance()
         confirmed = bank.confirmed()
         backup(cluster[0], cluster.path("backup"))
-        faults, end = [pause, kill], time.monotonic() + seconds
+        faults, end = [pause, stop, kill], time.monotonic() + seconds
         while faults or time.monotonic() < end:
-            fault = faults.pop() if faults else random.choice([kill, pause] * 3 + [kill_all])
+            fault = faults.pop() if faults else random.choice([kill, pause] * 3 + [stop, kill_all])
             node = random.choice(cluster)
             say(f"{fault.__name__} {node.name}")
             fault(bank, node)
