@@ -31,6 +31,7 @@ final class CacheModelPort: CachePort {
     var isOwner = false
     var holds = false
     var failure: CacheFailure?
+    var snapshotRefusal: CommitRefusal?
     /// Of writes of single keys.
     var failures: [CacheKey: CacheFailure] = [:]
     var refusals: [CacheKey: CacheRefusal] = [:]
@@ -191,7 +192,8 @@ final class CacheModelPort: CachePort {
     }
 
     func snapshot(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (CacheSnapshotResult) -> Void) {
-        let result: CacheSnapshotResult = failure.map { .failed($0) } ?? .found(keys.map(data), nil)
+        let result: CacheSnapshotResult =
+            failure.map { .failed($0) } ?? snapshotRefusal.map { .refused($0) } ?? .found(keys.map(data), nil)
         deliver(Self.text("snapshot", keys)) { completion(result) }
     }
 

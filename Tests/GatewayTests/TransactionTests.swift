@@ -160,6 +160,26 @@ struct TransactionTests {
         #expect(try talk.heardLater().hasPrefix("-ERR a transaction may read"))
     }
 
+    @Test("values that are too large to be read together are named as the reason")
+    func largeRead() throws {
+        let talk = try CacheTalk()
+        talk.cache.snapshotRefusal = .tooLarge
+        let refusal = "-ERR a transaction may read 67108864 bytes of values at once; nothing was done/"
+        #expect(try talk.say("MULTI|GET a|GET b|EXEC") == opening(2) + refusal)
+    }
+
+    @Test("keys keep their numbers when there are too many to search")
+    func keyIndex() {
+        let keys = (0..<3 * KeyIndex.searchedKeys).map { CacheKey("k\($0)") }
+        var index = KeyIndex()
+        for (place, key) in keys.enumerated() {
+            #expect(index[key] == nil)
+            #expect(index.insert(key) == place)
+            #expect(keys[...place].map { index[$0] } == Array(0...place))
+        }
+        #expect((keys + keys.reversed()).distinct == keys)
+    }
+
     @Test("the transactions of all connections share one bound of memory")
     func sharedMemory() throws {
         var configuration = RESPServerConfiguration()

@@ -83,6 +83,8 @@ package struct RESPWriter {
         return count
     }
 
+    package mutating func bulk(_ bytes: [UInt8]) { bytes.withUnsafeBytes { bulk($0) } }
+
     package mutating func bulk(_ bytes: some Collection<UInt8>) {
         header("$", bytes.count)
         buffer.writeBytes(bytes)

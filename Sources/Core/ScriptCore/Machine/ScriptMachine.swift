@@ -76,7 +76,7 @@ package final class ScriptMachine {
         arguments: [[UInt8]],
         seed: UInt64 = 0x1234_abcd_330e
     ) {
-        if case .start = pending {} else { reset() }
+        reset()
         sha = program.sha
         (randomState, fuel) = (seed, 0)
         pending = .nothing
@@ -129,6 +129,7 @@ package final class ScriptMachine {
 
     /// Drops the run and frees its memory.
     package func reset() {
+        if case .start = pending { return }
         strings.reset()
         tables.reset()
         closures.reset()

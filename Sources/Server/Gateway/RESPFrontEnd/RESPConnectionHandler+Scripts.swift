@@ -18,13 +18,7 @@ extension RESPConnectionHandler {
     var scriptHost: ScriptHost? {
         guard let loop = scriptLoop ?? context.map({ services.scripts.loop($0.eventLoop) }) else { return nil }
         scriptLoop = loop
-        return ScriptHost(
-            store: services.scripts,
-            loop: loop,
-            clearance: caller.clearance,
-            clock: services.wallClock,
-            logger: services.logger
-        )
+        return ScriptHost(services, loop: loop, clearance: caller.clearance)
     }
 
     /// What ends or removes the scripts of others is administration.

@@ -20,14 +20,19 @@ package struct ScriptCall: Sendable, Equatable {
     var declaredKeys: [CacheKey] { keys.compactMap { $0.count <= CacheLimits.keyBytes ? CacheKey($0) : nil } }
 }
 
-/// This is what a connection lends to the scripts that it runs.
-struct ScriptHost {
+/// This is what a connection lends to the scripts that it runs. It is a class, because each step passes it on.
+final class ScriptHost {
     let store: ScriptStore
     let loop: ScriptLoop
     let clearance: Clearance
     /// The clock gives milliseconds since 1970.
     let clock: @Sendable () -> Int64
     let logger: Logger
+
+    init(_ services: RESPServices, loop: ScriptLoop, clearance: Clearance) {
+        (store, clock, logger) = (services.scripts, services.wallClock, services.logger)
+        (self.loop, self.clearance) = (loop, clearance)
+    }
 
     func mayUse(_ key: CacheKey) -> Bool {
         key.bytes.withUnsafeBytes { clearance.login.may(.read, key: $0) || clearance.login.may(.write, key: $0) }

@@ -95,6 +95,9 @@ package final class ScriptStore: Sendable {
     /// Finds what each request runs, or nil for one that is no script. `completion` may be called before this returns.
     func programs(for requests: [CacheRequest], on loop: any EventLoop, completion: @escaping ([Lookup?]) -> Void) {
         let found = requests.map(program)
+        guard found.contains(where: { if case .failure? = $0 { true } else { false } }) else {
+            return completion(found)
+        }
         var inquiries: [EventLoopFuture<Void>] = []
         for case (.script(let call), .failure?) in zip(requests, found) {
             if case .digest(let digest) = call.body, let ended = fetch(digest, on: loop) { inquiries.append(ended) }

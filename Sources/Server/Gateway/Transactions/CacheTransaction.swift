@@ -79,6 +79,10 @@ extension Problem {
         .tooLarge,
         "a transaction may read and change \(TransactionRun.maxBytes) bytes of values; nothing was done"
     ).asPlainError
+    static let tooManyReadValues = Problem(
+        .tooLarge,
+        "a transaction may read \(CommitLimits.snapshotBytes) bytes of values at once; nothing was done"
+    ).asPlainError
 
     static func unknownTransaction(_ reason: String) -> Problem {
         Problem(

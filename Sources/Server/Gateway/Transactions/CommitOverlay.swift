@@ -34,20 +34,21 @@ struct CommitOverlay {
     private(set) var bytes = 0
     private var touchedBytes = 0
     private var unchanged: Set<CacheKey> = []
-    private var places: [CacheKey: Int] = [:]
+    private var places = KeyIndex()
     /// The drafts were like this at the savepoint.
     private var saved: [Int: KeyDraft]?
     private let sealed: SealedCachePort?
 
     init(sealed: SealedCachePort?) { self.sealed = sealed }
 
+    var keys: [CacheKey] { places.keys }
+
     // MARK: What is known
 
     private mutating func place(_ key: CacheKey) -> Int {
-        if let place = places[key] { return place }
-        places[key] = lines.count
-        lines.append(Line(key: key))
-        return lines.count - 1
+        let place = places.insert(key)
+        if place == lines.count { lines.append(Line(key: key)) }
+        return place
     }
 
     mutating func learn(_ keys: [CacheKey], _ reads: [LineData]) {
@@ -59,7 +60,10 @@ struct CommitOverlay {
         }
     }
 
-    mutating func forward(_ key: CacheKey) { lines[place(key)].forwarded = [] }
+    mutating func forward(_ keys: [CacheKey]) {
+        lines.reserveCapacity(keys.count)
+        for key in keys { lines[place(key)].forwarded = [] }
+    }
 
     /// Returns the keys that must be learned before the request can be performed.
     func missing(for request: CacheRequest) -> [CacheKey] {
@@ -159,12 +163,14 @@ struct CommitOverlay {
     }
 
     private mutating func show(_ key: CacheKey) -> CacheRead {
-        lines[place(key)].isShown = true
-        return look(key)
+        let place = place(key)
+        lines[place].isShown = true
+        return look(at: place)
     }
 
-    private mutating func look(_ key: CacheKey) -> CacheRead {
-        let place = place(key)
+    private mutating func look(_ key: CacheKey) -> CacheRead { look(at: place(key)) }
+
+    private mutating func look(at place: Int) -> CacheRead {
         guard lines[place].forwarded == nil else {
             let written = forward(.get, place)
             let value = if case .value(let value, _) = written.answer { value } else { [UInt8]?.none }
@@ -224,20 +230,12 @@ struct CommitOverlay {
 
     func summary(_ requests: [CacheRequest], _ results: [CacheResult], calls: Int) -> CacheTransacted {
         var summary = CacheTransacted(requests: requests, results: results, unchanged: unchanged, calls: calls)
+        if lines.first?.outcome != nil { summary.versions.reserveCapacity(lines.count) }
         for line in lines {
             if let outcome = line.outcome { summary.versions[line.key] = outcome.version }
             guard line.isShown else { continue }
             summary.shown.append(.init(key: line.key, version: line.outcome == nil ? line.base?.version : nil))
         }
         return summary
-    }
-}
-
-extension [CacheKey] {
-    /// Each key stays where it stands first.
-    var distinct: [CacheKey] {
-        guard count > 1 else { return self }
-        var seen = Set<CacheKey>(minimumCapacity: count)
-        return filter { seen.insert($0).inserted }
     }
 }

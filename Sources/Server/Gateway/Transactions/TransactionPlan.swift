@@ -16,33 +16,42 @@ struct TransactionPlan {
         var consulted = transaction.checks.map(\.key)
         var written: [CacheKey] = []
         for request in transaction.requests {
-            if case .script(let call) = request {
-                consulted += call.declaredKeys.filter(mayUse)
-            } else {
+            switch request {
+            case .script(let call): consulted += call.declaredKeys.filter(mayUse)
+            // This is the usual request, and it is spared two arrays.
+            case .write(let key, let operation, _):
+                if operation.needsCurrent { consulted.append(key) }
+                written.append(key)
+            default:
                 consulted += request.consultedKeys
                 written += request.writtenKeys
             }
         }
-        named = (consulted + written).distinct
-        guard !written.isEmpty, Self.homesCanAnswer(transaction, Set(written), sealed) else {
-            (read, forwarded) = (written.isEmpty ? named : consulted.distinct, [])
+        guard !written.isEmpty else {
+            named = consulted.distinct
+            (read, forwarded) = (named, [])
             return
         }
-        let isForwarded = Set(written)
-        forwarded = written.distinct
-        read = (transaction.checks.map(\.key) + consulted.filter { !isForwarded.contains($0) }).distinct
+        let changed = KeyIndex(written)
+        named = consulted.isEmpty ? changed.keys : (consulted + written).distinct
+        guard Self.homesCanAnswer(transaction, changed, sealed) else {
+            (read, forwarded) = (consulted.distinct, [])
+            return
+        }
+        forwarded = changed.keys
+        read = (transaction.checks.map(\.key) + consulted.filter { !changed.contains($0) }).distinct
     }
 
     private static func homesCanAnswer(
         _ transaction: CacheTransaction,
-        _ written: Set<CacheKey>,
+        _ written: KeyIndex,
         _ sealed: SealedCachePort?
     ) -> Bool {
         var values = 0
         func accepts(_ key: CacheKey, _ operation: CacheOperation) -> Bool {
             if operation.returnsValue { values += 1 }
-            if case .informed = SealedChange(operation) { return sealed?.covers(key) != true }
-            return true
+            guard let sealed, case .informed = SealedChange(operation) else { return true }
+            return !sealed.covers(key)
         }
         func accepts(reads keys: [CacheKey]) -> Bool {
             keys.filter(written.contains).allSatisfy {

@@ -89,11 +89,12 @@ final class TransactionRun {
             return end(.failed(.busy("other writes of the transaction's keys kept coming first")))
         }
         attempts += 1
-        let used = overlay.lines.map(\.key)
+        let used = overlay.keys
         if attempts > 1, programs.contains(where: { $0 != nil }) { host?.store.metrics.conflicts.increment() }
         endScript()
         (overlay, results, resultBytes) = (CommitOverlay(sealed: service.sealed), [], 0)
-        for key in plan.forwarded { overlay.forward(key) }
+        overlay.forward(plan.forwarded)
+        results.reserveCapacity(transaction.requests.count)
         isOneMoment = attempts < 3
         guard attempts > 1 else { return read(plan.read, then: check) }
         let keys = Array((plan.named + used).distinct.prefix(CommitLimits.keys))
@@ -114,6 +115,8 @@ final class TransactionRun {
             overlay.learn(keys, data)
             next()
         case .refused(.needsUpgrade): go(.beginning)
+        // The keys were counted before, so it is their values that are too large.
+        case .refused(.tooLarge): end(.failed(.tooManyReadValues))
         case .refused(let refusal): end(.failed(Problem(refusal)))
         case .failed(let failure): end(.failed(Problem(failure)))
         }
@@ -134,6 +137,7 @@ final class TransactionRun {
         guard results.count < transaction.requests.count else { return commit() }
         work += overlay.takeTouchedBytes() / ScriptRunner.bytesPerStep
         if work >= ScriptLimits.stepsPerSlice, let host { return pause(host) }
+        if let runner, let host { return follow(runner.advance(on: &overlay), of: runner, host) }
         let request = transaction.requests[results.count]
         guard case .script(let call) = request, let host, let program = programs[results.count] else {
             return add(overlay.perform(request))
@@ -141,11 +145,9 @@ final class TransactionRun {
         switch program {
         case .failure(let mistake): add(.scripted(.error(mistake.line)))
         case .success(let program):
-            if runner == nil {
-                overlay.save()
-                runner = ScriptRunner(program, call, host)
-            }
-            if let runner { follow(runner.advance(on: &overlay), of: runner, host) }
+            overlay.save()
+            runner = ScriptRunner(program, call, host)
+            go(.performing)
         }
     }
 
