@@ -89,6 +89,14 @@ func tests(_ name: String, _ uses: [Target.Dependency], _ flags: [SwiftSetting] 
     .testTarget(name: name, dependencies: uses + ["TestSupport"], exclude: data, swiftSettings: flags)
 }
 
+// Optimising these tests would take minutes and save seconds, because they mostly wait for the code that they test.
+@MainActor
+func outerTests(_ name: String, _ uses: [Target.Dependency], data: String...) -> Target {
+    let target = tests(name, uses, common + [.unsafeFlags(["-Onone"])])
+    target.exclude = data
+    return target
+}
+
 let machines: [Target.Dependency] = ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "AccessCore"]
 let cores = machines + ["PlacementCore", "Replica"]
 
@@ -166,27 +174,30 @@ let outer: [Target] = [
 
     module("Tests/Support/FaultProxy", nio + ["Primitives"], common),
     module("Tests/Support/ClientTestSupport", nio + ["RESP"], common),
-    tests("RESPTests", ["RESP", nioCore]),
-    tests("SynclineClientTests", nio + ["SynclineClient", "RESP", "ClientTestSupport", "Secrets", "TLS", nioSSL]),
-    tests("TelemetryTests", ["Telemetry", "Primitives", "CacheCore", logging]),
-    tests("TransportTests", cores + nio + ["Transport", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", logging]),
-    tests(
+    outerTests("RESPTests", ["RESP", nioCore]),
+    outerTests("SynclineClientTests", nio + ["SynclineClient", "RESP", "ClientTestSupport", "Secrets", "TLS", nioSSL]),
+    outerTests("TelemetryTests", ["Telemetry", "Primitives", "CacheCore", logging]),
+    outerTests(
+        "TransportTests",
+        cores + nio + ["Transport", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", logging]
+    ),
+    outerTests(
         "BackingStoreTests",
         nio + [
             "BackingStore", "CacheCore", "ScriptCore", "Primitives", "RESP", "Secrets", "ClientTestSupport", logging,
         ]
     ),
-    tests(
+    outerTests(
         "GatewayTests",
         cores + nio + ["Gateway", "ScriptCore", "RESP", "Secrets", "Telemetry", nioHTTP, nioEmbedded, logging],
         data: "Scripts"
     ),
-    tests("NodeTests", cores + ["Node", "Gateway", "BackingStore", "Secrets", "Storage", "Transport", "Wire"]),
-    tests(
+    outerTests("NodeTests", cores + ["Node", "Gateway", "BackingStore", "Secrets", "Storage", "Transport", "Wire"]),
+    outerTests(
         "CommandLineTests",
         nio + ["SynclineCommands", "ClientTestSupport", "Node", "SynclineClient", "RESP", histogram, arguments]
     ),
-    tests(
+    outerTests(
         "ClusterTests",
         cores + nio + ["FaultProxy", "Wire", "Simulator", "SynclineClient"],
         data: "Compatibility",
