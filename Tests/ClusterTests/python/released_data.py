@@ -27,8 +27,20 @@ SETTINGS = [
 def fill(ports):
     """Stores some of everything; returns the names that the cluster gave, by which `state` asks for it."""
     one, two, three = (Client(port) for port in ports)
+    # The first commits end up in snapshots, and the last stay in the logs.
+    fill_commits(three, "early")
     fill_cache(one, two)
-    return {"tokens": fill_locks(one, two), **fill_queues(three)}
+    kept = {"tokens": fill_locks(one, two), **fill_queues(three)}
+    fill_commits(three, "late")
+    return kept
+
+
+def fill_commits(client, prefix):
+    keys = [f"{prefix}:{i}" for i in range(12)]
+    client.must("MSET", *[word for key in keys for word in (key, 10)])
+    for first, second in zip(keys, keys[1:]):
+        client.must("CACHE.COMMIT", "INCREMENT", first, "BY", -1, "INCREMENT", second, "BY", 2)
+        client.must("CACHE.COMMIT", "IFABSENT", first, "SET", second, "never")
 
 
 def fill_locks(one, two):
@@ -103,6 +115,7 @@ def state(ports, kept):
         "counter": one("GET", "counter"),
         "has ttl": (one("PTTL", "expiring") or 0) > 1_000_000,
         "local": one("GET", "onlocal"),
+        "commits": two("MGET", *[f"{prefix}:{i}" for prefix in ("early", "late") for i in range(12)]),
     }
 
 
