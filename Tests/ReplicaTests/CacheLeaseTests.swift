@@ -23,6 +23,25 @@ struct CacheLeaseTests {
         #expect(members.isEmpty)
     }
 
+    @Test("leadership goes back to the preferred node only after a silent member is removed", arguments: [true, false])
+    func handover(isSilent: Bool) throws {
+        var trio = try Trio(preferring: NodeID(1))
+        trio.cutOff = 0
+        trio.pass(2_000)
+        let leader = try trio.leader
+        try trio.ask(.cache(.lease(member)))
+        trio.cutOff = nil
+        for _ in 0..<5 {
+            trio.pass(300)
+            if !isSilent { try trio.ask(.cache(.lease(member))) } else { trio.pass(100) }
+        }
+        #expect(try trio.leader == (isSilent ? leader : 0))
+        trio.pass(500)
+        #expect(trio.replicas[0].state.cache.view.members.isEmpty == isSilent)
+        trio.pass(1_500)
+        #expect(try trio.leader == 0)
+    }
+
     @Test("nobody gives another node's lease back, nor that of the same node's next life")
     mutating func others() {
         shard.ask(.cache(.leave(member)), from: NodeID(2))

@@ -77,6 +77,9 @@ extension Raft {
         continueTransfer(&effects)
     }
 
+    /// The preferred leader has to keep up for the whole while again before it gets the leadership back.
+    package mutating func postponeHandover() { handover.preferredFitSince = nil }
+
     /// Asks the target to stand for election once it has the whole log.
     mutating func continueTransfer(_ effects: inout RaftEffects) {
         guard let transfer = handover.transfer, !transfer.asked, let position = followerPosition(transfer.target),

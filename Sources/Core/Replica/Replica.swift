@@ -131,6 +131,8 @@ package struct Replica: Sendable {
         switch input {
         case .tick:
             lastTick = now
+            // The next leader would count a dead node's lease from its beginning again.
+            if shard == .system, cacheTimekeeper.isAnyLapsing(now) { raft.postponeHandover() }
             drive(.tick, now, &effects)
             keepTime(now, &effects)
         case .date(let milliseconds): wallClock = (milliseconds, now)

@@ -51,6 +51,11 @@ package struct CacheTimekeeper: Sendable {
         leases.modify(member.node) { if $0.member == member { $0.lease.giveBack(now: now) } }
     }
 
+    /// Whether a member has missed its renewal, so that writes may be waiting for the end of its lease.
+    package func isAnyLapsing(_ now: Instant) -> Bool {
+        leases.contains { $0.value.lease.remaining(now: now) < duration - duration / 3 }
+    }
+
     /// Whose lease has certainly run out; each is named once.
     package mutating func due(_ now: Instant) -> [CacheMember] {
         var due: [CacheMember] = []

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+import Primitives
+import QueueCore
+import RaftCore
+import Replica
+import Testing
+
+/// Three replicas of one shard, whose messages arrive at once unless a replica is cut off.
+struct Trio {
+    var replicas: [Replica]
+    var effects = [ReplicaEffects](repeating: ReplicaEffects(), count: 3)
+    var cutOff: Int?
+    var now = Instant.zero
+    var answers = 0
+    private var number: UInt64 = 0
+
+    init(preferring preferred: NodeID? = nil) throws {
+        let nodes = (1...3).map { NodeID($0) }
+        replicas = try nodes.map {
+            var configuration = ReplicaConfiguration(shard: .system, raft: RaftConfiguration(id: $0, founders: nodes))
+            configuration.raft.preferredLeader = preferred
+            return try Replica(
+                configuration: configuration,
+                recovered: RecoveredLog(),
+                snapshot: nil,
+                seed: $0.rawValue,
+                now: .zero
+            )
+        }
+        pass(2_000)
+    }
+
+    var leader: Int { get throws { try #require((0..<3).first { $0 != cutOff && replicas[$0].isReadyLeader }) } }
+
+    /// A replica that is cut off gets no ticks either, as if it were paused, so it goes on believing that it leads.
+    mutating func pass(_ milliseconds: Int) {
+        for _ in 0..<milliseconds / 10 {
+            now = now + .milliseconds(10)
+            for place in 0..<3 where place != cutOff {
+                step(place, .tick)
+                replicas[place].flush(now: now, into: &effects[place])
+                let due = exchange(&effects[place], with: ReplicaEffects())
+                answers += due.replies.count
+                if let mark = due.persistMark { step(place, .persisted(mark: mark)) }
+                for envelope in due.sendNow + due.sendAfterPersist where Int(envelope.to.rawValue) - 1 != cutOff {
+                    step(Int(envelope.to.rawValue) - 1, .message(from: NodeID(UInt64(place + 1)), envelope.message))
+                }
+            }
+        }
+    }
+
+    mutating func ask(_ request: Request = .queue(.publish(Publish(queue: "q", messages: [PublishMessage(body: [1])]))))
+        throws
+    {
+        number += 1
+        let routed = RoutedRequest(
+            shard: .system,
+            id: RequestID(origin: 9, number: number),
+            acknowledgedBelow: 1,
+            request: request
+        )
+        step(try leader, .request(from: NodeID(1), routed))
+        pass(100)
+    }
+
+    mutating func hold(_ place: Int) throws -> SnapshotJob {
+        let copy = replicas[place].hold(until: now + .milliseconds(1_000), now: now, into: &effects[place])
+        return try #require(copy)
+    }
+
+    mutating func release(_ copy: SnapshotJob, _ place: Int) -> Bool? {
+        guard let ticket = replicas[place].release(copy, now: now, into: &effects[place]) else { return false }
+        pass(100)
+        return replicas[place].isConfirmed(copy, ticket: ticket)
+    }
+
+    private mutating func step(_ place: Int, _ input: ReplicaInput) {
+        replicas[place].step(input, now: now, into: &effects[place])
+    }
+}
