@@ -122,6 +122,20 @@ struct CommitReplicaTests {
         #expect(solo.commit(request(11)).isEmpty)
     }
 
+    @Test("a count and a scan wait for the commits that were prepared before them, and not for later ones")
+    func listings() throws {
+        var solo = try SoloReplica.serving()
+        solo.commit(prepare)
+        #expect(
+            solo.ask(.cache(.count)).replies.isEmpty && solo.ask(.cache(.scan(cursor: 0, count: 9))).replies.isEmpty
+        )
+        let later = [CommitStep(CacheKey("b"), [.add(1)])]
+        #expect(solo.commit(.prepare(CommitID(origin: 5, number: 2), decider: other, later)) == ["done"])
+        let replies = solo.ask(.commit(.finish(id, isCommitted: true))).replies.map(\.reply)
+        #expect(replies.contains(.answer(.cache(.count(1)))))
+        #expect(replies.contains(.answer(.cache(.page([key], next: 0)))))
+    }
+
     @Test("FLUSHALL waits for what is prepared, and nothing more is prepared meanwhile")
     func removeAll() throws {
         var solo = try SoloReplica.serving()

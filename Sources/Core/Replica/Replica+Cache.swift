@@ -87,7 +87,10 @@ extension Replica {
         for (index, response) in shardEffects.cache.responses {
             home.applied(index, response, homeContext(now), into: &homeEffects)
         }
-        if let id = shardEffects.cache.commit { resolve(now, &effects) { $0.observe(id, $1, now: now, into: &$2) } }
+        if let id = shardEffects.cache.commit {
+            resolve(now, &effects) { $0.observe(id, $1, now: now, into: &$2) }
+            answerListings(now, &effects)
+        }
         effects.dirtyKeys += shardEffects.cache.dirty
         emitHome(now, &effects)
     }
@@ -179,6 +182,20 @@ extension Replica {
 
     /// Leadership was confirmed after the inquiry came.
     mutating func answer(
+        _ inquiry: CacheInquiry,
+        _ id: RequestID,
+        from: NodeID,
+        _ now: Instant,
+        _ effects: inout ReplicaEffects
+    ) {
+        switch inquiry {
+        case .count, .scan: if awaitCommits(inquiry, id, from: from, now, &effects) { return }
+        case .lease, .leave, .stored, .suspect, .removeAll: break
+        }
+        answerAtOnce(inquiry, id, from: from, now, &effects)
+    }
+
+    mutating func answerAtOnce(
         _ inquiry: CacheInquiry,
         _ id: RequestID,
         from: NodeID,

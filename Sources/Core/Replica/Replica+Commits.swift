@@ -119,11 +119,13 @@ extension Replica {
         for (id, caller) in commitCallers.callers where now.since(caller.heardAt) >= CommitCallers.lifetime {
             commitCallers.remove(id)
         }
+        for (id, listing) in listings where now.since(listing.heardAt) >= CommitCallers.lifetime { listings[id] = nil }
     }
 
     mutating func interruptCommits(_ effects: inout ReplicaEffects) {
         for (id, caller) in commitCallers.callers { reply(.interrupted, id, to: caller.call.from, &effects) }
-        commitCallers = CommitCallers()
+        for (id, listing) in listings { reply(.interrupted, id, to: listing.node, &effects) }
+        (commitCallers, listings) = (CommitCallers(), OrderedMap())
         resolver = CommitResolver(configuration: configuration.home)
     }
 

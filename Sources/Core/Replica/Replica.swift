@@ -44,6 +44,7 @@ package struct Replica: Sendable {
     /// Who waits for the backing store to have a write (mode through).
     var storeWaiters: [StoreWaiter] = []
     var commitCallers = CommitCallers()
+    var listings = OrderedMap<RequestID, WaitingListing>()
     package internal(set) var resolver: CommitResolver
     var cacheTimekeeper: CacheTimekeeper
     var isLeading = false

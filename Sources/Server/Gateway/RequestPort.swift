@@ -94,6 +94,8 @@ package struct KeyFigures: Sendable, Equatable {
     /// This many keys expire, and together they have `life` milliseconds left.
     package var expiring: UInt64
     package var life: Double
+    /// Commits are prepared, whose clients may have been answered although their keys are not counted yet.
+    package var isChanging: Bool = false
 
     package init(count: UInt64 = 0, expiring: UInt64 = 0, life: Double = 0) {
         self.count = count

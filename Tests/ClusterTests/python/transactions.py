@@ -38,6 +38,19 @@ def check_lock(cluster):
     same(cluster[0].resp()("MGET", "guarded", "guard"), ["30", None])
 
 
+def check_listings(cluster):
+    """An MSET is answered before all its shards have stored their keys, and what lists keys must not show that."""
+    client = cluster[0].resp()
+    before = client.must("DBSIZE")
+    for number in range(1, 51):
+        keys = [f"listed:{number}:{each}" for each in range(8)]
+        client.must("MSET", *[word for key in keys for word in (key, 1)])
+        if number % 2:
+            same(client("DBSIZE"), before + 8 * number)
+        else:
+            same(sorted(client("KEYS", f"listed:{number}:*")), keys)
+
+
 def kill(bank, node):
     node.kill()
     bank.advance()
@@ -96,6 +109,7 @@ def main():
     options = parser.parse_args()
     with Cluster(3, options.program, FLAGS) as cluster, redis_server(cluster.folder) as (port, _):
         cluster.start()
+        check_listings(cluster)
         check_answers(cluster, port)
         check_commit_route(cluster)
         check_lock(cluster)

@@ -47,6 +47,9 @@ package struct CommitLedger: Sendable {
 
     package var preparedCount: Int { tables.prepared.count }
 
+    /// This is the index of the first entry whose commit is still prepared.
+    package var oldestPrepared: UInt64? { tables.prepared.values.lazy.map(\.version.index).min() }
+
     package var decidedCount: Int { tables.decided.count }
 
     package func isPrepared(_ id: CommitID) -> Bool { tables.prepared[id] != nil }

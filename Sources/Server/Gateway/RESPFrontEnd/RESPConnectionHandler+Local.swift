@@ -222,10 +222,13 @@ extension RESPConnectionHandler {
     private func countKeys(_ status: NodeStatus, _ completion: @escaping (UInt64?) -> Void) {
         let known = status.shards.compactMap { $0.keys?.count }
         guard let cache, known.count == status.shards.count else { return completion(nil) }
-        guard known.count < caller.shardCount else { return completion(known.reduce(0, +)) }
+        let own = known.count < caller.shardCount ? nil : known.reduce(0, +)
+        guard own == nil || status.shards.contains(where: { $0.keys?.isChanging == true }) else {
+            return completion(own)
+        }
         var isDone = false
         func finish(_ count: UInt64?) {
-            if !isDone { completion(count) }
+            if !isDone { completion(count ?? own) }
             isDone = true
         }
         context?.eventLoop.assumeIsolated().scheduleTask(in: Self.longestCount) { finish(nil) }

@@ -189,7 +189,7 @@ extension ShardLoop {
                 appliedIndex: replica.state.applied.rawValue,
                 sessions: replica.state.locks.sessionCount,
                 objects: replica.state.locks.objectCount,
-                keys: KeyFigures(replica.state.cache.store, stamp: replica.cacheStamp(NodeClock.now()))
+                keys: KeyFigures(replica.state.cache, stamp: replica.cacheStamp(NodeClock.now()))
             )
             status.place(by: map, learners: raft.membership.learners.map(\.node))
             return status
@@ -199,10 +199,12 @@ extension ShardLoop {
 
 extension KeyFigures {
     /// Nil: Redis has the keys.
-    fileprivate init?(_ store: CacheStore, stamp: UInt64) {
+    fileprivate init?(_ cache: CacheState, stamp: UInt64) {
+        let store = cache.store
         guard !store.isWrittenBack else { return nil }
         let remaining = Double(store.expirySum) - Double(store.expiringCount) * Double(stamp)
         self.init(count: UInt64(store.count), expiring: UInt64(store.expiringCount), life: max(0, remaining))
+        isChanging = cache.commits.preparedCount > 0
     }
 }
 

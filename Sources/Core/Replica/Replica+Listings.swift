@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+import CacheCore
+import Primitives
+
+/// A count or a scan of keys waits here for the commits that were prepared when it came.
+struct WaitingListing: Sendable {
+    static let maxCount = 4_096
+
+    let inquiry: CacheInquiry
+    let node: NodeID
+    /// Commits that are prepared after this entry do not hold it up, or a busy shard would never answer.
+    let index: UInt64
+    var heardAt: Instant
+}
+
+/// A client is told that its commit is done before the other shards have finished it. Counts and scans take no lines, so
+/// they would otherwise miss the keys that the client has just written.
+extension Replica {
+    /// Returns false if the inquiry may be answered at once.
+    mutating func awaitCommits(
+        _ inquiry: CacheInquiry,
+        _ id: RequestID,
+        from: NodeID,
+        _ now: Instant,
+        _ effects: inout ReplicaEffects
+    ) -> Bool {
+        guard listings.modify(id, { $0.heardAt = now }) == nil else { return true }
+        guard state.cache.commits.preparedCount > 0 else { return false }
+        if listings.count < WaitingListing.maxCount {
+            listings[id] = WaitingListing(inquiry: inquiry, node: from, index: state.applied.rawValue, heardAt: now)
+        } else {
+            reply(.answer(.busy(reason: "too many scans are waiting for transactions")), id, to: from, &effects)
+        }
+        return true
+    }
+
+    /// This is due when an entry of a commit has been applied.
+    mutating func answerListings(_ now: Instant, _ effects: inout ReplicaEffects) {
+        guard !listings.isEmpty else { return }
+        let oldest = state.cache.commits.oldestPrepared ?? .max
+        for (id, listing) in listings where listing.index < oldest {
+            listings[id] = nil
+            answerAtOnce(listing.inquiry, id, from: listing.node, now, &effects)
+        }
+    }
+}
