@@ -13,8 +13,8 @@ struct WaitingListing: Sendable {
     var heardAt: Instant
 }
 
-/// A client is told that its commit is done before the other shards have finished it. Counts and scans take no lines, so
-/// they would otherwise miss the keys that the client has just written.
+/// A client is told that its commit is done before the other shards have finished it. Counts and scans take no lines,
+/// so they would otherwise miss the keys that the client has just written.
 extension Replica {
     /// Returns false if the inquiry may be answered at once.
     mutating func awaitCommits(
