@@ -136,6 +136,18 @@ struct CommitReplicaTests {
         #expect(replies.contains(.answer(.cache(.page([key], next: 0)))))
     }
 
+    @Test("only so many counts wait for a commit, and those that were given up make room")
+    func waitingListings() throws {
+        var solo = try SoloReplica.serving()
+        solo.commit(prepare)
+        let answered = (0..<4_096).count { _ in !solo.ask(.cache(.count)).replies.isEmpty }
+        #expect(answered == 0)
+        #expect(solo.ask(.cache(.count)).words == ["busy"])
+        solo.pass(milliseconds: 3_000)
+        #expect(solo.ask(.cache(.count)).replies.isEmpty)
+        #expect(solo.commit(.finish(id, isCommitted: true)).sorted() == ["cache", "ended"])
+    }
+
     @Test("FLUSHALL waits for what is prepared, and nothing more is prepared meanwhile")
     func removeAll() throws {
         var solo = try SoloReplica.serving()
