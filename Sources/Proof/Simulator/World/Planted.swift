@@ -56,7 +56,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "latest-in-snapshot", scenario: "membership", checker: .members, seeds: 60),
         PlantedBug(name: "promoted-unready", scenario: "membership", checker: .members, seeds: 60),
         PlantedBug(name: "outsider-never-stands", scenario: "membership", checker: .liveness, seeds: 300),
-        PlantedBug(name: "older-goal-obeyed", scenario: "membership", checker: .map, seeds: 500),
+        PlantedBug(name: "older-goal-obeyed", scenario: "membership", checker: .map, seeds: 300),
         PlantedBug(name: "deleted-before-settled", scenario: "membership", checker: .copies, seeds: 60),
         PlantedBug(name: "dead-removed-first", scenario: "membership", checker: .copies, seeds: 60),
         PlantedBug(name: "older-map-obeyed", scenario: "membership", checker: .map, seeds: 60),
