@@ -24,7 +24,10 @@ def isolate():
     """Runs the script again in namespaces of its own, whose links, mounts and processes all end with it."""
     if os.getpid() != 1:
         os.execvp("unshare", ["unshare", "--net", "--pid", "--mount-proc", "--kill-child", *sys.orig_argv])
-    run("ip", "-batch", "-", input="link set lo up\nlink add pods up type bridge\naddress add 10.77.0.1/24 dev pods\n")
+    # A bridge without a hardware address of its own takes the lowest of its ports, so it changes as pods come and go.
+    # A pod that is answering just then sends to the old one for up to a minute.
+    run("ip", "-batch", "-", input="link set lo up\nlink add pods address 02:00:0a:4d:00:01 up type bridge\n"
+                                   "address add 10.77.0.1/24 dev pods\n")
 
 
 class Pod:
