@@ -6,7 +6,9 @@ func runScript(_ name: String, _ arguments: String...) throws {
     let python = try #require(Installation.pythonWithRedis)
     let path = Installation.packageRoot + "/Tests/ClusterTests/python/" + name
     let (ending, output) = try run([python, "-B", path, Installation.binary] + arguments, within: .seconds(240))
-    #expect(ending == .exited(0), "\(output)")
+    // The cause comes first, because the nodes' logs are long and a report may be cut.
+    let cause = output.firstRange(of: "Traceback (most recent call last):")?.lowerBound ?? output.endIndex
+    #expect(ending == .exited(0), "\(output[cause...])\(output[..<cause])")
 }
 
 extension Trait where Self == ConditionTrait {
