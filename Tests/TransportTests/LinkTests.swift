@@ -178,7 +178,7 @@ struct LinkTests {
         try await pair.shutdown()
     }
 
-    @Test("a node that requires TLS never falls back to plain text")
+    @Test("a node that requires TLS never falls back to plain text, and warns only of a second cut handshake")
     func noFallBack() async throws {
         var configuration = testConfiguration()
         configuration.tls = try testIdentity()
@@ -186,6 +186,9 @@ struct LinkTests {
         let secure = try await TestNode(hello("a"), peers: [address("b", plain.port)], configuration: configuration)
         try await eventually("it has dialled three times") { plain.recorder.rejections.count >= 3 }
         #expect(plain.recorder.rejections.allSatisfy { $0.description.hasPrefix("the peer began TLS") })
+        let logged = secure.recorder.logged
+        #expect(logged.first == "info: the peer closed the connection")
+        #expect(logged.dropFirst().first?.hasPrefix("warning: the peer closed the connection instead of") == true)
         try await secure.shutdown()
         try await plain.shutdown()
     }

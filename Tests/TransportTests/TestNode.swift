@@ -60,6 +60,7 @@ final class Recorder: PeerTransportDelegate, Sendable {
         var events: [Event] = []
         var messages: [PeerMessage] = []
         var deliveries = 0
+        var logged: [String] = []
     }
 
     let state = Mutex(State())
@@ -67,6 +68,7 @@ final class Recorder: PeerTransportDelegate, Sendable {
     var events: [Event] { state.withLock(\.events) }
     var messages: [PeerMessage] { state.withLock(\.messages) }
     var deliveries: Int { state.withLock(\.deliveries) }
+    var logged: [String] { state.withLock(\.logged) }
 
     var disconnections: [LinkFailure] {
         events.compactMap { if case .disconnected(_, let reason) = $0 { reason } else { nil } }
@@ -98,6 +100,23 @@ final class Recorder: PeerTransportDelegate, Sendable {
     }
 }
 
+/// Keeps the level and the reason of each line that has a reason.
+private struct ReasonLog: LogHandler {
+    let recorder: Recorder
+    var logLevel = Logger.Level.info
+    var metadata: Logger.Metadata = [:]
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+        get { metadata[key] }
+        set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) {
+        guard let reason = event.metadata?[LogKeys.reason] else { return }
+        recorder.state.withLock { $0.logged.append("\(event.level): \(reason)") }
+    }
+}
+
 /// One transport on a loop of its own, with a recorder.
 final class TestNode: Sendable {
     let id: NodeID
@@ -116,7 +135,7 @@ final class TestNode: Sendable {
         let recorder = recorder
         let metrics = metrics
         let made = try await loop.submit {
-            let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            let logger = Logger(label: "test") { _ in ReasonLog(recorder: recorder) }
             let transport = try PeerTransport(
                 eventLoop: loop,
                 own: own,

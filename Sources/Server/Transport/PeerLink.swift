@@ -28,6 +28,8 @@ final class PeerLink {
     private(set) var isConnected = false
     /// Repeated failures of the same kind are logged once.
     private var lastFailure: String?
+    /// The peer has left TLS unanswered since a connection to it was last made.
+    private var wasUnanswered = false
 
     init(addresses: [PeerAddress], transport: PeerTransport) {
         self.addresses = addresses
@@ -72,6 +74,7 @@ final class PeerLink {
         let channel = opened.channel
         guard case .connecting = dialling else { return channel.close(promise: nil) }
         dialling = .idle
+        wasUnanswered = false
         let connection = DialledConnection(opened, link: self, transport: transport)
         dialled = connection
         do {
@@ -86,7 +89,10 @@ final class PeerLink {
     private func connectFailed(_ error: any Error) {
         guard case .connecting = dialling else { return }
         dialling = .idle
-        report(LinkFailure(dialling: error))
+        let reason = LinkFailure(dialling: error)
+        // A peer that stops or ends its founding cuts a handshake too, but only one without TLS does so again.
+        let mayBeChance = reason == .tls(.unanswered) && !exchange(&wasUnanswered, with: true)
+        report(mayBeChance ? .closedByPeer : reason)
         wait(backoff.next(&transport.random))
     }
 
