@@ -143,7 +143,7 @@ struct TransactionTests {
     func bounds() throws {
         let talk = try CacheTalk()
         let keys = (0...CommitLimits.keys).map { "k\($0)" }.joined(separator: " ")
-        let tooLarge = "-ERR a transaction may have 4096 keys and 8 MiB for each shard; nothing was done/"
+        let tooLarge = "-ERR a transaction may have 4096 keys and 8 MiB for each shard, so split it; nothing was done/"
         #expect(try talk.say("MULTI|DEL \(keys)|EXEC") == opening(1) + tooLarge)
         #expect(try talk.say("WATCH \(keys)|UNWATCH") == "-LIMIT a connection may watch 4096 keys/+OK/")
         let queued = QueuedTransaction(slot: 0)
@@ -164,7 +164,7 @@ struct TransactionTests {
     func largeRead() throws {
         let talk = try CacheTalk()
         talk.cache.snapshotRefusal = .tooLarge
-        let refusal = "-ERR a transaction may read 67108864 bytes of values at once; nothing was done/"
+        let refusal = "-ERR a transaction may read 67108864 bytes of values at once, so split it; nothing was done/"
         #expect(try talk.say("MULTI|GET a|GET b|EXEC") == opening(2) + refusal)
     }
 

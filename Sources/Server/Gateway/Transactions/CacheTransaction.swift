@@ -73,15 +73,15 @@ package struct CacheTransacted: Sendable, Equatable {
 extension Problem {
     static let tooLargeTransaction = Problem(
         .tooLarge,
-        "a transaction may have \(CommitLimits.keys) keys and 8 MiB for each shard; nothing was done"
+        "a transaction may have \(CommitLimits.keys) keys and 8 MiB for each shard, so split it; nothing was done"
     ).asPlainError
     static let tooManyValues = Problem(
         .tooLarge,
-        "a transaction may read and change \(TransactionRun.maxBytes) bytes of values; nothing was done"
+        "a transaction may read and change \(TransactionRun.maxBytes) bytes of values, so split it; nothing was done"
     ).asPlainError
     static let tooManyReadValues = Problem(
         .tooLarge,
-        "a transaction may read \(CommitLimits.snapshotBytes) bytes of values at once; nothing was done"
+        "a transaction may read \(CommitLimits.snapshotBytes) bytes of values at once, so split it; nothing was done"
     ).asPlainError
 
     static func unknownTransaction(_ reason: String) -> Problem {
