@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import CacheCore
 import Primitives
+import RaftCore
 import Replica
 import Testing
 
@@ -146,6 +147,16 @@ struct CommitReplicaTests {
         solo.pass(milliseconds: 3_000)
         #expect(solo.ask(.cache(.count)).replies.isEmpty)
         #expect(solo.commit(.finish(id, isCommitted: true)).sorted() == ["cache", "ended"])
+    }
+
+    @Test("a leader that is deposed sends away the counts and commits that wait for a prepared one")
+    func deposed() throws {
+        var solo = try SoloReplica.serving()
+        solo.commit(prepare)
+        #expect(solo.ask(.cache(.count)).replies.isEmpty)
+        #expect(solo.commit(.commit(CommitID(origin: 6, number: 1), steps, waits: true)).isEmpty)
+        let heartbeat = Heartbeat(term: Term(9), commit: .zero, round: 1)
+        #expect(solo.step(.message(from: NodeID(2), .heartbeat(heartbeat))).words == ["interrupted", "interrupted"])
     }
 
     @Test("FLUSHALL waits for what is prepared, and nothing more is prepared meanwhile")
