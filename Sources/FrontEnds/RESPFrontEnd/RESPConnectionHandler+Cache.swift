@@ -15,9 +15,7 @@ extension RESPConnectionHandler {
     // MARK: Straight from the input
 
     func notePlainCommands() {
-        isPlainRead = cache != nil && !lacksDatabase && (tracking == nil || tracking?.terms.isBroadcast == true)
-        // A tracking client's own writes are to be told behind their replies, or not at all.
-        isPlainWrite = isPlainRead && tracking == nil
+        isPlainRead = cache != nil && !lacksDatabase && (tracker == nil || tracker?.terms.isBroadcast == true)
     }
 
     /// Answers GET, and SET without options but DURABILITY, from the node's own lines, as long as each is a hit and
@@ -25,14 +23,14 @@ extension RESPConnectionHandler {
     /// What is no such command or no hit stays in the input.
     func takePlainCommands() {
         guard isPlainRead, replies.isEmpty, !isConfined, transaction == nil, !replyMode.silences(headNumber),
-            let input = parser.freshInput, let hits = cache?.hits, budget.hasRoom(for: RequestBudget.unit)
+            let fresh = input.parser.freshInput, let hits = cache?.hits, budget.hasRoom(for: RequestBudget.unit)
         else {
             return
         }
-        let (limits, quota) = (services.configuration.limits, meter?.quota ?? .max)
+        let (limits, quota) = (services.configuration.limits, gate.meter?.quota ?? .max)
         var taken = 0
         var position = 0
-        input.withUnsafeReadableBytes { bytes in
+        fresh.withUnsafeReadableBytes { bytes in
             while writer.buffer.readableBytes <= Self.flushBytes, !isClosing, taken < quota,
                 let command = RESPPlainCommand(bytes, at: position, limits), answer(command, hits)
             {
@@ -41,13 +39,13 @@ extension RESPConnectionHandler {
             }
         }
         guard taken > 0 else { return }
-        meter?.spend(operations: taken, bytes: position)
-        if isScreened { cache?.count(hits: taken) }
-        parser.drop(position)
-        partialInput.stopClock()
-        lastCommand = .get
+        gate.meter?.spend(operations: taken, bytes: position)
+        if gate.isScreening { cache?.count(hits: taken) }
+        input.parser.drop(position)
+        input.stopClock()
+        input.lastCommand = .get
         replies.skip(taken)
-        let elapsed = time(since: lastActivity)
+        let elapsed = time(since: input.lastActivity)
         services.observer.commandsFinished(
             .cache,
             count: taken,
@@ -63,7 +61,7 @@ extension RESPConnectionHandler {
             return hits.get(command.key) { hit in
                 let before = writer.buffer.readableBytes
                 if hit.exists { writer.bulk(hit.value) } else { writer.null() }
-                solicitedBytes += writer.buffer.readableBytes - before
+                output.countAsked(writer.buffer.readableBytes - before)
             }
         }
         var durability: CacheDurability?
@@ -72,7 +70,8 @@ extension RESPConnectionHandler {
             guard option.name.isWord("durability"), option.word.isWord("volatile") else { return false }
             durability = .volatile
         }
-        guard isPlainWrite, value.count <= CacheLimits.valueBytes, hits.set(command.key, value, durability) else {
+        // A tracking client's own writes are to be told behind their replies, or not at all.
+        guard tracker == nil, value.count <= CacheLimits.valueBytes, hits.set(command.key, value, durability) else {
             return false
         }
         writer.simple("OK")
@@ -116,17 +115,13 @@ extension RESPConnectionHandler {
     ) {
         // EXEC has judged each of its commands, because a SELECT may stand among them.
         if lacksDatabase, id != .exec, id != .cacheStats { return completion(.failed(.noDatabase)) }
-        if tracking != nil {
-            trackReads(request.readKeys, slot: slot, askedAt: askedAt)
-            beginOwnWrites(request, slot: slot)
-        }
+        tracker?.trackReads(request.readKeys, slot: slot, askedAt: askedAt)
+        tracker?.beginOwnWrites(request, slot: slot)
         let host = id == .exec || id.isAboutScripts ? scriptHost : nil
         cache?.perform(request, as: table[id].name, scripts: host, keepsValues: keepsValues) { result in
-            if case .transacted(let done) = result { self.meter?.spend(operations: done.calls) }
-            if self.tracking != nil {
-                self.endOwnWrites(request, result)
-                self.confirmReads(request, result, slot: slot, askedAt: askedAt)
-            }
+            if case .transacted(let done) = result { self.gate.meter?.spend(operations: done.calls) }
+            self.tracker?.endOwnWrites(request, result)
+            self.tracker?.confirmReads(request, result, slot: slot, askedAt: askedAt)
             completion(result)
         }
     }
@@ -141,7 +136,7 @@ extension RESPConnectionHandler {
         case (.scripted(let reply), _): writer.write(reply)
         default: CacheEncoder(clock: services.wallClock).write(result, shape, into: &writer).map(writeError)
         }
-        solicitedBytes += writer.buffer.readableBytes - before
+        output.countAsked(writer.buffer.readableBytes - before)
     }
 
     /// Writes it without copying its long values.
@@ -158,11 +153,12 @@ extension RESPConnectionHandler {
 
     /// Sends what `body` writes to `output` instead of to the client.
     func capture(_ output: inout LongOutput, _ body: () -> Void) {
-        let solicited = solicitedBytes
+        let asked = self.output.askedBytes
         swap(&writer.buffer, &output.writer.buffer)
         body()
         swap(&writer.buffer, &output.writer.buffer)
-        (output.writer.version, solicitedBytes) = (writer.version, solicited)
+        output.writer.version = writer.version
+        self.output.resetAsked(to: asked)
     }
 }
 

@@ -16,7 +16,7 @@ extension RESPConnectionHandler {
         guard let entry else { return writeError("ERR the connection is closing") }
         let subcommand = command.text(1).uppercased()
         // It runs in the slot before the head, and does not use up what CLIENT CACHING said of the next command.
-        tracking?.keepCaching(past: headNumber - 1)
+        tracker?.keepCaching()
         if clientTracking(subcommand, command) { return }
         switch (subcommand, command.count) {
         case ("ID", 2): writer.integer(entry.id)
@@ -106,7 +106,7 @@ extension RESPConnectionHandler {
         }
         let now = loopNow
         let lines = entries.map {
-            $0.line(now: now) + (isScreened ? " throttled=\($0.description.withLock(\.throttled))\n" : "\n")
+            $0.line(now: now) + (gate.isScreening ? " throttled=\($0.description.withLock(\.throttled))\n" : "\n")
         }
         writer.verbatim(lines.joined())
     }

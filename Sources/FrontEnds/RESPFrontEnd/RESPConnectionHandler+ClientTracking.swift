@@ -6,16 +6,16 @@ import SynclineCatalogue
 import SynclinePorts
 import SynclineRESP
 
-// `CLIENT TRACKING` and its kin, and the only channel of SUBSCRIBE, with Redis' replies.
+// `CLIENT TRACKING` and its kin, with Redis' replies.
 
 extension RESPConnectionHandler {
-    /// Returns nil for other subcommands. The texts on wrong arity are Redis', unlike those of our own commands.
+    /// Returns false for other subcommands. The texts on wrong arity are Redis', unlike those of our own commands.
     func clientTracking(_ subcommand: String, _ command: RESPCommand) -> Bool {
         switch (subcommand, command.count) {
         case ("TRACKING", 3...): changeTracking(command)
         case ("CACHING", 3): changeCaching(command.text(2).uppercased())
         case ("TRACKINGINFO", 2): describeTracking()
-        case ("GETREDIR", 2): writer.integer(tracking.map { Int($0.terms.redirect) } ?? -1)
+        case ("GETREDIR", 2): writer.integer(tracker.map { Int($0.terms.redirect) } ?? -1)
         case ("TRACKING", _), ("CACHING", _), ("TRACKINGINFO", _), ("GETREDIR", _):
             writeError("ERR wrong number of arguments for 'client|\(subcommand.lowercased())' command")
         default: return false
@@ -29,14 +29,36 @@ extension RESPConnectionHandler {
             switch command.text(2).uppercased() {
             case "ON":
                 try check(terms)
-                beginTracking(terms)
-            case "OFF":
-                endTracking()
-                writer.simple("OK")
+                try beginTracking(terms)
+            case "OFF": endTracking()
             default: throw .syntax
             }
+            writer.simple("OK")
         } catch {
             writeError(error.line)
+        }
+    }
+
+    private func beginTracking(_ terms: TrackingTerms) throws(RedisError) {
+        guard let cache else { throw .other(cacheRefusal) }
+        let changed = tracker ?? KeyTracker(self, cache)
+        try changed.change(to: terms)
+        tracker = changed
+        noteTracking()
+    }
+
+    func endTracking() {
+        guard let ended = tracker.take() else { return }
+        ended.end()
+        noteTracking()
+    }
+
+    private func noteTracking() {
+        notePlainCommands()
+        let redirect = tracker.map { Int($0.terms.redirect) }
+        entry?.description.withLock {
+            $0.isTracking = redirect != nil
+            $0.redirect = redirect ?? -1
         }
     }
 
@@ -81,7 +103,7 @@ extension RESPConnectionHandler {
             throw .other("ERR PREFIX option requires BCAST mode to be enabled")
         }
         let again = "before disabling tracking for this client, and then re-enabling it with a different mode."
-        if let known = tracking?.terms, known.isBroadcast != terms.isBroadcast {
+        if let known = tracker?.terms, known.isBroadcast != terms.isBroadcast {
             throw .other("ERR You can't switch BCAST mode on/off \(again)")
         }
         guard !terms.isBroadcast || !(terms.isOptIn || terms.isOptOut) else {
@@ -90,7 +112,7 @@ extension RESPConnectionHandler {
         guard !(terms.isOptIn && terms.isOptOut) else {
             throw .other("ERR You can't specify both OPTIN mode and OPTOUT mode")
         }
-        if let known = tracking?.terms,
+        if let known = tracker?.terms,
             terms.isOptIn && known.isOptOut || terms.isOptOut && known.isOptIn
         {
             throw .other("ERR You can't switch OPTIN/OPTOUT mode \(again)")
@@ -109,7 +131,7 @@ extension RESPConnectionHandler {
         }
         func text(_ prefix: [UInt8]) -> String { String(decoding: prefix, as: UTF8.self) }
         for (index, prefix) in prefixes.enumerated() {
-            for known in tracking?.terms.prefixes ?? [] where overlap(prefix, known) {
+            for known in tracker?.terms.prefixes ?? [] where overlap(prefix, known) {
                 throw .other("ERR Prefix '\(text(prefix))' overlaps with an existing prefix '\(text(known))'. \(only)")
             }
             for other in prefixes[(index + 1)...] where overlap(prefix, other) {
@@ -121,7 +143,7 @@ extension RESPConnectionHandler {
     }
 
     private func changeCaching(_ word: String) {
-        guard let terms = tracking?.terms, terms.isOptIn || terms.isOptOut else {
+        guard let terms = tracker?.terms, terms.isOptIn || terms.isOptOut else {
             return writeError(
                 "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode "
                     + "enabled"
@@ -138,75 +160,29 @@ extension RESPConnectionHandler {
             }
         default: return writeError(RedisError.syntax.line)
         }
-        // The head of the queue has moved on from this command to the next.
-        tracking?.setCaching(word == "YES", slot: headNumber)
+        tracker?.setCaching(word == "YES")
         writer.simple("OK")
     }
 
     private func describeTracking() {
-        var flags = [tracking == nil ? "off" : "on"]
-        if let tracking {
-            let terms = tracking.terms
-            let isCaching = tracking.caching?.slot == headNumber
+        var flags = [tracker == nil ? "off" : "on"]
+        if let tracker {
+            let (terms, isCaching) = (tracker.terms, tracker.isCaching)
             if terms.isBroadcast { flags.append("bcast") }
             if terms.isOptIn { flags += ["optin"] + (isCaching ? ["caching-yes"] : []) }
             if terms.isOptOut { flags += ["optout"] + (isCaching ? ["caching-no"] : []) }
             if terms.isNoLoop { flags.append("noloop") }
-            if tracking.isRedirectBroken { flags.append("broken_redirect") }
+            if tracker.isRedirectBroken { flags.append("broken_redirect") }
         }
         writer.map(3)
         writer.bulk("flags")
         writer.set(flags.count)
         for flag in flags { writer.bulk(flag) }
         writer.bulk("redirect")
-        writer.integer(tracking.map { Int($0.terms.redirect) } ?? -1)
+        writer.integer(tracker.map { Int($0.terms.redirect) } ?? -1)
         writer.bulk("prefixes")
-        let prefixes = tracking?.terms.prefixes ?? []
+        let prefixes = tracker?.terms.prefixes ?? []
         writer.array(prefixes.count)
         for prefix in prefixes { writer.bulk(prefix) }
-    }
-
-    // MARK: The channel of invalidations
-
-    func subscribeToInvalidations(_ command: RESPCommand) {
-        let channels = (1..<command.count).map { command.text($0) }
-        guard channels.allSatisfy({ $0 == Self.invalidationChannel }) else {
-            return writeError("ERR the only channel that can be subscribed to is \(Self.invalidationChannel)")
-        }
-        isListening = true
-        for channel in channels { writeSubscription("subscribe", channel) }
-        noteListening()
-    }
-
-    func unsubscribeFromInvalidations(_ command: RESPCommand) {
-        let named = (1..<command.count).map { command.text($0) }
-        let channels = named.isEmpty && isListening ? [Self.invalidationChannel] : named
-        guard !channels.isEmpty else { return writeSubscription("unsubscribe", nil) }
-        for channel in channels {
-            if channel == Self.invalidationChannel { isListening = false }
-            writeSubscription("unsubscribe", channel)
-        }
-        noteListening()
-    }
-
-    private func writeSubscription(_ word: String, _ channel: String?) {
-        writer.push(3)
-        writer.bulk(word)
-        writer.optional(channel)
-        writer.integer(isListening ? 1 : 0)
-    }
-
-    /// A RESP2 connection that listens could not tell a reply from a message, so little else is allowed to it.
-    var isConfined: Bool { isListening && writer.version == .two }
-
-    private func noteListening() {
-        let isListening = isListening
-        entry?.description.withLock { $0.isListening = isListening }
-    }
-
-    func endListening() {
-        guard isListening else { return }
-        isListening = false
-        noteListening()
     }
 }

@@ -7,13 +7,10 @@ extension RESPConnectionHandler {
     /// Takes no more commands, cancels what waits and closes once everything in flight is answered.
     func close(afterError line: String?) {
         guard !isClosing else { return }
-        isClosing = true
+        closing.begin(lingering: line != nil)
         // What was queued but not started was never begun and stays so.
         replies.removeWaiting()
-        if let line {
-            lingers = true
-            append(.quit, lastActivity, .answered(.fatal(line)))
-        }
+        if let line { append(.quit, input.lastActivity, .answered(.fatal(line))) }
         cancelWaiting()
         advance()
     }
@@ -21,21 +18,22 @@ extension RESPConnectionHandler {
     /// The client sends no more. It may still read, so everything that was received is answered before the connection
     /// closes. One that has died looks the same, so whatever waits for others leaves the wait queues at once.
     func endInput() {
-        hasInputEnded = true
+        input.end()
         cancelWaiting()
         takeCommands()
     }
 
     /// Nobody may be there any more for whom to wait.
-    var mustNotWait: Bool { isClosing || hasInputEnded }
+    var mustNotWait: Bool { isClosing || input.hasEnded }
 
     /// Everything is answered: closes when the client has been sent it. Called again while it takes too little.
     func closeNow() {
         flush()
-        guard let context, writer.buffer.readableBytes == 0, backlog.isEmpty, ending == nil else { return }
-        ending = context.eventLoop.assumeIsolated().scheduleTask(in: services.configuration.writeTimeout) {
+        guard let context, writer.buffer.readableBytes == 0, !output.hasBacklog, !closing.awaitsClient else { return }
+        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: services.configuration.writeTimeout) {
             self.cutOff("did not close its side")
         }
+        closing.awaitClient(until: deadline)
         // An empty write is done when all before it are.
         context.writeAndFlush(wrapOutboundOut(ByteBuffer())).assumeIsolated().whenComplete { _ in self.closeBehind() }
     }
@@ -45,12 +43,10 @@ extension RESPConnectionHandler {
     /// closes too.
     private func closeBehind() {
         guard let context else { return }
-        guard lingers, !hasInputEnded else { return context.close(promise: nil) }
+        guard closing.lingers, !input.hasEnded else { return context.close(promise: nil) }
         // Nothing that the client still says counts, so its messages are free for others.
         endSubscriptions()
         context.close(mode: .output).assumeIsolated().whenFailure { _ in self.context?.close(promise: nil) }
-        guard isReadWithheld else { return }
-        isReadWithheld = false
-        context.read()
+        if input.releaseRead() { context.read() }
     }
 }

@@ -16,13 +16,13 @@ extension RESPConnectionHandler {
                 while hasMore, !isClosing, !isPushingBack {
                     takePlainCommands()
                     guard writer.buffer.readableBytes <= Self.flushBytes else { break }
-                    guard let command = try parser.next() else {
+                    guard let command = try input.parser.next() else {
                         hasMore = false
                         break
                     }
                     // What is left of the input belongs to a command that began to arrive later.
-                    partialInput.stopClock()
-                    if isScreened { screen(command) } else { accept(command) }
+                    input.stopClock()
+                    if gate.isScreening { screen(command) } else { accept(command) }
                 }
             } catch {
                 // What came before the violation is good and starts as far as it may.
@@ -33,8 +33,8 @@ extension RESPConnectionHandler {
             advance()
             if writer.buffer.readableBytes > Self.flushBytes { flush() }
         }
-        if hasInputEnded, !hasMore, !isClosing {
-            isClosing = true
+        if input.hasEnded, !hasMore, !isClosing {
+            closing.begin()
             advance()
         }
     }
@@ -86,7 +86,7 @@ extension RESPConnectionHandler {
         case .queue(.receive(let receive)): accept(id, .receive(receive), .receive(form, receive.queue))
         case .queue(.settle(let settle)): accept(id, .settle(settle), .settle(form, settle))
         case .queue(let operation): accept(id, operation, .plain(form))
-        case .token(let request): append(id, lastActivity, .token(request, form))
+        case .token(let request): append(id, input.lastActivity, .token(request, form))
         case .cache(let request): accept(id, ParsedCacheCommand(request, .catalogued(id)))
         }
     }
@@ -102,10 +102,10 @@ extension RESPConnectionHandler {
     }
 
     private func acceptLocal(_ id: CommandID, _ command: RESPCommand) {
-        lastCommand = id
-        guard replies.isEmpty else { return append(id, lastActivity, .local(command)) }
+        input.lastCommand = id
+        guard replies.isEmpty else { return append(id, input.lastActivity, .local(command)) }
         replies.skip(1)
-        startLocal(Slot(id: id, arrived: lastActivity, state: .inFlight(nil)), command)
+        startLocal(Slot(id: id, arrived: input.lastActivity, state: .inFlight(nil)), command)
     }
 
     /// The waiting state is made only when it is needed, because it allocates.
@@ -116,9 +116,9 @@ extension RESPConnectionHandler {
         else waiting: @autoclosure () -> Slot.State,
         start: () -> Void
     ) {
-        lastCommand = id
-        guard !replies.hasWaiting, mayStart() else { return append(id, lastActivity, waiting()) }
-        append(id, lastActivity, .inFlight(nil))
+        input.lastCommand = id
+        guard !replies.hasWaiting, mayStart() else { return append(id, input.lastActivity, waiting()) }
+        append(id, input.lastActivity, .inFlight(nil))
         // An answer that is given at once must not begin to advance from within.
         isAdvancing = true
         start()
@@ -128,7 +128,7 @@ extension RESPConnectionHandler {
     /// A transaction in which a command was refused is not carried out.
     func refuse(_ id: CommandID, _ line: String) {
         transaction?.abort()
-        append(id, lastActivity, .answered(.error(line)))
+        append(id, input.lastActivity, .answered(.error(line)))
     }
 
     func append(_ id: CommandID, _ arrived: NIODeadline, _ state: Slot.State) {

@@ -10,7 +10,7 @@ import SynclineTelemetry
 extension RESPConnectionHandler {
     /// True while the client must be made to wait: too much is unanswered or unread.
     var isPushingBack: Bool {
-        if isHolding || replies.count >= services.configuration.pipelineDepth { return true }
+        if gate.isHolding || replies.count >= services.configuration.pipelineDepth { return true }
         if writer.buffer.readableBytes > services.configuration.outboundBytes { return true }
         return !isWritable
     }
@@ -18,48 +18,44 @@ extension RESPConnectionHandler {
     /// Goes on where pushing back had stopped.
     func resume() {
         guard !isClosing, !isPushingBack else { return }
-        if parser.bufferedBytes > 0 || hasInputEnded {
+        if input.parser.bufferedBytes > 0 || input.hasEnded {
             takeCommands()
             notePartialFrame()
         }
-        if isReadWithheld, !isPushingBack {
-            isReadWithheld = false
-            context?.read()
-        }
+        if !isPushingBack, input.releaseRead() { context?.read() }
     }
 
     /// Remembers since when a command has been half received. Not while input is left unread: then it is our doing.
     func notePartialFrame() {
         countPartialInput()
-        if !parser.isWithinCommand || isPushingBack {
-            partialInput.stopClock()
+        if !input.parser.isWithinCommand || isPushingBack {
+            input.stopClock()
         } else {
             // Not since the last input, which may have been left unread for long.
-            partialInput.startClock(context?.eventLoop.now ?? lastActivity)
+            input.startClock(context?.eventLoop.now ?? input.lastActivity)
         }
         countCommands()
         entry?.description.withLock {
-            $0.lastActivity = lastActivity
-            $0.watches = watches.count + subscriptions.count
-            $0.lastCommand = lastCommand
+            $0.lastActivity = input.lastActivity
+            $0.watches = watchCount
+            $0.lastCommand = input.lastCommand
             $0.queuedCommands = transaction?.commands.count
             $0.watchedKeys = watched.checks.count
-            $0.inputBytes = parser.bufferedBytes
-            $0.outputBytes = backlog.blockedSince == nil ? 0 : backlog.byteCount + writer.buffer.readableBytes
+            $0.inputBytes = input.parser.bufferedBytes
+            $0.outputBytes = output.blockedSince == nil ? 0 : output.backlogBytes + writer.buffer.readableBytes
         }
     }
 
     private func countPartialInput() {
-        do { try partialInput.hold(bytes: isClosing ? 0 : parser.bufferedBytes, in: budget) } catch {
-            dropPartialInput()
+        do { try input.hold(bytes: isClosing ? 0 : input.parser.bufferedBytes, in: budget) } catch {
+            input.drop()
             close(afterError: error.line)
         }
     }
 
     /// For the node's figures; one by one it would cost every command an access to shared memory.
     func countCommands() {
-        services.registry.commands.wrappingAdd(headNumber &- countedNumber, ordering: .relaxed)
-        countedNumber = headNumber
+        services.registry.commands.wrappingAdd(replies.countAnswered(), ordering: .relaxed)
     }
 
     func startTimer(_ context: ChannelHandlerContext) {
@@ -70,32 +66,26 @@ extension RESPConnectionHandler {
             configuration.idleTimeout ?? .hours(1)
         )
         let period = TimeAmount.nanoseconds(max(1_000_000, min(5_000_000_000, shortest.nanoseconds / 4)))
-        timer = context.eventLoop.assumeIsolated().scheduleTask(in: period) {
+        let timer = context.eventLoop.assumeIsolated().scheduleTask(in: period) {
             self.checkTimeouts()
             if self.entry != nil, let context = self.context { self.startTimer(context) }
         }
-    }
-
-    /// Of a command that will not be carried out.
-    private func dropPartialInput() {
-        partialInput = PartialInput()
-        parser = RESPCommandParser(limits: parser.limits)
+        closing.check(at: timer)
     }
 
     private func checkTimeouts() {
         guard let context, entry != nil else { return }
         let now = context.eventLoop.now
         let configuration = services.configuration
-        if let since = backlog.blockedSince, now - since >= configuration.writeTimeout {
+        if let since = output.blockedSince, now - since >= configuration.writeTimeout {
             return cutOff("took no output for \(configuration.writeTimeout.nanoseconds / 1_000_000) ms")
         }
-        if partialInput.isOlder(than: configuration.frameTimeout, at: now) {
-            dropPartialInput()
+        if input.isOlder(than: configuration.frameTimeout, at: now) {
+            input.drop()
             return close(afterError: "ERR Protocol error: the command did not arrive whole in time")
         }
-        let isWatching = !watches.isEmpty || !subscriptions.isEmpty || tracking != nil || isListening
-        let isIdle = replies.isEmpty && !isHolding && !isWatching
-        if let idle = configuration.idleTimeout, isIdle, now - lastActivity >= idle {
+        let isIdle = replies.isEmpty && !gate.isHolding && !expectsPushes
+        if let idle = configuration.idleTimeout, isIdle, now - input.lastActivity >= idle {
             cutOff("idle for \(idle.nanoseconds / 1_000_000) ms")
         }
     }

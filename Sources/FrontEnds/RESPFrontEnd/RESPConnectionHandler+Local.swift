@@ -13,7 +13,7 @@ import SynclineServices
 extension RESPConnectionHandler {
     /// Answers a command that needs no other node. A future when the answer comes later.
     func runLocal(_ id: CommandID, _ command: RESPCommand) -> EventLoopFuture<String>? {
-        let isLoggedOut = isScreened && (caller.login.kind == .nobody || caller.login.ended.isFired)
+        let isLoggedOut = gate.isScreening && (caller.login.kind == .nobody || caller.login.ended.isFired)
         guard !isLoggedOut || Self.allowedBeforeLogin.contains(id) || isAllowed(table[id].name) else {
             return nil
         }
@@ -111,7 +111,7 @@ extension RESPConnectionHandler {
             guard let wanted = UInt8(exactly: number).flatMap(RESPVersion.init(rawValue:)) else {
                 return writeError("NOPROTO unsupported protocol version; this server speaks 2 and 3")
             }
-            if wanted == .two, !watches.isEmpty || !subscriptions.isEmpty {
+            if wanted == .two, watchCount > 0 {
                 return writeError("ERR pushes need RESP3; LOCK.UNWATCH and QUEUE.UNSUBSCRIBE first, then HELLO 2")
             }
             version = wanted

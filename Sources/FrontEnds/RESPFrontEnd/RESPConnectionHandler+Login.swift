@@ -77,9 +77,8 @@ extension RESPConnectionHandler {
         charge()
         caller.accessContext.login = login
         seat.places = places
-        meter = caller.accessContext.bucket.map(RateMeter.init)
-        isScreened = meter != nil || login.kind != .unchecked
-        parser.limits = login.kind == .nobody ? Self.anonymousLimits : services.configuration.limits
+        gate.follow(caller.accessContext)
+        input.parser.limits = login.kind == .nobody ? Self.anonymousLimits : services.configuration.limits
         entry?.description.withLock { $0.user = login.name }
         if login.kind == .principal, let channel = context?.channel { seat.listen(to: login, on: channel) }
     }
@@ -91,14 +90,6 @@ extension RESPConnectionHandler {
         seat.places = []
         replyMode.turnOn()
         close(afterError: line)
-    }
-
-    /// Ends everything by which the connection is told things without asking.
-    func endPushes() {
-        unwatchAll()
-        endSubscriptions()
-        endTracking()
-        endListening()
     }
 
     /// Writes the refusal and returns false if a command that the connection answers itself is not allowed.

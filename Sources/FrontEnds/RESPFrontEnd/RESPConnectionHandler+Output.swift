@@ -5,18 +5,18 @@ import SynclineRESP
 
 extension RESPConnectionHandler {
     /// Whether the channel has room, and nothing waits for it but `writer`.
-    var isWritable: Bool { backlog.isEmpty && context?.channel.isWritable ?? true }
+    var isWritable: Bool { !output.hasBacklog && context?.channel.isWritable ?? true }
 
     /// Whether the client has room for more answers. Those that it does not read must not bring more.
     var hasRoomForAnswers: Bool { writer.buffer.readableBytes <= services.configuration.outboundBytes && isWritable }
 
     /// Whether more waits for the client than a reader that keeps up would leave.
-    var hasTooMuchUnasked: Bool { writer.buffer.readableBytes - solicitedBytes > services.configuration.outboundBytes }
+    var hasTooMuchUnasked: Bool { writer.buffer.readableBytes - output.askedBytes > services.configuration.outboundBytes }
 
     /// Flushes at once when nothing else is in flight, and otherwise at the end of the loop's turn, so that answers
     /// which arrive together leave together.
     func flushSoon() {
-        guard !isReading else { return }
+        guard !input.isReading else { return }
         if !replies.hasInFlight { return flush() }
         if writer.buffer.readableBytes > 0 { schedulePushFlush() }
     }
@@ -29,16 +29,16 @@ extension RESPConnectionHandler {
         }
         // Gone from the writer before the channel has it: the channel may become writable while it takes this, and that
         // calls here again. A large storage is released, another is used again once the socket took it all.
-        let output = takeOutput()
-        guard backlog.fitsTurn(output.readableBytes) else { return postpone(LongOutput(output)) }
-        if output.readableBytes < RequestBudget.unit {
-            context.writeAndFlush(wrapOutboundOut(output), promise: nil)
+        let unsent = takeOutput()
+        guard output.fitsTurn(unsent.readableBytes) else { return postpone(LongOutput(unsent)) }
+        if unsent.readableBytes < RequestBudget.unit {
+            context.writeAndFlush(wrapOutboundOut(unsent), promise: nil)
         } else {
-            let share = budget.overdraw(output.readableBytes)
-            context.writeAndFlush(wrapOutboundOut(output)).whenComplete { _ in withExtendedLifetime(share) {} }
+            let share = budget.overdraw(unsent.readableBytes)
+            context.writeAndFlush(wrapOutboundOut(unsent)).whenComplete { _ in withExtendedLifetime(share) {} }
         }
-        if writer.buffer.capacity == 0, output.capacity <= 64 << 10 {
-            writer.buffer = output
+        if writer.buffer.capacity == 0, unsent.capacity <= 64 << 10 {
+            writer.buffer = unsent
             writer.buffer.clear()
         }
         // What was held back until there is room again.
@@ -46,26 +46,26 @@ extension RESPConnectionHandler {
     }
 
     private func takeOutput() -> ByteBuffer {
-        solicitedBytes = 0
-        let output = exchange(&writer.buffer, with: ByteBuffer())
-        charge(sent: output.readableBytes)
-        return output
+        output.resetAsked()
+        let unsent = exchange(&writer.buffer, with: ByteBuffer())
+        charge(sent: unsent.readableBytes)
+        return unsent
     }
 
     private func charge(sent bytes: Int) {
-        guard meter != nil else { return }
-        meter?.spend(bytes: bytes)
+        guard gate.meter != nil else { return }
+        gate.meter?.spend(bytes: bytes)
         charge()
     }
 
     /// Goes on with everything that waited for room in the channel.
     func resumeOutput() {
         guard let context else { return }
-        resumedAt = context.eventLoop.now
+        replies.resumedAt = context.eventLoop.now
         flush()
         advance()
         resume()
-        pumpAll()
+        subscriptions?.pumpAll()
         // What the answers that were held back have left.
         if isWritable { flush() }
     }
@@ -73,31 +73,31 @@ extension RESPConnectionHandler {
     // MARK: Long output
 
     /// Writes the answer to the command that has just left the queue.
-    func write(_ output: consuming LongOutput) {
-        guard output.count > LongOutput.copiedBytes else {
-            return solicitedBytes += output.move(.max, to: &writer.buffer)
+    func write(_ unsent: consuming LongOutput) {
+        guard unsent.count > LongOutput.copiedBytes else {
+            return output.countAsked(unsent.move(.max, to: &writer.buffer))
         }
         guard !isSilenced else { return }
         if writer.buffer.readableBytes > 0 { postpone(LongOutput(takeOutput())) }
-        charge(sent: output.count)
-        postpone(output)
+        charge(sent: unsent.count)
+        postpone(unsent)
     }
 
-    private func postpone(_ output: consuming LongOutput) {
+    private func postpone(_ unsent: consuming LongOutput) {
         guard entry != nil else { return }
-        backlog.append(output, budget: budget)
+        output.append(unsent, budget: budget)
         scheduleBacklog()
     }
 
     func scheduleBacklog() {
-        guard let context, backlog.schedule() else { return }
+        guard let context, output.schedule() else { return }
         budget.turns(on: context.eventLoop).take(sendPiece)
     }
 
     private func sendPiece() {
-        backlog.beginScheduledTurn()
-        guard let context, context.channel.isWritable, !backlog.isEmpty else { return }
-        if let piece = backlog.takePiece() { context.writeAndFlush(wrapOutboundOut(piece), promise: nil) }
-        if backlog.isEmpty { resumeOutput() } else { scheduleBacklog() }
+        output.beginScheduledTurn()
+        guard let context, context.channel.isWritable, output.hasBacklog else { return }
+        if let piece = output.takePiece() { context.writeAndFlush(wrapOutboundOut(piece), promise: nil) }
+        if output.hasBacklog { scheduleBacklog() } else { resumeOutput() }
     }
 }

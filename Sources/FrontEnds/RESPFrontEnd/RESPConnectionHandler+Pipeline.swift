@@ -31,7 +31,7 @@ extension RESPConnectionHandler {
             self.reply { write(reply) }
             finish(head)
         }
-        if tracking != nil { tellDelayed() }
+        tracker?.tellDelayed()
     }
 
     /// Returns false when the client has to take what was answered before anything more is written: values may be
@@ -45,7 +45,7 @@ extension RESPConnectionHandler {
 
     func time(since arrival: NIODeadline) -> TimeAmount {
         guard let context else { return .zero }
-        return context.eventLoop.now - max(arrival, resumedAt)
+        return context.eventLoop.now - max(arrival, replies.resumedAt)
     }
 
     private func finish(_ slot: Slot, after elapsed: TimeAmount? = nil) {
@@ -80,13 +80,13 @@ extension RESPConnectionHandler {
         case .plain(let form), .receive(let form, _): write(.queue(result), as: form)
         case .settle(let form, let settle):
             write(.queue(result), as: form)
-            if case .settled(let outcomes) = result { settled(settle, outcomes) }
+            if case .settled(let outcomes) = result { subscriptions?.settled(settle, outcomes) }
         case .subscribe(let terms):
             if case .stats(let view) = result { return subscribe(terms, view) }
             writeError((ServiceResult.queue(result).problem ?? .unanswered).line)
         }
         switch result {
-        case .received, .messages, .message: solicitedBytes += writer.buffer.readableBytes - before
+        case .received, .messages, .message: output.countAsked(writer.buffer.readableBytes - before)
         default: break
         }
     }
@@ -187,22 +187,21 @@ extension RESPConnectionHandler {
             let slot = replies.removeFirst()
             self.reply { write(reply) }
             finish(slot, after: elapsed)
-            if tracking != nil { tellDelayed() }
+            tracker?.tellDelayed()
         } else {
             replies.store(reply, for: number)
         }
         guard !isAdvancing else { return }
         advance()
-        if !isReading { resume() }
+        if !input.isReading { resume() }
         flushSoon()
     }
 
     /// The connection waits no longer. `CLIENT UNBLOCK` makes a timeout of a cancelled wait, of this one only.
     private func waitEnded(_ reply: SlotReply) -> SlotReply {
         entry?.description.withLock { $0.isBlocked = false }
-        resumedAt = context?.eventLoop.now ?? resumedAt
-        let isTimeout = unblockAsTimeout
-        unblockAsTimeout = false
+        replies.resumedAt = context?.eventLoop.now ?? replies.resumedAt
+        let isTimeout = exchange(&replies.unblocksAsTimeout, with: false)
         switch reply {
         case .result(.lock(.lock(.refused(.cancelled))), let shape) where isTimeout:
             return .result(.lock(.lock(.notAcquired(holders: []))), shape)
@@ -215,7 +214,7 @@ extension RESPConnectionHandler {
     func cancelWaiting(asTimeout: Bool = false) {
         // The queue changes when a wait is answered at once.
         let waiting = replies.waits
-        unblockAsTimeout = asTimeout && !waiting.isEmpty
+        replies.unblocksAsTimeout = asTimeout && !waiting.isEmpty
         for cancellable in waiting {
             switch cancellable {
             case .wait(let call): caller.cancel(call)

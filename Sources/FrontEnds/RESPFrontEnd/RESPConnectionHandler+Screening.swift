@@ -9,9 +9,6 @@ import SynclineServices
 // A client that is over its rate gets no error, because clients answer errors by trying again at once. Its next command
 // is held instead, and nothing more is read meanwhile.
 extension RESPConnectionHandler {
-    /// No command is held for longer, so that a client that does one thing at a time still gets to its renewals.
-    static let longestHold = TimeAmount.seconds(1)
-
     /// Held commands wake at multiples of this many nanoseconds. Their writes then share a sync of the log, instead of
     /// each holding up other principals with one of its own. The extra wait becomes credit, so the rate stays the same.
     private static let beat: UInt64 = 100_000_000
@@ -39,20 +36,20 @@ extension RESPConnectionHandler {
                 until: authenticator.reconsider(token, as: name, from: caller.accessContext.address, on: loop)
             )
         }
-        guard let quota = meter?.quota, !isFree else { return accept(command) }
+        guard let quota = gate.meter?.quota, !isFree else { return accept(command) }
         let debt = quota > 0 ? .zero : charge()
         guard debt > .zero else {
-            meter?.spend(operations: 1, bytes: command.buffer.readableBytes)
+            gate.meter?.spend(operations: 1, bytes: command.buffer.readableBytes)
             return accept(command)
         }
         authenticator.count(.throttled, 1)
         entry?.description.withLock { $0.throttled += 1 }
         // The command is paid for at once, so that the next connection of the bucket waits longer.
-        meter?.bucket.charge(operations: 1, bytes: command.buffer.readableBytes, at: loop.now)
+        gate.meter?.bucket.charge(operations: 1, bytes: command.buffer.readableBytes, at: loop.now)
         let beats = ((loop.now + debt).uptimeNanoseconds + Self.beat - 1) / Self.beat
-        let due = min(.uptimeNanoseconds(beats * Self.beat), loop.now + Self.longestHold)
+        let due = min(.uptimeNanoseconds(beats * Self.beat), loop.now + CommandGate.longestHold)
         let pause = loop.assumeIsolated().scheduleTask(deadline: due) {
-            if debt < Self.longestHold { self.meter?.resume() }
+            if debt < CommandGate.longestHold { self.gate.meter?.resume() }
         }
         hold(command, until: pause.futureResult)
     }
@@ -63,7 +60,7 @@ extension RESPConnectionHandler {
         command.buffer.withUnsafeReadableBytes { bytes in
             let arguments = RESPArguments(bytes: bytes, slots: command.slots)
             guard arguments.count > 0, let id = table.find(arguments[0]) else { return (nil, false) }
-            guard meter != nil, table[id].accepts(count: arguments.count) else { return (id, false) }
+            guard gate.meter != nil, table[id].accepts(count: arguments.count) else { return (id, false) }
             switch id {
             case .auth, .hello, .quit, .select, .nodes: return (id, true)
             case .ping: return (id, arguments.count == 1)
@@ -75,11 +72,11 @@ extension RESPConnectionHandler {
     }
 
     private func hold(_ command: RESPCommand, until release: EventLoopFuture<Void>) {
-        isHolding = true
+        gate.isHolding = true
         // A future that is already complete must not take further commands from within this one.
         release.flatMap { release.eventLoop.submit {} }.assumeIsolated().whenComplete { _ in
-            self.isHolding = false
-            self.resumedAt = self.caller.now
+            self.gate.isHolding = false
+            self.replies.resumedAt = self.caller.now
             guard !self.isClosing else { return }
             self.accept(command)
             self.advance()
@@ -90,5 +87,5 @@ extension RESPConnectionHandler {
 
     /// Returns the debt of the connection's bucket.
     @discardableResult
-    func charge() -> TimeAmount { meter?.charge(at: caller.now) ?? .zero }
+    func charge() -> TimeAmount { gate.meter?.charge(at: caller.now) ?? .zero }
 }

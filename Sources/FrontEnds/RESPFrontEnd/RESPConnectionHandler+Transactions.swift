@@ -83,12 +83,12 @@ extension RESPConnectionHandler {
         switch (id, transaction) {
         case (.multi, nil):
             transaction = QueuedTransaction(slot: replies.endNumber)
-            append(id, lastActivity, .answered(.status("OK")))
+            append(id, input.lastActivity, .answered(.status("OK")))
         case (.multi, _?): refuse(id, "ERR MULTI calls can not be nested")
         case (.exec, nil), (.discard, nil): refuse(id, "ERR \(table[id].name) without MULTI")
         case (.exec, let queued?):
             transaction = nil
-            append(id, lastActivity, .exec(queued))
+            append(id, input.lastActivity, .exec(queued))
         case (.discard, _?), (.reset, _?), (.quit, _?):
             transaction = nil
             return false
@@ -100,7 +100,7 @@ extension RESPConnectionHandler {
         case (_, let queued?): try enqueue(id, command, arguments, queued)
         case (_, nil): return false
         }
-        lastCommand = id
+        input.lastCommand = id
         return true
     }
 
@@ -120,7 +120,7 @@ extension RESPConnectionHandler {
         let request = needsParsing ? try? parser.call().request : nil
         guard request?.hasWriteOptions != true else { return refuse(id, Self.notInTransaction) }
         try queued.append(id, command, from: budget)
-        append(id, lastActivity, isChecked ? .queued(queued, command, request) : .answered(.status("QUEUED")))
+        append(id, input.lastActivity, isChecked ? .queued(queued, command, request) : .answered(.status("QUEUED")))
     }
 
     /// A queued command is checked in its turn, because an AUTH before the MULTI may not have been carried out earlier.
@@ -138,7 +138,7 @@ extension RESPConnectionHandler {
     /// An EXEC with arguments ends its transaction, as in Redis.
     func refuseExec() {
         transaction = nil
-        append(.exec, lastActivity, .exec(nil))
+        append(.exec, input.lastActivity, .exec(nil))
     }
 
     /// Returns what WATCH answers.

@@ -17,8 +17,8 @@ import SynclineTLS
 /// is certain to be kept (see `Ordering`); the others start when all before them are answered. Replies are encoded
 /// when their turn comes, and written once per read or batch of answers.
 ///
-/// It stays on the channel's event loop. Its parts keep their own counts and call nobody, and its extensions connect
-/// them to the channel and the services.
+/// It stays on the channel's event loop. Its parts keep their own state, and its extensions connect them to the
+/// channel and the services.
 package final class RESPConnectionHandler: ChannelDuplexHandler {
     package typealias InboundIn = ByteBuffer
     package typealias OutboundIn = ByteBuffer
@@ -34,52 +34,21 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     /// The connection in the node's list, or nil if it is not active or was refused.
     var entry: ClientEntry?
 
-    // MARK: Input
-
-    var parser: RESPCommandParser
-    var partialInput = PartialInput()
-    var isReading = false
-    /// Whether the channel's `read` was withheld to push back on the client.
-    var isReadWithheld = false
-    var hasInputEnded = false
-    var lastActivity = NIODeadline.uptimeNanoseconds(0)
-    var lastCommand: CommandID?
-
-    // MARK: Login and rate
-
+    var input: ConnectionInput
     var seat = LoginState()
-    /// The connection's meter, if a rate applies.
-    var meter: RateMeter?
-    var isScreened = false
-    /// Whether a command waits for its rate or for news of its token, so that no other is taken.
-    var isHolding = false
-
-    // MARK: Replies
-
+    var gate = CommandGate()
     var replies = ReplyQueue()
     var replyMode = ReplyMode()
     var isAdvancing = false
-    /// The head's number when the node's commands were last counted.
-    var countedNumber: UInt64 = 0
-    var unblockAsTimeout = false
-    /// The end of the last wait, rate limit or slow reading, from which the commands behind it are timed.
-    var resumedAt = NIODeadline.uptimeNanoseconds(0)
-
-    // MARK: Output
-
     var writer = RESPWriter()
-    /// The bytes of `writer` that the client asked for as values or messages, which are no sign of a slow reader.
-    var solicitedBytes = 0
-    /// The output before that of `writer`, which the channel gets piece by piece.
-    var backlog = OutputBacklog()
-    var isFlushScheduled = false
+    var output = ConnectionOutput()
+    var closing = Closing()
 
     // MARK: The cache
 
     var flights = CacheFlights()
-    /// Whether GET and SET without options may be answered straight from the input, if nothing is ahead of them.
+    /// Whether plain commands may be answered straight from the input, if nothing is ahead of them.
     var isPlainRead: Bool
-    var isPlainWrite: Bool
     /// Whether the last SELECT was refused. A client that overlooks that must not work on the keys of database 0.
     var lacksDatabase = false { didSet { notePlainCommands() } }
     /// The commands that were read behind a MULTI, until its EXEC or DISCARD.
@@ -89,22 +58,11 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
 
     // MARK: Pushes
 
-    var tracking: ClientTracking?
+    var tracker: KeyTracker?
     /// Whether the connection takes the invalidations of others (`SUBSCRIBE`).
     var isListening = false
-    var watches: [Watch] = []
-    var subscriptions: [Subscription] = []
-    var unsettled = UnsettledMessages()
-
-    // MARK: Closing
-
-    /// Whether no more commands are taken, so that the channel closes when all are answered.
-    var isClosing = false
-    /// Whether the connection keeps reading after an error, so that the client is not cut off before it has read why.
-    var lingers = false
-    var timer: Scheduled<Void>?
-    /// The timer that cuts off a client that does not close its side, from when the last answers are on their way.
-    var ending: Scheduled<Void>?
+    var watches = LockWatches()
+    var subscriptions: Subscriptions?
 
     init(_ services: RESPServices, _ caller: Caller) {
         self.services = services
@@ -114,11 +72,11 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         servesAll = served == .all
         cache = served.contains(.cache) ? caller.cache : nil
         isPlainRead = cache != nil
-        isPlainWrite = cache != nil
-        parser = RESPCommandParser(limits: services.configuration.limits)
+        input = ConnectionInput(limits: services.configuration.limits)
     }
 
     var headNumber: UInt64 { replies.headNumber }
+    var isClosing: Bool { closing.hasBegun }
     var budget: RequestBudget { services.configuration.budget }
 
     // MARK: Channel events
@@ -145,27 +103,25 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isClosing else { return }
-        isReading = true
-        lastActivity = context.eventLoop.now
-        parser.append(unwrapInboundIn(data))
+        input.append(unwrapInboundIn(data), at: context.eventLoop.now)
         takeCommands()
     }
 
     package func channelReadComplete(context: ChannelHandlerContext) {
-        isReading = false
+        input.endRead()
         notePartialFrame()
-        if meter != nil, writer.buffer.readableBytes == 0 { charge() }
+        if gate.meter != nil, writer.buffer.readableBytes == 0 { charge() }
         flush()
-        backlog.beginTurn()
+        output.beginTurn()
         context.fireChannelReadComplete()
     }
 
     package func channelWritabilityChanged(context: ChannelHandlerContext) {
         if context.channel.isWritable {
-            backlog.blockedSince = nil
-            if backlog.isEmpty { resumeOutput() } else { scheduleBacklog() }
+            output.blockedSince = nil
+            if output.hasBacklog { scheduleBacklog() } else { resumeOutput() }
         } else {
-            backlog.blockedSince = context.eventLoop.now
+            output.blockedSince = context.eventLoop.now
         }
         context.fireChannelWritabilityChanged()
     }
@@ -189,7 +145,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     }
 
     package func read(context: ChannelHandlerContext) {
-        if isPushingBack, !isClosing { isReadWithheld = true } else { context.read() }
+        if isPushingBack, !isClosing { input.withholdRead() } else { context.read() }
     }
 
     // MARK: Life
@@ -197,7 +153,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     private func begin(_ context: ChannelHandlerContext) {
         guard entry == nil, !isClosing else { return }
         let now = context.eventLoop.now
-        lastActivity = now
+        input.begin(at: now)
         guard let entry = services.registry.admit(context.channel, now: now) else { return refuse(context) }
         self.entry = entry
         services.observer.connectionOpened(.resp)
@@ -209,7 +165,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     /// Says why there is no place. What the client has sent meanwhile is read and dropped for a moment, as long as not
     /// too many are being refused: closing with input unread would reset the connection and lose the reason.
     private func refuse(_ context: ChannelHandlerContext) {
-        isClosing = true
+        closing.begin()
         services.observer.connectionRefused()
         writer.error("ERR max number of clients reached")
         services.observer.errorReplied(.resp, code: "ERR")
@@ -225,12 +181,9 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
 
     /// The client has gone, so its requests leave the wait queues.
     private func end() {
-        isClosing = true
-        timer?.cancel()
-        timer = nil
-        ending?.cancel()
-        partialInput = PartialInput()
-        backlog.removeAll()
+        closing.end()
+        input.releaseBudget()
+        output.removeAll()
         (transaction, watched) = (nil, WatchedKeys())
         seat.leave()
         charge()
@@ -245,7 +198,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
             case .inFlight(.receive(let call, _)): caller.cancel(call)
             // Delivered, and never sent.
             case .answered(.queue(.received(let messages), .receive(_, let queue))):
-                giveBack(messages.map(\.delivery.receipt), of: queue)
+                caller.giveBack(inParts: messages.map(\.delivery.receipt), of: queue)
             default: break
             }
         }

@@ -19,6 +19,12 @@ struct ReplyQueue {
     /// The order that the commands in flight share, or nil if one must be alone.
     private var order: Ordering?
     private var promisedBytes = 0
+    /// The head's number when the node's commands were last counted.
+    private var countedNumber: UInt64 = 0
+    /// Whether the wait that ends next was cancelled by a `CLIENT UNBLOCK` that asks for a timeout.
+    var unblocksAsTimeout = false
+    /// The end of the last wait, rate limit or slow reading, from which the commands behind it are timed.
+    var resumedAt = NIODeadline.uptimeNanoseconds(0)
 
     var count: Int { slots.count }
     var isEmpty: Bool { slots.isEmpty }
@@ -131,6 +137,9 @@ struct ReplyQueue {
         if started > 0 { started -= 1 }
         return slot
     }
+
+    /// Returns the number of commands that were answered since the last call.
+    mutating func countAnswered() -> UInt64 { headNumber &- exchange(&countedNumber, with: headNumber) }
 
     mutating func removeWaiting() { while hasWaiting { slots.removeLast() } }
 

@@ -2,6 +2,23 @@
 import NIOCore
 import SynclineServices
 
+/// What stands between a connection's commands and their start where there are tokens or rates.
+struct CommandGate {
+    /// No command is held for longer, so that a client that does one thing at a time still gets to its renewals.
+    static let longestHold = TimeAmount.seconds(1)
+
+    /// The connection's meter, if a rate applies.
+    var meter: RateMeter?
+    /// Whether a command waits for its rate or for news of its token, so that no other is taken.
+    var isHolding = false
+    private(set) var isScreening = false
+
+    mutating func follow(_ accessContext: AccessContext) {
+        meter = accessContext.bucket.map(RateMeter.init)
+        isScreening = meter != nil || accessContext.login.kind != .unchecked
+    }
+}
+
 /// The sum of what a connection spends, so that its bucket is charged once for a read from the socket.
 struct RateMeter {
     let bucket: RateBucket

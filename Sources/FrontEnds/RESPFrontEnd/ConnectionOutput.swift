@@ -2,17 +2,29 @@
 import NIOCore
 import SynclineLoopSupport
 
-/// The output that a connection's channel has not been given yet, and the count of what it has been given in this turn.
-struct OutputBacklog {
+/// What a connection knows of its output: what the channel has not been given yet, and what the client asked for.
+struct ConnectionOutput {
     /// The moment since which the channel has had no room.
     var blockedSince: NIODeadline?
     private var outputs = CircularBuffer<LongOutput>()
     private var isScheduled = false
+    private var isFlushScheduled = false
+    /// The unsent bytes that the client asked for as values or messages, which are no sign of a slow reader.
+    private(set) var askedBytes = 0
     /// The bytes that the channel has got since the loop last read its sockets for this connection.
     private var turnBytes = 0
 
-    var isEmpty: Bool { outputs.isEmpty }
-    var byteCount: Int { outputs.reduce(0) { $0 + $1.count } }
+    var hasBacklog: Bool { !outputs.isEmpty }
+    var backlogBytes: Int { outputs.reduce(0) { $0 + $1.count } }
+
+    mutating func countAsked(_ bytes: Int) { askedBytes += bytes }
+
+    mutating func resetAsked(to bytes: Int = 0) { askedBytes = bytes }
+
+    /// Returns false if a flush has been asked for already.
+    mutating func scheduleFlush() -> Bool { !exchange(&isFlushScheduled, with: true) }
+
+    mutating func beginScheduledFlush() { isFlushScheduled = false }
 
     mutating func beginTurn() { turnBytes = 0 }
 

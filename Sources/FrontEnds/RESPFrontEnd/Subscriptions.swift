@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
-import Synchronization
 import SynclineCatalogue
 import SynclinePrimitives
 import SynclineQueueCore
@@ -8,7 +7,8 @@ import SynclineRESP
 import SynclineReplica
 import SynclineServices
 
-extension RESPConnectionHandler {
+/// The queues whose messages are pushed to a connection, and the messages that its client has not settled.
+final class Subscriptions {
     /// One connection may subscribe to this many queues.
     static let maxSubscriptions = 64
     /// One batch of pushes has at most this many messages, and about this many bytes.
@@ -17,39 +17,36 @@ extension RESPConnectionHandler {
     private static let pollMilliseconds: UInt64 = 60_000
     private static let retryDelay = TimeAmount.milliseconds(500)
 
-    // MARK: Commands
+    /// The connection, which releases this object when it ends its pushes.
+    private let connection: RESPConnectionHandler
+    private var subscriptions: [Subscription] = []
+    private var unsettled = UnsettledMessages()
 
-    /// The queue was asked for, so that a subscription to nothing is an error at once.
-    func subscribe(_ terms: Receive, _ view: QueueView?) {
-        guard writer.version == .three else {
-            return writeError("ERR QUEUE.SUBSCRIBE pushes messages, which needs RESP3; say HELLO 3 first")
-        }
-        guard view != nil else { return writeError(Problem(refused: .noQueue(terms.queue)).line) }
+    init(_ connection: RESPConnectionHandler) { self.connection = connection }
+
+    var count: Int { subscriptions.count }
+    private var caller: Caller { connection.caller }
+
+    // MARK: Beginning and ending
+
+    /// Returns the new subscription, which is to be pumped behind the reply.
+    func add(_ terms: Receive) throws(RedisError) -> Subscription {
         guard !subscriptions.contains(where: { $0.terms.queue == terms.queue }) else {
-            return writeError("ERR the connection is subscribed to '\(terms.queue)'; QUEUE.UNSUBSCRIBE it first")
+            throw .other("ERR the connection is subscribed to '\(terms.queue)'; QUEUE.UNSUBSCRIBE it first")
         }
-        guard subscriptions.count < Self.maxSubscriptions else {
-            return writeError("LIMIT a connection may subscribe to \(Self.maxSubscriptions) queues")
+        guard count < Self.maxSubscriptions else {
+            throw .other("LIMIT a connection may subscribe to \(Self.maxSubscriptions) queues")
         }
         let subscription = Subscription(terms)
         subscriptions.append(subscription)
-        writer.integer(subscriptions.count)
-        noteSubscriptions()
-        pump(subscription)
+        connection.noteWatches()
+        return subscription
     }
 
-    func unsubscribe(_ command: RESPCommand) throws {
-        let queue = try QueueOperations.name.read(.bytes(command.argument(1)))
-        if let position = subscriptions.firstIndex(where: { $0.terms.queue == queue }) {
-            end(subscriptions.remove(at: position))
-        }
-        noteSubscriptions()
-        writer.integer(subscriptions.count)
-    }
-
-    private func noteSubscriptions() {
-        let count = watches.count + subscriptions.count
-        entry?.description.withLock { $0.watches = count }
+    func remove(_ queue: Name) {
+        guard let position = subscriptions.firstIndex(where: { $0.terms.queue == queue }) else { return }
+        end(subscriptions.remove(at: position))
+        connection.noteWatches()
     }
 
     private func end(_ subscription: Subscription) {
@@ -62,20 +59,9 @@ extension RESPConnectionHandler {
     }
 
     /// Nobody will settle what was pushed: it returns at once and counts as no attempt.
-    func endSubscriptions() {
-        let ended = subscriptions
-        subscriptions = []
-        for subscription in ended { end(subscription) }
-        for (queue, all) in unsettled.removeAll(at: loopTime) { giveBack(all, of: queue) }
-    }
-
-    func giveBack(_ receipts: [Receipt], of queue: Name) {
-        var left = receipts[...]
-        while !left.isEmpty {
-            let part = Array(left.prefix(QueueLimits.receipts))
-            left = left.dropFirst(part.count)
-            caller.giveBack(part, of: queue)
-        }
+    func end() {
+        for subscription in exchange(&subscriptions, with: []) { end(subscription) }
+        for (queue, all) in unsettled.removeAll(at: loopTime) { caller.giveBack(inParts: all, of: queue) }
     }
 
     private var loopTime: NIODeadline { caller.now }
@@ -84,9 +70,7 @@ extension RESPConnectionHandler {
 
     /// Keeps a receive waiting, as far as credit and the socket allow.
     func pump(_ subscription: Subscription) {
-        guard !subscription.hasEnded, !subscription.isReceiving, subscription.retry == nil, !isClosing, mayPush else {
-            return
-        }
+        guard !subscription.hasEnded, !subscription.isReceiving, subscription.retry == nil, mayPush else { return }
         let free = subscription.credit
         guard free > 0 else { return awaitLease(subscription) }
         guard isPaid(subscription) else { return }
@@ -106,9 +90,9 @@ extension RESPConnectionHandler {
     /// A receive waits its turn as a command does. If it waited until there is no debt, a busy connection of the same
     /// principal would starve it.
     private func isPaid(_ subscription: Subscription) -> Bool {
-        guard let bucket = meter?.bucket else { return true }
+        guard let bucket = connection.gate.meter?.bucket else { return true }
         let now = loopTime
-        let due = subscription.heldUntil ?? now + min(bucket.charge(operations: 1, at: now), Self.longestHold)
+        let due = subscription.heldUntil ?? now + min(bucket.charge(operations: 1, at: now), CommandGate.longestHold)
         subscription.heldUntil = due > now ? due : nil
         if due > now { pumpLater(subscription, after: due - now) }
         return due <= now
@@ -116,9 +100,7 @@ extension RESPConnectionHandler {
 
     func pumpAll() { for subscription in subscriptions { pump(subscription) } }
 
-    private var mayPush: Bool {
-        context != nil && hasRoomForAnswers
-    }
+    private var mayPush: Bool { connection.takesPushes && connection.hasRoomForAnswers }
 
     private func received(_ result: QueueResult, _ subscription: Subscription) {
         switch result {
@@ -126,10 +108,7 @@ extension RESPConnectionHandler {
             // An ended one's receive was cancelled, and what it got was given back by the service.
             guard !subscription.hasEnded else { return }
             guard !messages.isEmpty else { return pumpLater(subscription, after: .zero) }
-            let before = writer.buffer.readableBytes
-            for message in messages { push(message, subscription) }
-            solicitedBytes += writer.buffer.readableBytes - before
-            schedulePushFlush()
+            connection.deliver { for message in messages { push(message, subscription, into: &$0) } }
             pump(subscription)
         case .failed(let response):
             guard !subscription.hasEnded else { return }
@@ -139,7 +118,7 @@ extension RESPConnectionHandler {
         }
     }
 
-    private func push(_ message: ReceivedMessage, _ subscription: Subscription) {
+    private func push(_ message: ReceivedMessage, _ subscription: Subscription, into writer: inout RESPWriter) {
         let lease = TimeAmount.milliseconds(Int64(clamping: message.delivery.leaseMilliseconds))
         DeliveryEncoder.push(message, of: subscription.terms.queue, into: &writer)
         unsettled.add(message.delivery.receipt, of: subscription, until: loopTime + lease)
@@ -155,15 +134,12 @@ extension RESPConnectionHandler {
     }
 
     private func end(_ subscription: Subscription, reason: String) {
-        end(subscription)
-        subscriptions.removeAll { $0 === subscription }
-        noteSubscriptions()
-        DeliveryEncoder.pushEnd(of: subscription.terms.queue, reason: reason, into: &writer)
-        schedulePushFlush()
+        remove(subscription.terms.queue)
+        connection.deliver { DeliveryEncoder.pushEnd(of: subscription.terms.queue, reason: reason, into: &$0) }
     }
 
     private func pumpLater(_ subscription: Subscription, after delay: TimeAmount) {
-        guard !subscription.hasEnded, subscription.retry == nil, let context else { return }
+        guard !subscription.hasEnded, subscription.retry == nil, let context = connection.context else { return }
         subscription.retry = context.eventLoop.assumeIsolated().scheduleTask(in: delay) {
             subscription.retry = nil
             self.pump(subscription)
@@ -196,6 +172,14 @@ extension RESPConnectionHandler {
             subscription.retry?.cancel()
             subscription.retry = nil
             pump(subscription)
+        }
+    }
+}
+
+extension Caller {
+    func giveBack(inParts receipts: [Receipt], of queue: Name) {
+        for start in stride(from: 0, to: receipts.count, by: QueueLimits.receipts) {
+            giveBack(Array(receipts[start...].prefix(QueueLimits.receipts)), of: queue)
         }
     }
 }

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import SynclineCacheCore
+import SynclinePorts
+import SynclineServices
+
+/// A connection's client-side cache, which is one more level of sharers. What the client reads is tracked, and it is
+/// told when its copy is no longer vouched for.
+final class KeyTracker: CacheTracker {
+    /// The connection, which releases this object when it ends its tracking.
+    private let connection: RESPConnectionHandler
+    private let cache: CacheCaller
+    private let budget: TrackingBudget
+    private var tracking: ClientTracking
+    private var hasEnded = false
+
+    init(_ connection: RESPConnectionHandler, _ cache: CacheCaller) {
+        (self.connection, self.cache, budget) = (connection, cache, connection.services.tracking)
+        tracking = ClientTracking(TrackingTerms())
+    }
+
+    var terms: TrackingTerms { tracking.terms }
+    var isRedirectBroken: Bool { tracking.isRedirectBroken }
+    /// Whether `CLIENT CACHING` has spoken of the next command.
+    var isCaching: Bool { tracking.caching?.slot == headNumber }
+    private var headNumber: UInt64 { connection.headNumber }
+
+    // The head of the queue has moved on from the command that calls these to the next.
+    func setCaching(_ isYes: Bool) { tracking.setCaching(isYes, slot: headNumber) }
+    func keepCaching() { tracking.keepCaching(past: headNumber - 1) }
+
+    // MARK: Reads and writes of this connection
+
+    /// Runs before the reads begin, so that no change is missed.
+    func trackReads(_ keys: [CacheKey], slot: UInt64, askedAt: UInt64) {
+        let isCounted = tracking.tracksReads(of: askedAt)
+        guard isCounted || terms.isBroadcast else { return }
+        for key in keys where cache.mayRead(key) {
+            tracking.noteRead(key, slot: slot, written: headNumber)
+            guard isCounted else { continue }
+            // What cannot be tracked must not be kept: the client is told so behind the reply.
+            guard reserve(key) else {
+                tracking.delay(key, written: headNumber)
+                continue
+            }
+            cache.track(key, self)
+        }
+    }
+
+    /// A transaction learns only on its way what it reads, and a home may send values without a line for this node. So
+    /// each key is tracked and read again, and the client is told if the node cannot vouch for what it was given.
+    func confirmReads(_ request: CacheRequest, _ result: CacheResult, slot: UInt64, askedAt: UInt64) {
+        guard tracking.tracksReads(of: askedAt) else { return }
+        let shown: [CacheTransacted.Shown]
+        switch (request, result) {
+        case (_, .transacted(let done)):
+            shown = done.shown
+            trackReads(shown.map(\.key), slot: slot, askedAt: askedAt)
+        case (.readMany(let keys), .reads(let reads)):
+            shown = zip(keys, reads).filter { $1.state == .invalid }.map { .init(key: $0, version: $1.version) }
+        default: return
+        }
+        for one in shown {
+            cache.perform(.read(one.key), as: "CLIENT TRACKING") { result in
+                if case .read(let read) = result, read.version == one.version, read.state != .invalid { return }
+                guard self.tracking.remove(one.key) else { return }
+                self.budget.giveBack(1)
+                self.announce(one.key)
+            }
+        }
+    }
+
+    /// Makes room for a key in the table; false when there is none.
+    private func reserve(_ key: CacheKey) -> Bool {
+        guard !tracking.keys.contains(key) else { return true }
+        if tracking.keys.count >= budget.connectionLimit { dropTracked() }
+        if !budget.take() {
+            dropTracked()
+            guard budget.take() else { return false }
+        }
+        // Telling a slow reader that the table was dropped may have ended its connection.
+        guard !hasEnded else {
+            budget.giveBack(1)
+            return false
+        }
+        _ = tracking.insert(key)
+        return true
+    }
+
+    /// The table is full: the client starts anew.
+    private func dropTracked() {
+        guard !tracking.keys.isEmpty else { return }
+        cache.untrack(self)
+        budget.giveBack(tracking.removeAllKeys())
+        tell(nil)
+        tracking.delay(nil, written: headNumber)
+    }
+
+    func beginOwnWrites(_ request: CacheRequest, slot: UInt64) {
+        for key in request.writtenKeys { tracking.noteWrite(key, slot: slot, written: headNumber) }
+        guard terms.isNoLoop else { return }
+        for key in request.writtenKeys { tracking.beginWrite(key) }
+    }
+
+    func endOwnWrites(_ request: CacheRequest, _ result: CacheResult) {
+        guard terms.isNoLoop else { return }
+        let keys = request.writtenKeys
+        let versions = result.changedVersions(of: keys)
+        for (index, key) in keys.enumerated() {
+            let version = index < versions.count ? versions[index] : nil
+            if tracking.endWrite(key, version: version) { decide(key) }
+        }
+    }
+
+    // MARK: Invalidations
+
+    func invalidate(_ key: CacheKey) {
+        guard !hasEnded else { return }
+        if !terms.isBroadcast {
+            guard tracking.remove(key) else { return }
+            budget.giveBack(1)
+        }
+        guard terms.isNoLoop else { return announce(key) }
+        decide(key)
+    }
+
+    func invalidateAll() {
+        guard !hasEnded else { return }
+        budget.giveBack(tracking.removeAllKeys())
+        announce(nil)
+    }
+
+    /// Under NOLOOP: a change is this connection's own if the key still has the version that it made. Reading that
+    /// also tells of a change by another that followed so soon that one invalidation covers both.
+    private func decide(_ key: CacheKey) {
+        switch tracking.cause(of: key) {
+        case .other: announce(key)
+        case .undecided: break
+        case .own(let version):
+            // The client keeps what it wrote, so the key stays tracked.
+            if !terms.isBroadcast {
+                guard reserve(key) else { return announce(key) }
+                cache.track(key, self)
+            }
+            cache.perform(.read(key), as: "CLIENT TRACKING") { result in
+                if case .read(let read) = result, read.version == version, read.state != .invalid { return }
+                self.tracking.forgetOwnWrite(key)
+                self.announce(key)
+            }
+        }
+    }
+
+    /// Tells the client now, or behind the reply to its own write of the key; and again when a reply on its way, which
+    /// may carry the old value, has been written.
+    private func announce(_ key: CacheKey?) {
+        if let key, let slot = tracking.waitForOwnWrite(key, written: headNumber) {
+            // That reply may be held up by others before it, and the client would use its old copy meanwhile.
+            connection.context?.eventLoop.assumeIsolated().scheduleTask(in: Self.longestWaitForOwnWrite) {
+                if self.headNumber <= slot { self.tell(key) }
+            }
+        } else {
+            tell(key)
+        }
+        tracking.delay(key, written: headNumber)
+    }
+
+    private static let longestWaitForOwnWrite = TimeAmount.milliseconds(50)
+
+    func tellDelayed() {
+        for key in tracking.takeDelayed(written: headNumber) { tell(key) }
+        if connection.replies.isEmpty { tracking.allWritten() }
+    }
+
+    private func tell(_ key: CacheKey?) {
+        guard !hasEnded, connection.takesPushes, !connection.tell(key, redirect: terms.redirect) else { return }
+        tracking.isRedirectBroken = true
+    }
+
+    // MARK: On and off
+
+    /// Prefixes add to those that it has.
+    func change(to wanted: TrackingTerms) throws(RedisError) {
+        var changed = wanted
+        if wanted.isBroadcast {
+            // No prefix means every key, which is one that is empty.
+            let new = (wanted.prefixes.isEmpty ? [[]] : wanted.prefixes).filter { !terms.prefixes.contains($0) }
+            guard terms.prefixes.count + new.count <= RequestLimits.watches else {
+                throw .other("LIMIT a connection may track \(RequestLimits.watches) prefixes")
+            }
+            do { try cache.track(prefixes: new, self) } catch { throw .other(error.line) }
+            changed.prefixes = (terms.prefixes + new).sorted { $0.lexicographicallyPrecedes($1) }
+        }
+        (tracking.terms, tracking.isRedirectBroken) = (changed, false)
+    }
+
+    func end() {
+        hasEnded = true
+        cache.untrack(self)
+        budget.giveBack(tracking.removeAllKeys())
+    }
+}
+
+extension CacheResult {
+    /// Returns the versions that the writes of a request made, in its order; nil for one that made none.
+    fileprivate func changedVersions(of keys: [CacheKey]) -> [CacheVersion?] {
+        switch self {
+        case .written(let answer, let version): [answer.mayHaveChanged ? version : nil]
+        case .transacted(let done): keys.map { done.unchanged.contains($0) ? nil : done.versions[$0] }
+        case .writes(let writes): writes.map { $0.answer.mayHaveChanged ? $0.version : nil }
+        default: []
+        }
+    }
+}
