@@ -112,7 +112,7 @@ rewrite: tools ## Write the actual answers into the text scenarios. Read the dif
 docs: test-build ## Write the generated pages, and copy the version to the chart and the image.
 	@SYNCLINE_REWRITE=1 scripts/swift.sh test test --skip-build --filter \
 		'AccessMatrixTests|CatalogueTests|SettingsTests.SettingsTests|MetricsPageTests|NodeTests.VersionTests'
-	@git --no-pager diff --stat -- docs deploy Tests/FrontEndTests/Scripts
+	@git --no-pager diff --stat -- docs deploy Tests/HTTPFrontEndTests/Scripts
 
 ##@ Long runs under faults
 .PHONY: sim kill-run cache-run growth-run soak-run upgrade-run transaction-run backup-run

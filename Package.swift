@@ -170,6 +170,12 @@ let inner: [Target] = [
 
 let simulator = program("Sources/Proof/syncline-sim", ["Simulator", "Primitives", arguments], server + planted)
 
+let frontEnds: [Target.Dependency] =
+    cores + nio + [
+        "ScriptCore", "RESP", "Formats", "LoopSupport", "Secrets", "Telemetry", "HTTPServer", "Ports", "Services",
+        "Catalogue", "RESPFrontEnd", "HTTPFrontEnd", nioHTTP, nioEmbedded, logging,
+    ]
+
 let outer: [Target] = [
     module("Sources/Client/RESP", [nioCore], common),
     module("Sources/Client/SynclineClient", nio + clientTraits + ["RESP", nioSSL, nioTLS, asn1, logging], common),
@@ -290,14 +296,17 @@ let outer: [Target] = [
     ),
     tests("SettingsTests", ["Primitives", "Formats", "Secrets", "Wire", "Transport", "BackingStore", "Settings"]),
     tests("EngineTests", cores + ["Wire", "Storage", "Transport", "BackingStore", "Ports", "Settings", "Engine"]),
-    tests(
-        "FrontEndTests",
-        cores + nio + [
-            "ScriptCore", "RESP", "Formats", "LoopSupport", "Secrets", "Telemetry", "HTTPServer", "Ports", "Services",
-            "Catalogue", "RESPFrontEnd", "HTTPFrontEnd", nioHTTP, nioEmbedded, logging,
-        ],
-        data: "Scripts"
+    // Only a test target may look inside other modules in every build.
+    .testTarget(
+        name: name("FrontEndSupport"),
+        dependencies: named(frontEnds + ["TestSupport"]),
+        path: "Tests/Support/FrontEndSupport",
+        swiftSettings: common
     ),
+    tests("ServicesTests", frontEnds + ["FrontEndSupport"]),
+    tests("CatalogueTests", frontEnds + ["FrontEndSupport"]),
+    tests("RESPFrontEndTests", frontEnds + ["FrontEndSupport"], data: "Scripts"),
+    tests("HTTPFrontEndTests", frontEnds + ["FrontEndSupport"], data: "Scripts"),
     tests("NodeTests", ["PlacementCore", "Telemetry", "Wire", "Ports", "Settings", "Engine", "Node"]),
     tests(
         "CommandLineTests",

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import NIOEmbedded
+import Synchronization
+import SynclineAccessCore
+import SynclineCacheCore
+import SynclinePrimitives
+import SynclineScriptCore
+import SynclineTelemetry
+import Testing
+
+@testable import SynclineFrontEndSupport
+@testable import SynclineLoopSupport
+@testable import SynclinePorts
+@testable import SynclineRESPFrontEnd
+@testable import SynclineServices
+
+/// Scripts/transactions.txt has what one client sees when nothing comes between.
+@Suite("Runs of scripts")
+struct ScriptRunTests {
+    private let increment = "return redis.call('incr', KEYS[1])"
+    private let endless = "redis.call('set', 'a', 1) while true do end"
+    private let a = CacheKey("a")
+    private let b = CacheKey("b")
+
+    @Test("a script that only reads commits nothing, and the release of a lock is one conditional removal")
+    func cost() throws {
+        let talk = try CacheTalk()
+        let release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
+        talk.cache.store(a, Array("mine".utf8))
+        #expect(try talk.say(words: "EVAL", release, "1", "a", "other") == ":0/")
+        #expect(try talk.say(words: "EVAL", release, "1", "a", "mine") == ":1/")
+        #expect(talk.cache.calls == ["snapshot a", "snapshot a", "commit a"])
+        let step = TransactionStep(
+            a,
+            if: .version(CacheVersion(index: 1)),
+            [.remove(condition: .always, wantsOld: false)]
+        )
+        #expect(talk.cache.commits == [CacheTransaction([step])])
+    }
+
+    @Test("after a conflict a script takes its turn, and then has its keys held")
+    func conflicts() throws {
+        let talk = try CacheTalk()
+        let cache = talk.cache
+        cache.beforeCommit = { [a, unowned cache] in
+            if cache.commits.count < 2 { cache.store(a, [0x35 + UInt8(cache.commits.count)]) }
+        }
+        #expect(try talk.say(words: "EVAL", "redis.call('get', 'b') " + increment, "1", "a") == ":7/")
+        #expect(cache.calls.filter { !$0.hasPrefix("commit") } == ["snapshot a", "snapshot b", "turn a b", "hold a b"])
+        #expect(cache.openHolds.isEmpty && talk.world.services.scripts.metrics.conflicts.value == 2)
+    }
+
+    @Test("a script that always loses gives up, and has done nothing")
+    func givesUp() throws {
+        let talk = try CacheTalk()
+        talk.cache.beforeCommit = { [a, unowned cache = talk.cache] in cache.store(a, [0x35]) }
+        try talk.say(words: "EVAL", increment, "1", "a")
+        #expect(try talk.heardLater().hasPrefix("-BUSY other writes"))
+        #expect(talk.cache.commits.count == TransactionRun.maxAttempts && talk.cache.openHolds.isEmpty)
+    }
+
+    @Test(
+        "no answer, error or endless loop comes from keys of different moments",
+        arguments: ["return 'torn'", "error('torn')", "while true do end"]
+    )
+    func undeclared(torn: String) throws {
+        let talk = try CacheTalk()
+        talk.cache.holds = true
+        let script = "if redis.call('get', 'a') ~= redis.call('get', 'b') then \(torn) end return 'whole'"
+        try talk.say(words: "EVAL", script, "0")
+        for key in [a, b] { talk.cache.store(key, [1]) }
+        talk.cache.holds = false
+        talk.cache.complete()
+        talk.world.loop.advanceTime(by: LoopTurns.rest)
+        #expect(try talk.heard() == "$5/whole/")
+        #expect(talk.cache.openHolds.isEmpty)
+    }
+
+    @Test("a script that fails in a transaction changes nothing, while the other commands are carried out")
+    func rollBack() throws {
+        let talk = try CacheTalk()
+        try talk.say("MULTI|SET a 1")
+        try talk.say(words: "EVAL", "redis.call('incr', 'a') redis.call('set', 'b', 1) error('no')", "0")
+        #expect(try talk.say("INCR a|EXEC|MGET a b").hasSuffix("/:2/*2/$1/2/$-1/"))
+    }
+
+    @Test("a long script lets others work, and ends by SCRIPT KILL or when its time is up")
+    func long() throws {
+        var configuration = RESPServerConfiguration()
+        configuration.requestTimeout = .milliseconds(1)
+        let world = CacheWorld(configuration)
+        let (talk, other) = (try CacheTalk(world), try CacheTalk(world))
+        #expect(try talk.say(words: "EVAL", endless, "0") == "")
+        #expect(try other.say("GET a|SCRIPT KILL") == "$-1/+OK/")
+        world.loop.advanceTime(by: LoopTurns.rest)
+        #expect(try talk.heard().hasPrefix("-ERR Script killed by user with SCRIPT KILL..."))
+        try talk.say(words: "EVAL", endless, "0")
+        world.loop.advanceTime(by: .milliseconds(2))
+        #expect(try talk.heard() == "-ERR the script ran for more than 1 ms (request-timeout-ms); nothing was done/")
+        #expect(try other.say("GET a|SCRIPT KILL") == "$-1/-NOTBUSY No scripts in execution right now./")
+    }
+
+    @Test("the time stands still")
+    func time() throws {
+        let script = "local t = redis.call('time') for i = 1, 500 do end return t[2] == redis.call('time')[2]"
+        #expect(try CacheTalk().say(words: "EVAL", script, "0") == ":1/")
+    }
+
+    @Test("keys and memory of a run are bounded")
+    func bounds() throws {
+        let talk = try CacheTalk()
+        talk.cache.store(a, [UInt8](repeating: 0, count: CacheLimits.valueBytes))
+        func run(_ script: String) throws -> String { try talk.say(words: "EVAL", script, "0") + talk.heardLater() }
+        #expect(try run("for i = 0, 4096 do redis.call('set', i, 1) end").hasPrefix("-ERR a transaction may have 4096"))
+        #expect(
+            try run("for i = 1, 20 do redis.call('copy', 'a', i) end").hasPrefix("-ERR a transaction may read")
+        )
+        let memory = talk.world.services.configuration.budget
+        let all = try #require(memory.take(memory.limit))
+        #expect(try run("redis.call('copy', 'a', 'b') redis.call('get', 'c')").hasPrefix("-BUSY large requests"))
+        withExtendedLifetime(all) {}
+        #expect(talk.cache.commits.allSatisfy { !$0.steps.contains(where: \.isWrite) })
+    }
+
+    @Test("a script can do what its caller can, and the keys of others are neither read nor listed")
+    func access() throws {
+        let talk = try CacheWorld(principals: Principal("ada", ["read,write cache:a*"])).talk(as: "ada")
+        for key in [a, b] { talk.cache.store(key, [0x31]) }
+        let answer = try talk.say(words: "EVAL", "redis.call('del', 'a') return redis.call('get', 'b')", "2", "a", "b")
+        #expect(answer.hasPrefix("-NOPERM principal 'ada' needs the grant 'read cache:b'"))
+        #expect(talk.cache.calls == ["snapshot a"])
+        try talk.say(words: "EVAL", "return redis.call('keys', '*')", "0")
+        #expect(try talk.heardLater() == "*1/$1/a/")
+    }
+
+    @Test("a client that keeps copies is told of the keys that its script read")
+    func tracking() throws {
+        let talk = try CacheTalk(protocol: 3)
+        try talk.say("CLIENT TRACKING ON")
+        #expect(try talk.say(words: "EVAL_RO", "return redis.call('get', 'b')", "1", "a") == "_/")
+        for key in [a, b] { talk.cache.store(key, []) }
+        #expect(try talk.heard() == ">2/$10/invalidate/*1/$1/b/")
+    }
+}
+
+@Suite("The store of scripts")
+struct ScriptStoreTests {
+    /// It keeps what is sent to the one other node until the test delivers it.
+    private final class Link: ScriptPeers {
+        let sent = Mutex<[[UInt8]]>([])
+        var reachable: [NodeID] { [NodeID(1)] }
+
+        func send(_ message: [UInt8], to node: NodeID) { sent.withLock { $0.append(message) } }
+
+        func deliver(to store: ScriptStore) {
+            for message in sent.withLock({ $0 }) { store.receive(message, from: NodeID(1)) }
+            sent.withLock { $0 = [] }
+        }
+    }
+
+    private let toFar = Link()
+    private let toNear = Link()
+    private let call = "EVALSHA \(SHA1.hexadecimal("return(1)")) 0"
+    private let unknown = "-NOSCRIPT No matching script. Please use EVAL./"
+
+    private func nodes() throws -> (near: CacheTalk, far: CacheTalk) {
+        func node(_ link: Link) throws -> CacheTalk { try CacheTalk(CacheWorld(scripts: ScriptStore(peers: link))) }
+        return (try node(toFar), try node(toNear))
+    }
+
+    private func exchange(_ near: CacheTalk, _ far: CacheTalk) {
+        toFar.deliver(to: far.world.services.scripts)
+        toNear.deliver(to: near.world.services.scripts)
+    }
+
+    @Test("SCRIPT LOAD and SCRIPT FLUSH reach the other nodes")
+    func spreads() throws {
+        let (near, far) = try nodes()
+        try near.say("SCRIPT LOAD return(1)")
+        exchange(near, far)
+        #expect(try far.say(call) == ":1/")
+        #expect(try near.say("SCRIPT FLUSH|\(call)") == "+OK/")
+        exchange(near, far)
+        #expect(try near.heard() == unknown)
+    }
+
+    @Test("a node asks the others for a script that it lacks, and waits 100 ms at most")
+    func asks() throws {
+        let (near, far) = try nodes()
+        try far.say("EVAL return(1) 0")
+        #expect(try near.say(call) == "")
+        near.world.loop.advanceTime(by: ScriptStore.patience)
+        #expect(try near.heard() == unknown)
+        exchange(near, far)
+        #expect(try near.say(call) == "")
+        exchange(near, far)
+        #expect(try near.heard() == ":1/")
+    }
+
+    @Test("scripts that come only by EVAL do not push out one that was loaded")
+    func evicts() throws {
+        let talk = try CacheTalk()
+        try talk.say("SCRIPT LOAD return(1)|EVAL return(2) 0")
+        try talk.say((3...ScriptStore.maxScripts + 1).map { "EVAL return(\($0)) 0" }.joined(separator: "|"))
+        #expect(try talk.say("\(call)|EVALSHA \(SHA1.hexadecimal("return(2)")) 0") == ":1/" + unknown)
+        let store = talk.world.services.scripts
+        #expect(store.count == ScriptStore.maxScripts)
+        for name in ["a", "b"] { store.keep([UInt8](repeating: 0, count: ScriptStore.maxBytes / 2 + 1), as: name) }
+        #expect(store.byteCount <= ScriptStore.maxBytes && store.source(of: "a") == nil)
+    }
+}
