@@ -16,6 +16,8 @@ folder=$PWD/.build-$name
 [ "$name" != release ] || folder=$PWD/.build
 flags=(--scratch-path "$folder" -debug-info-format none)
 
+toolchain() { dirname "$(readlink -f "$(command -v swift)")"; }
+
 swiftc_flags() { for flag in "$@"; do flags+=(-Xswiftc "$flag"); done; }
 
 for_tests() {
@@ -42,7 +44,7 @@ select_part() {
 # users, and these are the ones that SwiftPM 6.3 gives them. With any other compiler the build goes without.
 precompile_headers() {
     local header=$folder/standard-headers clang
-    clang=("$(dirname "$(readlink -f "$(command -v swift)")")/clang" "$1" -std=c++17 -fblocks -fPIC -w
+    clang=("$(toolchain)/clang" "$1" -std=c++17 -fblocks -fPIC -w
         -D_GNU_SOURCE -D_POSIX_C_SOURCE=200112L -D_DARWIN_C_SOURCE)
     [ -z "${CC:-}" ] || return 0
     # An update of the system's headers makes it stale.
@@ -56,6 +58,15 @@ precompile_headers() {
     flags+=(-Xcxx -include-pch -Xcxx "$header.pch")
 }
 
+# The driver looks for its libraries beside the compiler, so the stand-in gets a toolchain's layout.
+spare_cold_modules() {
+    SYNCLINE_FRONTEND=$(toolchain)/swift-frontend
+    [ -x "$SYNCLINE_FRONTEND" ] || return 0
+    export SYNCLINE_FRONTEND SWIFT_DRIVER_SWIFT_FRONTEND_EXEC=$folder/toolchain/bin/swift-frontend
+    install -CD scripts/frontend.sh "$SWIFT_DRIVER_SWIFT_FRONTEND_EXEC"
+    ln -sfn "$(toolchain)/../lib" "$folder/toolchain/lib"
+}
+
 case $name in
     # Backtraces and profiles need only the lines, and the rest of the debug information is slow to make.
     release)
@@ -63,6 +74,7 @@ case $name in
         swiftc_flags -gline-tables-only
         precompile_headers -O2
         export SYNCLINE_STRICT=0 SYNCLINE_TESTING=0
+        spare_cold_modules
         ;;
     test)
         for_tests
