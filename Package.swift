@@ -72,6 +72,7 @@ let nioEmbedded = Target.Dependency.product(name: "NIOEmbedded", package: "swift
 let nioSSL = Target.Dependency.product(name: "NIOSSL", package: "swift-nio-ssl")
 let nioTLS = Target.Dependency.product(name: "NIOTLS", package: "swift-nio")
 let crypto = Target.Dependency.product(name: "Crypto", package: "swift-crypto")
+let cryptoExtras = Target.Dependency.product(name: "_CryptoExtras", package: "swift-crypto")
 let x509 = Target.Dependency.product(name: "X509", package: "swift-certificates")
 let asn1 = Target.Dependency.product(name: "SwiftASN1", package: "swift-asn1")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
@@ -187,7 +188,7 @@ let outer: [Target] = [
     module("Sources/Common/Telemetry", ["Primitives", "QueueCore", "CacheCore", "Secrets", logging]),
     module(
         "Sources/Common/TLS",
-        nio + ["Primitives", "Secrets", "Telemetry", nioSSL, nioTLS, crypto, x509, asn1, logging]
+        nio + ["Primitives", "Secrets", "Telemetry", nioSSL, nioTLS, crypto, cryptoExtras, x509, asn1, logging]
     ),
     module("Sources/Common/HTTPServer", nio + ["RESP", "Formats", "LoopSupport", "Telemetry", "TLS", nioHTTP]),
 
@@ -286,7 +287,7 @@ let outer: [Target] = [
     tests("TelemetryTests", ["Telemetry", "Primitives", "CacheCore", logging]),
     tests(
         "TransportTests",
-        cores + nio + ["Transport", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", crypto, x509, logging]
+        cores + nio + ["Transport", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", crypto, x509, asn1, logging]
     ),
     tests(
         "BackingStoreTests",

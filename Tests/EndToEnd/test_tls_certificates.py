@@ -33,7 +33,7 @@ def invalid(cluster, authority):
 
 
 def check(name, *words, status=0):
-    return run(program(), "config", "check", "--node-id", name, *words, status=status)
+    return run(program(), "config", "check", "--node-id", name, "--seeds", "127.0.0.1:1", *words, status=status)
 
 
 def is_refused(words, text):
@@ -78,7 +78,7 @@ def test_a_wildcard_does_not_name_a_node(authority):
     is_refused(flags(authority.issue("a", "*.example"), authority.path), "lacks b.example")
 
 
-def test_a_certificate_for_servers_only_is_refused(authority):
+def test_a_certificate_for_servers_only_makes_no_peer(authority):
     is_refused(flags(authority.issue_with_openssl("b.example", usage="serverAuth"), authority.path), "clientAuth")
 
 
@@ -87,6 +87,7 @@ def test_wrong_and_missing_files_are_refused(authority, stem):
     is_refused(flags(stem, stem), "cannot be read")
     is_refused(["--tls-cert", authority.path, *flags(stem, authority.path)[2:]], "is not the key")
     is_refused(["--tls", "optional"], "tls-key")
+    is_refused(["--tls-server-cert", f"{stem}.pem"], "tls-server-key")
 
 
 def test_a_node_with_an_expired_certificate_ends_before_it_writes(cluster, authority, invalid):

@@ -4,34 +4,9 @@
 import pytest
 
 from harness import program, run
+from support.openssl import AUTHORITY, CURVE, NODE, Folder
 
-CURVE = "ec -pkeyopt ec_paramgen_curve:P-256"
-AUTHORITY = "basicConstraints=critical,CA:TRUE"
-NODE = "subjectAltName=DNS:n.example extendedKeyUsage=serverAuth,clientAuth"
-
-
-class Folder:
-    def __init__(self, path):
-        self.path = path
-
-    def openssl(self, words):
-        run("openssl", *words.split(), cwd=self.path)
-
-    def make(self, name, signer=None, extensions=NODE, key=CURVE, more=""):
-        """Writes NAME.pem and NAME.key. A certificate without extensions has version 1."""
-        self.openssl(f"req -newkey {key} -nodes -keyout {name}.key -out request -subj /CN={name}")
-        (self.path / "extensions").write_text("\n".join(extensions.split()))
-        signing = f"-CA {signer}.pem -CAkey {signer}.key" if signer else f"-key {name}.key"
-        listed = "-extfile extensions" if extensions else ""
-        self.openssl(f"x509 -req -in request {signing} -out {name}.pem {listed} {more}")
-
-    def join(self, target, *parts):
-        (self.path / target).write_text("".join((self.path / part).read_text() for part in parts))
-
-    def refusal(self, name="n", authorities="ca.pem", binary=None):
-        done = run(binary or program(), "config", "check", "--node-id", "n.example", "--tls-cert", f"{name}.pem",
-                   "--tls-key", f"{name}.key", "--tls-ca", authorities, cwd=self.path, status=None)
-        return done.stderr if done.returncode else None
+PSS = "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:"
 
 
 @pytest.fixture
@@ -70,11 +45,13 @@ def test_an_intermediate_may_be_sent_or_trusted(folder):
 
 
 def test_a_chain_has_at_most_ten_certificates(folder):
-    folder.make("n", "ca")
-    folder.join("n.pem", "n.pem", *["ca.pem"] * 9)
-    assert folder.refusal() is None
-    folder.join("n.pem", "n.pem", "ca.pem")
-    assert "more than 10 certificates" in folder.refusal()
+    names = ["ca", *map(str, range(10))]
+    for signer, name in zip(names, names[1:]):
+        folder.make(name, signer, AUTHORITY)
+    for last, is_taken in [("8", True), ("9", False)]:
+        folder.make("n", last)
+        folder.join("n.pem", "n.pem", *(f"{name}.pem" for name in names))
+        assert folder.refusal() is None if is_taken else "more than 10 certificates" in folder.refusal()
 
 
 def test_twins_of_an_intermediate_are_not_tried_in_every_order(folder):
@@ -97,9 +74,9 @@ def test_an_authority_of_an_unsupported_kind_does_not_spoil_its_bundle(folder):
     folder.make("n", "ca")
     folder.join("ca.pem", "odd.pem", "ca.pem")
     assert folder.refusal() is None
-    assert "also holds a certificate of a kind" in run(program(), "certs", "show", folder.path / "ca.pem").stderr
+    assert "also holds a certificate with a kind of key" in run(program(), "certs", "show", folder.path / "ca.pem").stderr
     folder.make("n")
-    assert "ca.pem also holds a certificate of a kind" in folder.refusal()
+    assert "ca.pem also holds a certificate with a kind of key" in folder.refusal()
 
 
 @pytest.mark.parametrize("extensions, text", [
@@ -107,7 +84,7 @@ def test_an_authority_of_an_unsupported_kind_does_not_spoil_its_bundle(folder):
     (f"{AUTHORITY} extendedKeyUsage=serverAuth", "clientAuth"),
     (f"{AUTHORITY} nameConstraints=critical,permitted;DNS:other.example", "authority"),
     (f"{AUTHORITY} 1.2.3.4=critical,ASN1:NULL", "authority has the extension 1.2.3.4"),
-    (f"{AUTHORITY} policyConstraints=requireExplicitPolicy:0", "authority has the extension 2.5.29.36"),
+    (f"{AUTHORITY} policyConstraints=requireExplicitPolicy:0", "demands a policy"),
 ], ids=["version-1", "a-node", "no-signing", "servers-only", "other-names", "unknown-extension", "policy"])
 def test_a_signer_without_the_right_to_sign_makes_no_node(folder, extensions, text):
     folder.make("middle", "ca", extensions)
@@ -121,6 +98,8 @@ def test_an_excluded_domain_covers_names_that_are_no_host_names(folder):
     folder.make("n", "ca")
     assert folder.refusal() is None
     folder.make("n", "ca", NODE.replace("n.example", "n.example,DNS:a-.prod.example"))
+    assert "outside the names" in folder.refusal()
+    folder.make("n", "ca", NODE.replace("n.example", "n.example,DNS:*.example"))
     assert "outside the names" in folder.refusal()
 
 
@@ -140,14 +119,89 @@ def test_an_authority_keeps_to_its_depth(folder):
 
 
 @pytest.mark.parametrize("making, text", [
-    ({"key": "rsa:1024"}, "2048 bits"), ({"more": "-sigopt rsa_padding_mode:pss"}, "not PSS"),
+    ({"key": "rsa:1024"}, "RSA key of 1024 bits"), ({"more": f"{PSS}max"}, "rsa_pss_saltlen:digest"),
+    ({"more": "-sha1"}, "SHA-1"), ({"more": "-md5"}, "MD5"), ({"key": "ed448"}, "kind of key that is not supported"),
+    ({"key": "ec -pkeyopt ec_paramgen_curve:secp256k1"}, "kind of key that is not supported"),
+    ({"extensions": NODE.replace("serverAuth,clientAuth", "codeSigning")}, "must allow serverAuth"),
     ({"extensions": f"{NODE} keyUsage=nonRepudiation"}, "digitalSignature"),
     ({"extensions": f"{NODE} 1.2.3.4=critical,ASN1:NULL"}, "extension 1.2.3.4"),
-], ids=["short-key", "pss", "key-usage", "unknown-extension"])
+], ids=["short-key", "long-salt", "sha-1", "md5", "ed448", "other-curve", "no-role", "key-usage", "unknown-extension"])
 def test_what_is_not_supported_is_named(folder, making, text):
     folder.make("ca", extensions=AUTHORITY, key="rsa:2048")
     folder.make("n", "ca", **making)
     assert text in folder.refusal()
+
+
+def test_a_root_binds_an_intermediate_that_stands_beside_it(folder):
+    folder.make("ca", extensions=f"{AUTHORITY} nameConstraints=critical,permitted;DNS:other.example")
+    folder.make("middle", "ca", AUTHORITY)
+    folder.make("n", "middle")
+    folder.join("ca.pem", "middle.pem", "ca.pem")
+    assert "outside the names" in folder.refusal()
+
+
+@pytest.mark.parametrize("subject", ["/O=Prod/CN=n", "/O=PROD /CN=n"])
+def test_an_excluded_subject_is_known_in_any_spelling(folder, subject):
+    folder.make("ca", extensions=f"{AUTHORITY} nameConstraints=critical,excluded;dirName:prod [prod] O=Prod")
+    (folder.path / "request.conf").write_text("[req]\nstring_mask=MASK:0x800\ndistinguished_name=none\n[none]\n")
+    run("openssl", "req", "-config", "request.conf", "-newkey", "ed25519", "-nodes", "-keyout", "n.key", "-out", "n.pem",
+        "-subj", subject, "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", "subjectAltName=DNS:n.example",
+        cwd=folder.path)
+    assert "outside the names" in folder.refusal()
+
+
+@pytest.mark.parametrize("extensions", ["keyUsage=keyCertSign", f"{AUTHORITY} extendedKeyUsage=serverAuth",
+                                        f"{AUTHORITY} 1.2.3.4=critical,ASN1:NULL"])
+def test_a_root_is_taken_as_by_the_last_release(folder, old_program, extensions):
+    folder.make("ca", extensions=extensions)
+    folder.make("n", "ca")
+    assert [folder.refusal(binary=each) for each in (program(), old_program)] == [None, None]
+
+
+def test_an_authority_that_is_commented_out_does_not_count(folder):
+    folder.make("n", "ca")
+    folder.make("other", extensions=AUTHORITY)
+    (folder.path / "ca.pem").write_text("# " + (folder.path / "ca.pem").read_text())
+    folder.join("ca.pem", "ca.pem", "other.pem")
+    assert "not signed by an authority" in folder.refusal()
+
+
+def test_sha_1_counts_below_the_root_only(folder):
+    folder.make("ca", extensions=AUTHORITY, more="-sha1")
+    folder.make("n", "ca")
+    assert folder.refusal() is None
+    folder.make("middle", "ca", AUTHORITY, more="-sha1")
+    folder.make("n", "middle")
+    folder.join("n.pem", "n.pem", "middle.pem")
+    assert "authority is signed with SHA-1" in folder.refusal()
+
+
+@pytest.mark.parametrize("digest", ["sha256", "sha512"])
+def test_rsa_pss_signs_as_for_the_last_release_and_cannot_be_forged(folder, old_program, digest):
+    folder.make("ca", extensions=AUTHORITY, key="rsa:2048", more=f"{PSS}max")
+    folder.make("n", "ca", more=f"-{digest} {PSS}digest")
+    assert [folder.refusal(binary=each) for each in (program(), old_program)] == [None, None]
+    folder.make("ca", extensions=AUTHORITY, key="rsa:2048")
+    assert "not signed by an authority" in folder.refusal()
+
+
+def test_an_issuer_may_be_spelled_in_another_way(folder):
+    folder.make("n", "ca")
+    folder.make("ca", extensions=AUTHORITY, key=None, subject="/CN=CA")
+    assert folder.refusal() is None
+
+
+@pytest.mark.parametrize("subject, address, is_taken", [
+    ("/O=Shop/CN=n", "10.0.0.1", True), ("/O=Other/CN=n", "10.0.0.1", False), ("/O=Shop/CN=n", "11.0.0.1", False)])
+def test_an_authority_may_constrain_subjects_addresses_mail_and_policies(folder, subject, address, is_taken):
+    policy = "certificatePolicies=1.2.3"
+    names = "permitted;IP:10.0.0.0/255.0.0.0,permitted;email:shop.example,permitted;DNS:example,permitted;dirName:shop"
+    folder.make("middle", "ca", f"{AUTHORITY} {policy} policyConstraints=critical,requireExplicitPolicy:0 "
+                                f"nameConstraints=critical,{names} [shop] O=Shop")
+    folder.make("n", "middle", f"{NODE} {policy}".replace("DNS:", f"IP:{address},DNS:*.a.example,DNS:"),
+                subject=subject)
+    folder.join("n.pem", "n.pem", "middle.pem")
+    assert folder.refusal() is None if is_taken else "outside the names" in folder.refusal()
 
 
 def test_this_program_and_the_last_release_take_each_other_s_certificates(tmp_path, old_program):

@@ -35,7 +35,9 @@ struct LayerTests {
         "LoopSupport": network,
         "Secrets": system + ["Primitives", "FoundationEssentials", "CProcess", "Crypto"],
         "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Secrets", "Logging"],
-        "TLS": process + ["Primitives", "Secrets", "Telemetry", "NIOSSL", "NIOTLS", "Crypto", "X509", "SwiftASN1"],
+        "TLS": process + [
+            "Primitives", "Secrets", "Telemetry", "NIOSSL", "NIOTLS", "Crypto", "_CryptoExtras", "X509", "SwiftASN1",
+        ],
         "HTTPServer": network + common + ["RESP", "NIOHTTP1"],
 
         "Wire": cores + ["CChecksum"],

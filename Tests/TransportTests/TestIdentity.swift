@@ -18,9 +18,11 @@ func testIdentity() throws -> TLSIdentity {
     let own = try authority.issue(node: "a", hosts: ["b"], days: 1)
     let files = try TLSFiles(
         node: "a",
-        certificate: file("certificate", own.certificate),
-        key: file("key", own.key.revealed),
-        authorities: file("authorities", authority.certificate)
+        own: (file("certificate", own.certificate), file("key", own.key.revealed)),
+        server: nil,
+        authorities: file("authorities", authority.certificate),
+        peerNames: .exact,
+        hasPeers: true
     )
     let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
     return try TLSIdentity(files, isRequired: true, metrics: SynclineMetrics().tls, logger: logger, audit: logger)

@@ -17,6 +17,7 @@ public struct ClientTLS: Sendable, Hashable {
     private var file: String?
     private var pem: String?
     package var checksHost: Bool = true
+    package var addsSystemRoots: Bool = false
 
     /// A mistaken path to a log or a device is read no further than this.
     private static let maximumFileBytes = 1 << 20
@@ -55,7 +56,15 @@ public struct ClientTLS: Sendable, Hashable {
             guard !text.isEmpty, let roots = try? NIOSSLCertificate.fromPEMBytes(text) else {
                 throw SynclineError(code: .tlsFailed, message: "\(source) holds no certificate in PEM form")
             }
-            configuration.trustRoots = .certificates(roots)
+            // BoringSSL tries only the first authority of a name, which after a renewal may be the expired one.
+            let unexpired = roots.filter { $0.notValidAfter >= time(nil) }.sorted {
+                $0.notValidBefore < $1.notValidBefore
+            }
+            if addsSystemRoots {
+                configuration.additionalTrustRoots = [.certificates(unexpired)]
+            } else {
+                configuration.trustRoots = .certificates(unexpired.isEmpty ? roots : unexpired)
+            }
         }
         return try NIOSSLContext(configuration: configuration)
     }

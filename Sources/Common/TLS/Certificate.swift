@@ -14,41 +14,33 @@ package struct CertificateError: Error, Equatable, CustomStringConvertible {
 }
 
 /// An X.509 certificate, as the TLS library sends it and as the verifier reads it.
-package struct Certificate: Sendable {
+package struct Certificate: Sendable, Equatable {
     let source: NIOSSLCertificate
     let x509: X509.Certificate
+    let signature: CertificateSignature
+    private let names: (subject: [String], issuer: [String])
 
-    init?(_ source: NIOSSLCertificate) {
-        guard let parsed = try? X509.Certificate(derEncoded: source.toDERBytes()) else { return nil }
-        (self.source, x509) = (source, parsed)
+    /// The error names the kind of certificate, as the object of "holds" or "showed".
+    init(_ source: NIOSSLCertificate) throws(CertificateError) {
+        let fields = try CertificateFields((try? source.toDERBytes()) ?? [])
+        (self.source, x509, signature) = (source, try fields.read(), CertificateSignature(fields))
+        names = (x509.subject.folded, x509.issuer.folded)
     }
 
-    /// The certificates of a file that can be read, and whether it has others of an unsupported kind.
-    package typealias Bundle = (certificates: [Certificate], hasUnsupported: Bool)
+    package static func == (left: Certificate, right: Certificate) -> Bool { left.source == right.source }
 
-    /// Returns at least one certificate. `origin` names the text in an error.
-    static func bundle(inPEM text: String, from origin: String) throws(CertificateError) -> Bundle {
-        let sources = (try? NIOSSLCertificate.fromPEMBytes(Array((text + "\n").utf8))) ?? []
-        guard !sources.isEmpty else { throw CertificateError("\(origin) does not hold whole certificates in PEM form") }
-        let all = sources.compactMap(Certificate.init)
-        guard !all.isEmpty else { throw CertificateError("\(origin) holds \(unsupported)") }
-        return (all, all.count < sources.count)
+    var isSelfIssued: Bool { names.subject == names.issuer }
+    var isRoot: Bool { isSelfIssued && (signature.flaw != nil || isSigned(by: self)) }
+    var isCurrent: Bool { x509.notValidBefore <= Date() && Date() <= expiry }
+
+    func namesIssuer(_ other: Certificate) -> Bool { names.issuer == other.names.subject }
+
+    func isSigned(by other: Certificate) -> Bool { namesIssuer(other) && signature.isValid(for: other.x509.publicKey) }
+
+    /// A renewed or cross-signed authority has several certificates with one name and key.
+    func isTwin(of other: Certificate) -> Bool {
+        names.subject == other.names.subject && x509.publicKey == other.x509.publicKey
     }
-
-    package static func bundle(inFile path: String) throws(CertificateError) -> Bundle {
-        try bundle(inPEM: Secret(pemFile: path).revealed, from: path)
-    }
-
-    /// Reads a text of which every certificate is needed.
-    static func all(inPEM text: String, from origin: String) throws(CertificateError) -> [Certificate] {
-        let (all, hasUnsupported) = try bundle(inPEM: text, from: origin)
-        guard !hasUnsupported else { throw CertificateError("\(origin) holds \(unsupported)") }
-        return all
-    }
-
-    package static let unsupported =
-        "a certificate of a kind that is not supported; keys must be P-256, P-384, P-521, Ed25519 or RSA of at least "
-        + "2048 bits, an RSA signature must have PKCS #1 padding, not PSS, and the encoding must be strict DER"
 
     package var subject: String { Self.text(x509.subject) }
     package var issuer: String { Self.text(x509.issuer) }
@@ -75,7 +67,7 @@ package struct Certificate: Sendable {
         }
     }
 
-    private var alternativeNames: [GeneralName] { (try? x509.extensions.subjectAlternativeNames).map(Array.init) ?? [] }
+    var alternativeNames: [GeneralName] { (try? x509.extensions.subjectAlternativeNames).map(Array.init) ?? [] }
 
     /// Writes a name as `/CN=a/OU=b`, with the bytes that are not printable ASCII escaped.
     private static func text(_ name: DistinguishedName) -> String {
@@ -85,12 +77,25 @@ package struct Certificate: Sendable {
     }
 }
 
-extension Secret {
-    init(pemFile path: String) throws(CertificateError) {
-        do {
-            self = try SecretFile(path: path).read()
-        } catch {
-            throw CertificateError(error == .unreadable ? "\(path) cannot be read" : "\(path) is not text in PEM form")
+extension DistinguishedName {
+    /// The form in which names are compared: their type of string, case and spacing do not count (RFC 5280, 7.1).
+    var folded: [String] { map { $0.map { "\($0.type)=\($0.folded)" }.sorted().joined(separator: "\n") } }
+}
+
+extension RelativeDistinguishedName.Attribute {
+    fileprivate var folded: String {
+        var coder = DER.Serializer()
+        try? coder.serialize(self)
+        guard let value = try? DER.parse(coder.serializedBytes).children.last else { return description }
+        let bytes = Array(value.primitive ?? value.encodedBytes)
+        let width = [.teletexString: 1, .bmpString: 2, .universalString: 4][value.identifier]
+        let text = width.map { width in
+            let units = stride(from: 0, to: bytes.count, by: width).map { start in
+                bytes[start...].prefix(width).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+            }
+            return String(decoding: units, as: UTF32.self)
         }
+        let words = (text ?? String(decoding: bytes, as: UTF8.self)).lowercased().split(whereSeparator: \.isWhitespace)
+        return words.joined(separator: " ")
     }
 }

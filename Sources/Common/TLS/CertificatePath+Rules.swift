@@ -3,78 +3,64 @@ import FoundationEssentials
 import SwiftASN1
 import X509
 
-/// The rules for a node's chain: those of RFC 5280, and the uses of keys, which the library leaves to its caller.
-struct PeerPolicy: VerifierPolicy {
-    enum Side {
-        case dialling, accepting
-    }
-
-    /// No certificate policy is asked for, so the extensions that list, map and inhibit policies change nothing.
+// The rules for single certificates, and for the uses of keys, which the library leaves to its caller.
+extension CertificatePath {
+    private static let policies: ASN1ObjectIdentifier = [2, 5, 29, 32]
+    private static let policyConstraints: ASN1ObjectIdentifier = [2, 5, 29, 36]
+    /// No certificate policy is asked for, so the extensions that map and inhibit policies change nothing.
     private static let knownExtensions: [ASN1ObjectIdentifier] =
         RFC5280Policy().verifyingCriticalExtensions + [
-            .X509ExtensionID.subjectAlternativeName, .X509ExtensionID.extendedKeyUsage, [2, 5, 29, 32], [2, 5, 29, 33],
-            [2, 5, 29, 54],
+            .X509ExtensionID.subjectAlternativeName, .X509ExtensionID.extendedKeyUsage, policies, policyConstraints,
+            [2, 5, 29, 33], [2, 5, 29, 54],
         ]
-    /// The extension by which an authority can demand a policy. Nothing here could enforce that.
-    private static let policyConstraints: ASN1ObjectIdentifier = [2, 5, 29, 36]
 
-    let side: Side
-
-    var verifyingCriticalExtensions: [ASN1ObjectIdentifier] { Self.knownExtensions }
-
-    static func unsupportedExtension(of certificate: X509.Certificate) -> String? {
-        certificate.extensions.first {
-            $0.oid == policyConstraints || ($0.critical && !knownExtensions.contains($0.oid))
-        }
-        .map { "has the extension \($0.oid), which is not supported" }
-    }
-
-    func chainMeetsPolicyRequirements(chain: UnverifiedCertificateChain) -> PolicyEvaluationResult {
-        for (depth, certificate) in chain.enumerated() {
-            guard let flaw = flaw(of: certificate, isLeaf: depth == 0, isRoot: depth == chain.count - 1) else {
-                continue
-            }
-            return .failsToMeetPolicy(reason: (depth == 0 ? "the certificate " : "the certificate's authority ") + flaw)
+    /// Returns why the path is not to be trusted at this moment, or nil if it is.
+    func flaw(for purpose: Purpose) -> String? {
+        for (depth, certificate) in certificates.enumerated() {
+            guard let flaw = flaw(of: certificate.x509, at: depth, for: purpose) else { continue }
+            return (depth == 0 ? "the certificate " : "the certificate's authority ") + flaw
         }
         // A certificate that stands in tls-ca itself is trusted although it is no authority.
-        guard chain.count > 1 else { return .meetsPolicy }
-        if case .meetsPolicy = RFC5280Policy().chainMeetsPolicyRequirements(chain: chain), !hasExcludedName(chain) {
-            return .meetsPolicy
-        }
-        return .failsToMeetPolicy(
-            reason: "the certificate is outside the names or the depth that its authority allows, or the authority "
-                + "constrains other names than DNS names, addresses and URIs"
-        )
+        guard certificates.count > 1 else { return nil }
+        guard hasDemandedPolicy else { return "the certificate's authority demands a policy that the chain lacks" }
+        return keepsConstraints ? nil : "the certificate is outside the names or the depth that its authority allows"
     }
 
-    /// The library excludes no name that it finds invalid, and a node may be called `1` or `a-`.
-    private func hasExcludedName(_ chain: UnverifiedCertificateChain) -> Bool {
-        func domains(_ names: [GeneralName]) -> [String] {
-            names.compactMap { if case .dnsName(let name) = $0 { name.lowercased() } else { nil } }
-        }
-        let excluded = chain.dropFirst().flatMap {
-            domains((try? $0.extensions.nameConstraints)?.excludedSubtrees ?? [])
-        }
-        return domains((try? chain.leaf.extensions.subjectAlternativeNames).map(Array.init) ?? []).contains { name in
-            excluded.contains { $0.isEmpty || name == $0 || name.hasSuffix($0.hasPrefix(".") ? $0 : "." + $0) }
-        }
-    }
-
-    private func flaw(of certificate: X509.Certificate, isLeaf: Bool, isRoot: Bool) -> String? {
+    private func flaw(of certificate: X509.Certificate, at depth: Int, for purpose: Purpose) -> String? {
         let now = Date()
         if now > certificate.notValidAfter { return "has expired" }
         if now < certificate.notValidBefore { return "is not valid yet" }
-        if let flaw = Self.unsupportedExtension(of: certificate) { return flaw }
-        // The library takes every certificate of version 1 for an authority, so any holder of one could sign others.
-        guard isLeaf || certificate.maySign || (isRoot && certificate.isOldRoot) else {
-            return "may not sign certificates"
+        // The operator has chosen the anchor, so it is not asked what it is meant for.
+        if depth > 0, depth == length - 1 {
+            let isUnmarkedRoot =
+                top.isSelfIssued && certificate.extensions[oid: .X509ExtensionID.basicConstraints] == nil
+            return certificate.maySign || isUnmarkedRoot ? nil : "may not sign certificates"
         }
+        if let unknown = certificate.extensions.first(where: { $0.critical && !Self.knownExtensions.contains($0.oid) })
+        {
+            return "has the extension \(unknown.oid), which is not supported"
+        }
+        // The library takes every certificate of version 1 for an authority, so any holder of one could sign others.
+        guard depth == 0 || certificate.maySign else { return "may not sign certificates" }
         let purposes = try? certificate.extensions.extendedKeyUsage
         let isLimited = certificate.extensions[oid: .X509ExtensionID.extendedKeyUsage] != nil
-        guard !isLimited || purposes?.contains(side == .accepting ? .serverAuth : .clientAuth) == true else {
-            return "must allow both serverAuth and clientAuth"
+        guard !isLimited || purposes?.contains(purpose == .server ? .serverAuth : .clientAuth) == true else {
+            return purpose == .server ? "must allow serverAuth" : "must allow clientAuth to serve between nodes"
         }
-        return !isLeaf || certificate.allows(.digitalSignature) ? nil : "must allow digitalSignature"
+        return depth > 0 || certificate.allows(.digitalSignature) ? nil : "must allow digitalSignature"
+    }
+
+    /// An authority below the anchor may demand that the chain has some policy in common.
+    private var hasDemandedPolicy: Bool {
+        let issued = certificates.dropLast().map(\.x509.extensions)
+        func content(_ field: X509.Certificate.Extension?) -> [ASN1Node] {
+            field.flatMap { try? DER.parse($0.value) }?.children ?? []
+        }
+        let isDemanded = issued.contains { content($0[oid: Self.policyConstraints]).first?.identifier.tagNumber == 0 }
+        guard isDemanded else { return true }
+        let lists = issued.map { content($0[oid: Self.policies]).compactMap(\.oid) }
+        return lists.joined().contains { one in lists.allSatisfy { $0.contains(one) || $0.contains([2, 5, 29, 32, 0]) }
+        }
     }
 }
 
@@ -96,7 +82,7 @@ extension X509.Certificate {
     /// The library's reader refuses the padding that some authorities write.
     func allows(_ use: KeyUse) -> Bool {
         guard let value = extensions[oid: .X509ExtensionID.keyUsage]?.value else { return true }
-        guard case .primitive(let bits) = try? DER.parse(value).content else { return false }
+        guard let bits = try? DER.parse(value).primitive else { return false }
         return (bits.dropFirst().first ?? 0) & use.rawValue != 0
     }
 }

@@ -1,62 +1,79 @@
 // SPDX-License-Identifier: Apache-2.0
-import Logging
-import X509
+import FoundationEssentials
 
-extension Certificate {
+/// Certificates of which each is signed by the next, from a leaf to one that is trusted.
+struct CertificatePath: Sendable {
+    /// The side of a connection that a certificate must be meant for.
+    enum Purpose {
+        case server, client
+    }
+
     /// The most certificates that a chain may have, which bounds the work that an unknown peer can cause.
-    static let maxChainLength = 10
+    static let maxLength = 10
+    /// The most paths of one length that are followed. Only twins of trusted authorities can make many.
+    private static let maxBranches = 32
 
-    /// Wildcards never count, or one certificate of a company's authority could speak for every node.
-    package func names(node: String) -> Bool {
-        dnsNames.contains { $0.allSatisfy(\.isASCII) && $0.lowercased() == node.lowercased() }
-    }
+    let certificates: [Certificate]
 
-    var logFields: Logger.Metadata {
-        // An unknown peer chooses these texts, and with them the length of the line.
-        func cut(_ text: String) -> Logger.MetadataValue {
-            .string(String(decoding: text.utf8.prefix(512), as: UTF8.self))
+    var length: Int { certificates.count }
+    var top: Certificate { certificates[length - 1] }
+    var expiry: Date { certificates.map(\.expiry).min() ?? .distantPast }
+
+    /// Returns the valid path that lasts longest, or nil if none leads to an anchor. Throws if all have a flaw.
+    static func best(
+        from leaf: Certificate,
+        among others: [Certificate],
+        to anchors: [Certificate],
+        for purpose: Purpose
+    )
+        throws(CertificateError) -> CertificatePath?
+    {
+        var objection: String?
+        for path in all(from: leaf, among: others, to: anchors).sorted(by: { $0.expiry > $1.expiry }) {
+            guard let flaw = path.flaw(for: purpose) else { return path }
+            objection = objection ?? flaw
         }
-        return [
-            "names": cut(dnsNames.joined(separator: ",")), "issuer": cut(issuer), "serial": cut(serial),
-            "from": "\(validFrom)", "until": "\(validUntil)",
-        ]
+        if let objection { throw CertificateError(objection) }
+        return nil
     }
 
-    /// Returns why the first certificate of `chain` is not to be trusted at this moment, or nil if it is.
-    static func objection(to chain: [Certificate], on side: PeerPolicy.Side, authorities: [Certificate]) -> String? {
-        guard let leaf = chain.first else { return "there is no certificate" }
-        guard chain.count <= maxChainLength else { return "the chain has more than \(maxChainLength) certificates" }
-        let roots = authorities.map(\.x509)
-        let intermediates = CertificateStore(descendants(of: roots, among: chain.dropFirst().map(\.x509)))
-        let result = InlineExecutor.run {
-            var verifier = Verifier(rootCertificates: CertificateStore(roots)) { PeerPolicy(side: side) }
-            return await verifier.validate(leaf: leaf.x509, intermediates: intermediates)
+    /// Returns the path by which a node is believed.
+    static func ofNode(
+        _ leaf: Certificate,
+        among others: [Certificate],
+        to anchors: [Certificate],
+        for purpose: Purpose
+    )
+        throws(CertificateError) -> CertificatePath
+    {
+        // An intermediate authority that stands beside its root is still bound by that root.
+        let roots = anchors.filter(\.isSelfIssued)
+        let middle = anchors.filter { !$0.isSelfIssued }
+        let bound = middle.filter { !all(from: $0, among: middle, to: roots).isEmpty }
+        let (others, anchors) = (others + bound.filter { !others.contains($0) }, anchors.filter { !bound.contains($0) })
+        if let path = try best(from: leaf, among: others, to: anchors, for: purpose) { return path }
+        if let flaw = leaf.signature.flaw { throw CertificateError("the certificate \(flaw)") }
+        let named = others.filter { other in !other.isRoot && (others + [leaf]).contains { $0.namesIssuer(other) } }
+        if let flaw = named.lazy.compactMap(\.signature.flaw).first {
+            throw CertificateError("the certificate's authority \(flaw)")
         }
-        guard case .couldNotValidate(let failures) = result else { return nil }
-        if let failure = failures.first { return failure.policyFailureReason.description }
-        if let flaw = PeerPolicy.unsupportedExtension(of: leaf.x509) { return "the certificate \(flaw)" }
-        // The verifier passes over such an authority without a reason.
-        let named = (chain.dropFirst() + authorities).filter { other in chain.contains { $0.issuer == other.subject } }
-        return named.lazy.compactMap { PeerPolicy.unsupportedExtension(of: $0.x509) }.first
-            .map { "the certificate's authority \($0)" } ?? "the certificate is not signed by an authority in tls-ca"
+        let depth = named.count < maxLength ? "" : ", or its chain has more than \(maxLength) certificates"
+        throw CertificateError("the certificate is not signed by an authority in tls-ca\(depth)")
     }
 
-    typealias Certificates = [X509.Certificate]
-
-    /// The verifier tries every path upwards, and certificates that sign each other make millions of them. So it gets
-    /// only those that descend from a trusted one, and each name and key in one generation only.
-    static func descendants(of roots: Certificates, among others: Certificates) -> Certificates {
-        var (found, issuers) = (Certificates(), roots)
-        while !issuers.isEmpty {
-            let known = roots + found
-            let next = others.filter { other in
-                issuers.contains {
-                    $0.subject == other.issuer && $0.publicKey.isValidSignature(other.signature, for: other)
-                }
-                    && !known.contains { $0.subject == other.subject && $0.publicKey == other.publicKey }
+    /// The search goes down from the anchors, so it checks signatures only with keys that a trusted one vouches for.
+    /// Upwards, certificates that sign each other would make millions of paths.
+    static func all(from leaf: Certificate, among others: [Certificate], to anchors: [Certificate]) -> [CertificatePath]
+    {
+        guard !anchors.contains(leaf) else { return [CertificatePath(certificates: [leaf])] }
+        var (found, branches) = ([CertificatePath](), anchors.map { [$0] })
+        for _ in 0..<maxLength {
+            found += branches.filter { leaf.isSigned(by: $0[0]) }.map { CertificatePath(certificates: [leaf] + $0) }
+            let longer = branches.filter { $0.count == 1 || $0[0].isAuthority }.flatMap { branch in
+                others.filter { $0 != leaf && !branch.contains(where: $0.isTwin) && $0.isSigned(by: branch[0]) }
+                    .map { [$0] + branch }
             }
-            found += next
-            issuers = next.filter(\.maySign)
+            branches = Array(longer.prefix(maxBranches))
         }
         return found
     }

@@ -37,8 +37,10 @@ package struct Credentials: Sendable {
 
     /// Signs a certificate that serves both sides of a connection. It names the node, the hosts and loopback.
     package func issue(node: String, hosts: [String], days: Int) throws(CertificateError) -> Credentials {
-        let authority = try Certificate.all(inPEM: certificate, from: "the authority's file")[0]
-        guard let key = try PrivateKey(pem: key, from: "the authority's key", of: authority).x509 else {
+        let bundle = try CertificateBundle(pem: certificate, from: "the authority's file")
+        let pair = try KeyPair(bundle, key: key, from: "the authority's key")
+        let authority = pair.certificate
+        guard let key = pair.signingKey else {
             throw CertificateError(
                 "the authority's key has a form that is not supported; write it anew with openssl pkey"
             )

@@ -5,31 +5,47 @@ import SwiftASN1
 import SynclineSecrets
 import X509
 
-/// A private key, as the TLS library uses it and as certificates are signed with it.
-struct PrivateKey {
-    let source: NIOSSLPrivateKey
+/// A private key and the file in which its certificate stands, at any place among others.
+struct KeyPair: Sendable {
+    let bundle: CertificateBundle
+    let key: NIOSSLPrivateKey
     /// The key for signing, unless it has a rare form. The TLS library then compares it with the certificate.
-    let x509: X509.Certificate.PrivateKey?
+    let signingKey: X509.Certificate.PrivateKey?
+    /// The key's certificates, of which a renewal may have left several.
+    private let own: [Certificate]
 
-    /// Reads the key of `certificate`. `origin` names the text in an error.
-    init(pem: Secret, from origin: String, of certificate: Certificate) throws(CertificateError) {
-        guard let source = try? NIOSSLPrivateKey(bytes: Array((pem.revealed + "\n").utf8), format: .pem) else {
-            throw CertificateError("\(origin) does not hold a private key in PEM form without a passphrase")
+    /// `origin` names the key's text in an error.
+    init(_ bundle: CertificateBundle, key pem: Secret, from origin: String) throws(CertificateError) {
+        let block = PEMBlock.all(in: pem.revealed).first { $0.type.hasSuffix("PRIVATE KEY") }
+        let document = block.flatMap { block in block.bytes.map { PEMDocument(type: "\(block.type)", derBytes: $0) } }
+        guard let document, !document.discriminator.hasPrefix("ENCRYPTED"),
+            let key = try? NIOSSLPrivateKey(bytes: Array((document.pemString + "\n").utf8), format: .pem)
+        else {
+            throw CertificateError(
+                "\(origin) does not hold a private key in PEM form without a passphrase\(bundle.hint)"
+            )
         }
-        let key = Self.firstKey(in: pem.revealed).flatMap { try? X509.Certificate.PrivateKey(pemDocument: $0) }
-        if let key, key.publicKey != certificate.x509.publicKey {
-            throw CertificateError("\(origin) is not the key of the certificate \(certificate.subject)")
+        let (signingKey, all) = (try? X509.Certificate.PrivateKey(pemDocument: document), bundle.certificates)
+        if let signingKey {
+            own = all.filter { $0.x509.publicKey == signingKey.publicKey }
+        } else if let leaf = all.first(where: { !$0.isAuthority }) {
+            own = [leaf]
+        } else {
+            own = bundle.unsupported == nil ? [all[0]] : []
         }
-        (self.source, x509) = (source, key)
+        guard !own.isEmpty else {
+            throw CertificateError("\(origin) is not the key of a certificate in \(bundle.origin)\(bundle.hint)")
+        }
+        (self.bundle, self.key, self.signingKey) = (bundle, key, signingKey)
     }
 
-    /// The library's own reader wants the key alone and in lines of 64 characters, which many files do not have.
-    private static func firstKey(in text: String) -> PEMDocument? {
-        func isHeading(_ part: Substring) -> Bool { part.hasPrefix("BEGIN ") && part.hasSuffix("PRIVATE KEY") }
-        let parts = text.split(separator: "-----")
-        guard let (head, body) = zip(parts, parts.dropFirst()).first(where: { isHeading($0.0) }),
-            let bytes = Data(base64Encoded: String(body.filter { !$0.isWhitespace }))
-        else { return nil }
-        return PEMDocument(type: String(head.trimmingPrefix("BEGIN ")), derBytes: Array(bytes))
+    /// The key's certificate that is valid now and lasts longest.
+    var certificate: Certificate {
+        own.max { ($0.isCurrent ? 1 : 0, $0.expiry) < ($1.isCurrent ? 1 : 0, $1.expiry) } ?? own[0]
+    }
+
+    /// Returns an error that names the file and the certificate's dates.
+    func error(_ reason: some CustomStringConvertible) -> CertificateError {
+        CertificateError("\(bundle.origin) (\(certificate.validFrom) to \(certificate.validUntil)): \(reason)")
     }
 }

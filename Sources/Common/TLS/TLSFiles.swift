@@ -1,95 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
-import FoundationEssentials
-import NIOCore
-import NIOSSL
 import SynclineSecrets
 
-/// The paths in `tls-cert`, `tls-key` and `tls-ca`, and the node that they are for.
+/// The paths in the settings for TLS, and the node that they are for.
 package struct TLSFiles: Sendable {
+    package typealias Pair = (certificate: String, key: String)
+    /// The contents of the files by their paths.
+    typealias Texts = [String: Secret]
+
     let node: String
-    let certificate: String
-    let key: String
-    let authorities: String
+    /// The paths in `tls-cert` and `tls-key`.
+    let own: Pair?
+    /// The paths in `tls-server-cert` and `tls-server-key`.
+    let server: Pair?
+    let authorities: String?
+    let peerNames: PeerNames
+    /// Whether the node needs a certificate that other nodes accept.
+    let hasPeers: Bool
 
-    package init(node: String, certificate: String, key: String, authorities: String) {
-        (self.node, self.certificate, self.key, self.authorities) = (node, certificate, key, authorities)
+    package init(node: String, own: Pair?, server: Pair?, authorities: String?, peerNames: PeerNames, hasPeers: Bool) {
+        (self.node, self.own, self.server, self.authorities) = (node, own, server, authorities)
+        (self.peerNames, self.hasPeers) = (peerNames, hasPeers)
     }
 
-    /// Throws what would keep a node from starting with these files.
-    package func check() throws(CertificateError) { _ = try TLSMaterial(self, read()) }
-
-    func read() throws(CertificateError) -> TLSMaterial.Texts {
-        try (Secret(pemFile: certificate), Secret(pemFile: key), Secret(pemFile: authorities))
+    /// Throws what would keep a node from starting with these files, and returns what would trouble others.
+    package func check() throws(CertificateError) -> [String] {
+        try TLSMaterial(Contents(self, read())).chains.warnings
     }
-}
 
-/// One version of the files, which has passed the checks that the node's peers will make.
-struct TLSMaterial: Sendable {
-    typealias Texts = (certificate: Secret, key: Secret, authorities: Secret)
-
-    let texts: Texts
-    let chain: [Certificate]
-    let authorities: [Certificate]
-    let forClients: NIOSSLContext
-    let forPeers: NIOSSLContext
-
-    init(_ files: TLSFiles, _ texts: Texts) throws(CertificateError) {
-        self.texts = texts
-        chain = try Certificate.all(inPEM: texts.certificate.revealed, from: files.certificate)
-        let trusted = try Certificate.bundle(inPEM: texts.authorities.revealed, from: files.authorities)
-        authorities = trusted.certificates
-        let key = try PrivateKey(pem: texts.key, from: files.key, of: chain[0])
-        do {
-            try Self.check(chain, authorities, files)
-        } catch {
-            guard trusted.hasUnsupported else { throw error }
-            throw CertificateError("\(error); \(files.authorities) also holds \(Certificate.unsupported)")
+    func read() throws(CertificateError) -> Texts {
+        var texts = Texts()
+        for case let path? in [own?.certificate, own?.key, server?.certificate, server?.key, authorities] {
+            texts[path] = try Secret(pemFile: path)
         }
-        do {
-            var configuration = TLSConfiguration.makeServerConfiguration(
-                certificateChain: chain.map { .certificate($0.source) },
-                privateKey: .privateKey(key.source)
-            )
-            // NIOSSL's defaults begin at TLS 1.0 and include CBC.
-            configuration.minimumTLSVersion = .tlsv12
-            configuration.cipherSuites = "ECDHE+AESGCM:ECDHE+CHACHA20:!PSK"
-            // A client that is cut off must lose its waits at once, so the node does not wait for its close_notify.
-            configuration.shutdownTimeout = .zero
-            forClients = try NIOSSLContext(configuration: configuration)
-            configuration.minimumTLSVersion = .tlsv13
-            // This demands a certificate, which `TLSSession` judges.
-            configuration.certificateVerification = .noHostnameVerification
-            configuration.trustRoots = .certificates([])
-            // By default BoringSSL signs with Ed25519 and P-521, but does not accept them from others.
-            configuration.verifySignatureAlgorithms = [
-                .ecdsaSecp256R1Sha256, .ecdsaSecp384R1Sha384, .ecdsaSecp521R1Sha512, .ed25519, .rsaPssRsaeSha256,
-            ]
-            forPeers = try NIOSSLContext(configuration: configuration)
-        } catch {
-            throw CertificateError("\(files.certificate) cannot be used for TLS: \(error.inWords)")
-        }
+        return texts
     }
 
-    func check(_ files: TLSFiles) throws(CertificateError) { try Self.check(chain, authorities, files) }
+    /// One version of the files, read but not judged.
+    struct Contents: Sendable {
+        let files: TLSFiles
+        let texts: Texts
+        let own: KeyPair?
+        let server: KeyPair?
+        let authorities: CertificateBundle?
 
-    private static func check(_ chain: [Certificate], _ authorities: [Certificate], _ files: TLSFiles)
-        throws(CertificateError)
-    {
-        let own = chain[0]
-        for side in [PeerPolicy.Side.accepting, .dialling] {
-            guard let reason = Certificate.objection(to: chain, on: side, authorities: authorities) else {
-                continue
+        init(_ files: TLSFiles, _ texts: Texts) throws(CertificateError) {
+            func bundle(_ path: String) throws(CertificateError) -> CertificateBundle {
+                try CertificateBundle(pem: texts[path]?.revealed ?? "", from: path)
             }
-            throw CertificateError("\(files.certificate) (\(own.validFrom) to \(own.validUntil)): \(reason)")
+            func pair(_ paths: Pair) throws(CertificateError) -> KeyPair {
+                try KeyPair(bundle(paths.certificate), key: texts[paths.key] ?? Secret(""), from: paths.key)
+            }
+            (self.files, self.texts) = (files, texts)
+            authorities = try files.authorities.map(bundle)
+            (own, server) = (try files.own.map(pair), try files.server.map(pair))
         }
-        guard own.names(node: files.node) else {
-            throw CertificateError("\(files.certificate) lacks \(files.node) among its DNS names \(own.dnsNames)")
-        }
-    }
-
-    /// A chain lasts only as long as its authority.
-    var secondsLeft: Int {
-        let authority = authorities.filter { $0.subject == chain.last?.issuer }.map(\.expiry).max() ?? .distantFuture
-        return Int(chain.map(\.expiry).reduce(authority, min).timeIntervalSinceNow)
     }
 }

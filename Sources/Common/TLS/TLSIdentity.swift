@@ -13,6 +13,7 @@ package final class TLSIdentity: Sendable {
         var material: TLSMaterial
         /// A number that rises whenever an authority is removed.
         var era = 0
+        var hasMetPeer = false
         var lastProblem: CertificateError?
     }
 
@@ -31,7 +32,7 @@ package final class TLSIdentity: Sendable {
         logger: Logger,
         audit: Logger
     ) throws(CertificateError) {
-        let material = try TLSMaterial(files, files.read())
+        let material = try TLSMaterial(TLSFiles.Contents(files, files.read()))
         (self.files, self.isRequired, self.metrics) = (files, isRequired, metrics)
         (self.logger, self.audit) = (logger, audit)
         state = Mutex(State(material: material))
@@ -51,13 +52,8 @@ package final class TLSIdentity: Sendable {
     private func reload() {
         let old = material
         var problem: CertificateError?
-        metrics.setExpiry(old.secondsLeft)
-        do {
-            let texts = try files.read()
-            if texts == old.texts { try old.check(files) } else { take(try TLSMaterial(files, texts)) }
-        } catch {
-            problem = error
-        }
+        do { try renew(old, from: files.read()) } catch { problem = error }
+        metrics.setExpiry(material.secondsLeft)
         guard state.withLock({ exchange(&$0.lastProblem, with: problem) }) != problem, let problem else { return }
         audit.error(
             "the files for TLS cannot be used, so the node keeps the certificate that it has",
@@ -65,7 +61,21 @@ package final class TLSIdentity: Sendable {
         )
     }
 
-    private func take(_ new: TLSMaterial) {
+    private func renew(_ old: TLSMaterial, from texts: TLSFiles.Texts) throws(CertificateError) {
+        let server = old.chains.server
+        guard texts == old.contents.texts else {
+            return try take(TLSMaterial(TLSFiles.Contents(files, texts), lastServer: server))
+        }
+        let chains = try TLSChains(old.contents, lastServer: server)
+        guard chains.own == old.chains.own, chains.server == old.chains.server,
+            chains.peerObjection == old.chains.peerObjection, chains.warnings == old.chains.warnings
+        else { return try take(TLSMaterial(old.contents, lastServer: server)) }
+        state.withLock { $0.material.chains = chains }
+    }
+
+    private func take(_ new: TLSMaterial) throws(CertificateError) {
+        // Others may have joined a node that began alone.
+        if state.withLock(\.hasMetPeer), let objection = new.chains.peerObjection { throw objection }
         let kept = new.authorities.map(\.source)
         state.withLock { state in
             if !state.material.authorities.allSatisfy({ kept.contains($0.source) }) { state.era += 1 }
@@ -76,9 +86,14 @@ package final class TLSIdentity: Sendable {
 
     private func announce(_ material: TLSMaterial) {
         metrics.setExpiry(material.secondsLeft)
-        var fields = material.chain[0].logFields
-        fields["authorities"] = "\(material.authorities.map(\.serial).joined(separator: ","))"
-        audit.notice("the node took its certificate", metadata: fields)
+        if var fields = material.chains.own?.certificates[0].logFields {
+            fields["authorities"] = "\(material.authorities.map(\.serial).joined(separator: ","))"
+            audit.notice("the node took its certificate", metadata: fields)
+        }
+        if let fields = material.chains.server?.certificates[0].logFields {
+            audit.notice("the node took its certificate for clients", metadata: fields)
+        }
+        for warning in material.chains.warnings { logger.warning("\(warning)") }
     }
 
     // MARK: The certificates of peers
@@ -88,12 +103,13 @@ package final class TLSIdentity: Sendable {
 
     /// Returns whether the certificate may speak for the node, and logs a refusal.
     package func allows(_ peer: PeerCertificate, toBe node: String) -> Bool {
-        if peer.leaf.names(node: node) { return true }
+        if peer.leaf.names(node: node, at: peer.host, by: files.peerNames) { return true }
         noteRefused(peer, because: "the certificate does not name \(node)")
         return false
     }
 
     package func noteTaken(_ peer: PeerCertificate, of node: String) {
+        state.withLock { $0.hasMetPeer = true }
         audit.notice("a peer's certificate was taken", metadata: peer.logFields(and: [LogKeys.peer: "\(node)"]))
     }
 
@@ -108,6 +124,8 @@ package final class TLSIdentity: Sendable {
 package struct PeerCertificate: Sendable {
     let leaf: Certificate
     let address: String
+    /// The IP address of the other side.
+    let host: String
     let era: Int
 
     fileprivate func logFields(and others: Logger.Metadata) -> Logger.Metadata {

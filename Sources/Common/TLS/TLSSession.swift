@@ -42,32 +42,33 @@ final class TLSSession: ChannelDuplexHandler {
             promise.completeWith(verdict.map { _ in .certificateVerified }.mapError { $0 })
         }
         do {
-            let peers = material.forPeers
+            var peers: NIOSSLContext { get throws { try material.forPeers.get() } }
             let handler: NIOSSLHandler =
                 switch role {
                 case .acceptingClient: NIOSSLServerHandler(context: material.forClients)
-                case .acceptingPeer: NIOSSLServerHandler(context: peers, customVerificationCallback: judge)
+                case .acceptingPeer: try NIOSSLServerHandler(context: peers, customVerificationCallback: judge)
                 case .dialling:
                     try NIOSSLClientHandler(context: peers, serverHostname: nil, customVerificationCallback: judge)
                 }
             try channel.pipeline.syncOperations.addHandlers([handler, session])
         } catch {
-            session.end(.failure(.broken(error.inWords)), channel)
+            session.end(.failure(.broken((error as? CertificateError)?.description ?? error.inWords)), channel)
         }
     }
 
     private func judge(_ shown: [NIOSSLCertificate], from channel: any Channel, _ identity: TLSIdentity) -> Outcome {
         // Only the key of the first certificate is proved, so no other may move into its place.
-        guard let leaf = shown.first.flatMap(Certificate.init) else {
-            return .failure(.certificateRefused("it showed \(Certificate.unsupported)"))
-        }
-        let chain = [leaf] + shown.dropFirst().prefix(Certificate.maxChainLength).compactMap(Certificate.init)
+        guard let first = shown.first else { return .failure(.certificateRefused("it showed no certificate")) }
+        let leaf: Certificate
+        do { leaf = try Certificate(first) } catch { return .failure(.certificateRefused("it showed \(error)")) }
+        let others = shown.prefix(CertificatePath.maxLength).dropFirst().compactMap { try? Certificate($0) }
         let (authorities, era) = identity.state.withLock { ($0.material.authorities, $0.era) }
-        let peer = PeerCertificate(leaf: leaf, address: channel.remoteAddress?.description ?? "unknown", era: era)
-        let side: PeerPolicy.Side = role == .acceptingPeer ? .dialling : .accepting
-        if let reason = Certificate.objection(to: chain, on: side, authorities: authorities) {
-            identity.noteRefused(peer, because: reason)
-            return .failure(.certificateRefused(reason))
+        let (address, host) = (channel.remoteAddress?.description, channel.remoteAddress?.ipAddress)
+        let peer = PeerCertificate(leaf: leaf, address: address ?? "unknown", host: host ?? "", era: era)
+        let purpose: CertificatePath.Purpose = role == .acceptingPeer ? .client : .server
+        do { _ = try CertificatePath.ofNode(leaf, among: others, to: authorities, for: purpose) } catch {
+            identity.noteRefused(peer, because: error.description)
+            return .failure(.certificateRefused(error.description))
         }
         if case .dialling(let name?) = role, !identity.allows(peer, toBe: name) {
             return .failure(.certificateRefused("the certificate does not name \(name)"))

@@ -32,7 +32,8 @@ struct AccessOptions: ParsableArguments {
     func access(to addresses: [Endpoint], environment: [String: String]) throws -> Access {
         let node = LocalNode(environment: environment)
         let isAsked = tls || authorities != nil || addresses.contains { $0.access?.tls != nil }
-        let trust = (authorities ?? node.tlsAuthorities).map(ClientTLS.authorities(file:)) ?? .systemRoots
+        var trust = (authorities ?? node.tlsAuthorities).map(ClientTLS.authorities(file:)) ?? .systemRoots
+        trust.addsSystemRoots = authorities == nil && node.hasServerCertificate
         let isSecure = try isAsked || Self.isOn(node.tls)
         let token = token(environment.filter { !$0.value.isEmpty })
         if token != nil, !isSecure, node.isUncertain {
@@ -73,4 +74,9 @@ struct AccessOptions: ParsableArguments {
 extension [Endpoint] {
     /// Parses an address that these nodes gave for a member of their cluster, which gets the same TLS and token.
     package func member(at address: String?) -> Endpoint? { address.flatMap { Endpoint($0) }?.with(first?.access) }
+
+    /// Returns the addresses that may lead to a member: its own, and then these, among which may be a balancer.
+    package func ways(to address: String?) -> [Endpoint] {
+        member(at: address).map { own in [own] + filter { $0 != own } } ?? self
+    }
 }

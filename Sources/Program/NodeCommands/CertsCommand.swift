@@ -80,9 +80,9 @@ struct CertsCommand: ParsableCommand {
                 throw ExitStatus.failure.reporting("there is no .pem file in \(dir)\n  → name a file, or use --dir")
             }
             let rows = try paths.flatMap { path in
-                let (certificates, hasUnsupported) = try reporting { try Certificate.bundle(inFile: path) }
-                if hasUnsupported { Console.error("\(path) also holds \(Certificate.unsupported)") }
-                return certificates.map { certificate in
+                let bundle = try reporting { try CertificateBundle(file: path) }
+                if let kind = bundle.unsupported { Console.error("\(path) also holds \(kind)") }
+                return bundle.certificates.map { certificate in
                     let names = (certificate.dnsNames + certificate.addresses).joined(separator: " ")
                     return [
                         path, certificate.serial, certificate.validFrom, certificate.validUntil, certificate.issuer,

@@ -35,7 +35,7 @@ struct ConfigCommand: ParsableCommand {
         func run() throws {
             let settings = try SettingsLoading.resolve(flags)
             do {
-                try settings.checkTLSFiles()
+                for warning in try settings.checkTLSFiles() { Console.error(warning) }
             } catch {
                 throw ExitStatus.failure.reporting("\(error)")
             }

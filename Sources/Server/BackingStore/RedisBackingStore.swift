@@ -154,9 +154,9 @@ extension RedisConfiguration.TLS {
         configuration.minimumTLSVersion = .tlsv12
         if !verifiesServer { configuration.certificateVerification = .none }
         if let authorityFile {
-            configuration.trustRoots = .certificates(
-                try Self.read(authorityFile) { try NIOSSLCertificate.fromPEMBytes($0) }
-            )
+            let roots = try Self.read(authorityFile) { try NIOSSLCertificate.fromPEMBytes($0) }
+            // BoringSSL tries only the first authority of a name, which after a renewal may be the expired one.
+            configuration.trustRoots = .certificates(roots.sorted { $0.notValidAfter > $1.notValidAfter })
         }
         switch (certificateFile, keyFile) {
         case (nil, nil): break

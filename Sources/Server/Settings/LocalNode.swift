@@ -10,6 +10,8 @@ package struct LocalNode: Sendable, Equatable {
     /// The text of the setting `tls`, or what a certificate or an authority implies for it.
     package let tls: String
     package let tlsAuthorities: String?
+    /// Whether clients may get a certificate that is not from `tls-ca`.
+    package let hasServerCertificate: Bool
     /// Whether the settings file is unusable, so that it may ask for TLS without anybody knowing.
     package let isUncertain: Bool
 
@@ -27,11 +29,15 @@ package struct LocalNode: Sendable, Equatable {
         func port(_ text: String) -> Int? { Int(text).flatMap { (1...65_535).contains($0) ? $0 : nil } }
         let defaults = Settings()
         let listening = text("host") ?? defaults.host
-        host = ["0.0.0.0": "127.0.0.1", "::": "::1"][listening] ?? listening
+        let address = ["0.0.0.0": "127.0.0.1", "::": "::1"][listening] ?? listening
+        // Of two certificates, a client gets the one that `tls-ca` has signed by asking for this name.
+        let (hasOwn, hasServer) = (text("tls-cert") != nil, text("tls-server-cert") != nil)
+        host = hasOwn && hasServer && ["127.0.0.1", "::1"].contains(address) ? "localhost" : address
         clientPort = value("client-port", port) ?? defaults.clientPort
         httpPort = value("http-port", port) ?? defaults.httpPort
         tlsAuthorities = text("tls-ca")
-        tls = text("tls") ?? (text("tls-ca") == nil && text("tls-cert") == nil ? "off" : "required")
+        hasServerCertificate = hasServer
+        tls = text("tls") ?? (text("tls-ca") == nil && !hasOwn && !hasServer ? "off" : "required")
         isUncertain = read == nil && text("tls") == nil
     }
 

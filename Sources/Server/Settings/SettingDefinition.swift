@@ -23,6 +23,8 @@ package enum SettingKind: Sendable, Equatable {
     case address
     /// Addresses, separated by commas.
     case addresses
+    /// IP addresses and networks, separated by commas.
+    case networks
     /// A decimal number, kept in thousandths within this range.
     case thousandths(ClosedRange<Int>)
 
@@ -40,6 +42,7 @@ package enum SettingKind: Sendable, Equatable {
         case .peers: "name=host:port,…"
         case .address: "host[:port]"
         case .addresses: "host[:port],…"
+        case .networks: "address[/bits],…"
         case .thousandths(let range): "number \(Double(range.lowerBound) / 1_000)–\(range.upperBound / 1_000)"
         }
     }

@@ -50,6 +50,11 @@ enum SettingValue: Sendable, Equatable {
         case .peers: self = .peers(try PeerAddress.parse(text))
         case .address: self = .addresses(text.isEmpty ? [] : [try HostPort(parsing: text)])
         case .addresses: self = .addresses(try HostPort.list(text))
+        case .networks:
+            do { _ = try NetworkList(text) } catch {
+                throw SettingValueError(error.reason, "list addresses and networks, as in 10.0.0.5,10.1.0.0/16,::1")
+            }
+            self = .text(text)
         case .thousandths(let range):
             guard let count = Double(text).flatMap({ Int(exactly: ($0 * 1_000).rounded()) }), range.contains(count)
             else { throw SettingValueError("'\(text)' is not a \(kind.summary)", "use a number such as 2 or 0.5") }

@@ -2,6 +2,7 @@
 import Glibc
 package import NIOCore
 package import SynclineCacheCore
+package import SynclineFormats
 package import SynclinePorts
 package import SynclinePrimitives
 package import SynclineSecrets
@@ -66,6 +67,14 @@ package struct Settings: Sendable {
     package var tlsCertificate: String? { values.text("tls-cert") }
     package var tlsKey: String? { values.text("tls-key") }
     package var tlsAuthorities: String? { values.text("tls-ca") }
+    package var tlsServerCertificate: String? { values.text("tls-server-cert") }
+    package var tlsServerKey: String? { values.text("tls-server-key") }
+    package var tlsPeerNames: String { values.text("tls-peer-names") ?? "exact" }
+    /// Whether the settings name no other node.
+    package var startsAlone: Bool { !startsBySeeds && peers.count <= 1 }
+    package var trustedProxies: NetworkList {
+        (try? NetworkList(values.text("trusted-proxies") ?? "")) ?? NetworkList()
+    }
     package var auth: Protection { values.text("auth").flatMap(Protection.init) ?? .off }
     package var adminToken: SecretSetting? { values.secret("admin-token") }
     package var rateOperations: Int { values.integer("rate-ops") }

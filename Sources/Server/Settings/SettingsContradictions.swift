@@ -29,10 +29,17 @@ struct SettingsContradictions {
 
     /// `tls-ca` alone is no mistake, because the command line reads the same variable.
     private mutating func checkTLS() {
-        guard settings.tls != .off || (settings.tlsKey != nil && settings.tlsCertificate == nil) else { return }
-        let files = [
-            ("tls-cert", settings.tlsCertificate), ("tls-key", settings.tlsKey), ("tls-ca", settings.tlsAuthorities),
-        ]
+        let (certificate, key) = (settings.tlsCertificate, settings.tlsKey)
+        if (settings.tlsServerCertificate == nil) != (settings.tlsServerKey == nil) {
+            let missing = settings.tlsServerKey == nil ? "tls-server-key" : "tls-server-cert"
+            add(missing, "tls-server-cert and tls-server-key belong together, but this one is not set", "set both")
+        }
+        guard settings.tls != .off || (key != nil && certificate == nil) else { return }
+        // A lone node needs only one certificate for its clients.
+        if settings.startsAlone, (certificate == nil) == (key == nil) {
+            guard certificate == nil, settings.tlsServerCertificate == nil else { return }
+        }
+        let files = [("tls-cert", certificate), ("tls-key", key), ("tls-ca", settings.tlsAuthorities)]
         for (key, path) in files where path == nil {
             let remedy = "make the files with: syncline certs ca && syncline certs node \(settings.nodeID)"
             add(key, "TLS needs tls-cert, tls-key and tls-ca, but this one is not set", remedy)
@@ -147,7 +154,8 @@ struct SettingsContradictions {
 
     private var protectingSteps: [String] {
         let node = settings.nodeID
-        if settings.tlsCertificate == nil, settings.adminToken == nil {
+        let hasCertificate = settings.tlsCertificate != nil || settings.tlsServerCertificate != nil
+        if !hasCertificate, settings.adminToken == nil {
             let peers = settings.peers.map(\.text).joined(separator: ",")
             return [
                 (settings.startsBySeeds && settings.bootstrapExpect == nil
@@ -158,7 +166,7 @@ struct SettingsContradictions {
             ]
         }
         var steps: [String] = []
-        if settings.tlsCertificate == nil {
+        if !hasCertificate {
             steps.append("make a certificate with: syncline certs ca && syncline certs node \(node) HOST")
             steps.append("and name the files with --tls-cert, --tls-key and --tls-ca")
         } else if settings.tls != .required {

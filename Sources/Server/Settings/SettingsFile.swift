@@ -76,7 +76,7 @@ package struct SettingsFile: Sendable, Equatable {
 
     /// The paths of certificates and secrets are relative to this file, so that their folder can be moved as a whole.
     private func anchored(_ entry: SettingsEntry, _ table: [SettingDefinition]) -> SettingsEntry {
-        let keys = ["tls-cert", "tls-key", "tls-ca"] + table.compactMap(\.pathKey)
+        let keys = ["tls-cert", "tls-key", "tls-ca", "tls-server-cert", "tls-server-key"] + table.compactMap(\.pathKey)
         guard keys.contains(entry.key), entry.value.first ?? "/" != "/", let slash = path.lastIndex(of: "/") else {
             return entry
         }

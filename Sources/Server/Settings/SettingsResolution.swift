@@ -79,7 +79,8 @@ struct SettingsResolution {
         if let own = peers.first(where: { $0.name == text("node-id") }) {
             replaceDefault("peer-port", with: .integer(own.port), text: "\(own.port)", from: "peers")
         }
-        for (key, source) in [("tls", "tls-cert"), ("auth", "admin-token")] where text(source) != nil {
+        let implied = [("tls", "tls-cert"), ("tls", "tls-server-cert"), ("auth", "admin-token")]
+        for (key, source) in implied where text(source) != nil {
             replaceDefault(key, with: .text("required"), text: "required", from: source)
         }
         let nodes = max(peers.count, 1)

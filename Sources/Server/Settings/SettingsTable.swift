@@ -87,13 +87,24 @@ extension SettingDefinition {
 
     private static let security: [SettingDefinition] = [
         Self("tls", .choice(["off", "optional", "required"]), default: "off")
-            .common("The use of TLS on all three ports. With `tls-cert` the default is `required`."),
+            .common("The use of TLS on all three ports. With a certificate the default is `required`."),
         Self("tls-cert", .text(maximumBytes: 4096))
-            .common("The PEM file with the node's certificate chain. One of its DNS names must be `node-id`."),
+            .common("The PEM file with the node's certificate chain, for its peers and by default for its clients."),
         Self("tls-key", .text(maximumBytes: 4096))
             .common("The PEM file with the private key for `tls-cert`."),
         Self("tls-ca", .text(maximumBytes: 4096))
             .common("The PEM file with the authorities that sign the certificates of nodes."),
+        Self("tls-server-cert", .text(maximumBytes: 4096))
+            .common("The PEM file with the chain that clients get instead, such as one from a public authority."),
+        Self("tls-server-key", .text(maximumBytes: 4096))
+            .common("The PEM file with the private key for `tls-server-cert`."),
+        Self("tls-peer-names", .choice(["exact", "host", "any"]), default: "exact")
+            .advanced(
+                "The way in which a certificate must name a node: by its `node-id`, also by a wildcard or the "
+                    + "connection's IP address, or not at all."
+            ),
+        Self("trusted-proxies", .networks)
+            .common("The addresses of proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed."),
         Self("auth", .choice(["off", "optional", "required"]), default: "off")
             .common("Whether clients need a token. With `admin-token` the default is `required`."),
         Self("admin-token", .text(maximumBytes: 4096), secret: true).onlyFromFile

@@ -23,13 +23,15 @@ class Authority:
         run(self.program, "certs", "node", name, *more, "--dir", self.folder, "--out", folder)
         return f"{folder}/{name}"
 
-    def issue_with_openssl(self, name, years=(2020, 2090), key="ec:../ca.pem", usage="serverAuth,clientAuth"):
+    def issue_with_openssl(self, name, years=(2020, 2090), key="ec:../ca.pem", usage="serverAuth,clientAuth",
+                           names=None):
         folder = Path(tempfile.mkdtemp(dir=self.folder))
         (folder / "index").touch()
         (folder / "config").write_text(
             "[own]\nserial=serial\ndatabase=index\npolicy=any\ncopy_extensions=copy\n[any]\nCN=supplied\n")
         run("openssl", "req", "-newkey", key, "-nodes", "-keyout", "it.key", "-out", "request", "-subj", f"/CN={name}",
-            "-addext", f"subjectAltName=DNS:{name},IP:127.0.0.1", "-addext", f"extendedKeyUsage={usage}", cwd=folder)
+            "-addext", f"subjectAltName={names or f'DNS:{name},IP:127.0.0.1'}",
+            "-addext", f"extendedKeyUsage={usage}", cwd=folder)
         run("openssl", "ca", "-batch", "-config", "config", "-name", "own", "-cert", self.path, "-keyfile", "../ca.key",
             "-md", "sha256", "-rand_serial", "-outdir", ".", "-in", "request", "-out", "it.pem",
             "-startdate", f"{years[0]}0101000000Z", "-enddate", f"{years[1]}0101000000Z", cwd=folder)

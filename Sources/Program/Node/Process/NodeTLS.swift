@@ -6,8 +6,8 @@ import SynclineTLS
 import SynclineTelemetry
 
 extension Settings {
-    /// Throws if the node could not start with its certificate, key and authorities.
-    package func checkTLSFiles() throws { try withTLSFiles { try $0.check() } }
+    /// Throws if the node could not start with its certificate, key and authorities. Returns the warnings.
+    package func checkTLSFiles() throws -> [String] { try withTLSFiles { try $0.check() } ?? [] }
 
     /// Returns nil if `tls` is off.
     func makeTLSIdentity(metrics: TLSMetrics, logger: Logger) throws -> TLSIdentity? {
@@ -24,13 +24,20 @@ extension Settings {
 
     private func withTLSFiles<Value>(_ body: (TLSFiles) throws -> Value) throws -> Value? {
         guard tls != .off else { return nil }
-        let (certificate, key, authorities) = (tlsCertificate ?? "", tlsKey ?? "", tlsAuthorities ?? "")
+        let files = TLSFiles(
+            node: nodeID,
+            own: tlsCertificate.map { ($0, tlsKey ?? "") },
+            server: tlsServerCertificate.map { ($0, tlsServerKey ?? "") },
+            authorities: tlsAuthorities,
+            peerNames: PeerNames(rawValue: tlsPeerNames) ?? .exact,
+            hasPeers: !startsAlone
+        )
         do {
-            return try body(TLSFiles(node: nodeID, certificate: certificate, key: key, authorities: authorities))
+            return try body(files)
         } catch {
             throw NodeStartError(
                 description: "tls: \(error). Check tls-cert, tls-key and tls-ca, or make a certificate with: "
-                    + "syncline certs node \(nodeID)"
+                    + "syncline certs node \(nodeID). One that is only for clients belongs in tls-server-cert."
             )
         }
     }

@@ -72,6 +72,7 @@ extension CommandTree.Parameter {
         case .bytes: valueName = "bytes"
         case .peers: valueName = "name=host:port,…"
         case .address: valueName = "host:port"
+        case .networks: valueName = "address/bits,…"
         case .addresses: valueName = "host:port,…"
         case .thousandths: valueName = "number"
         case .text where setting.key.contains("tls-") || setting.key.hasPrefix("data-"): valueName = "path"
