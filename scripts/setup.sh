@@ -117,6 +117,8 @@ case ${1:-build} in
             nft:nftables mkfs.ext4:e2fsprogs mount:mount pgrep:procps python3:python3 valgrind:valgrind \
             objcopy:binutils curl:curl jq:jq mkfs.btrfs:btrfs-progs xz:xz-utils
         ensure zsh:zsh fish:fish mandoc:mandoc
+        ensure haproxy:haproxy
+        [ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || install nginx-light libnginx-mod-stream
         helm_program || skipped "helm is missing, and could not be installed with micromamba."
         prometheus_programs || skipped "prometheus and promtool are missing, and could not be downloaded."
         # Ubuntu has Chromium only as a snap, so the dashboard's test is skipped there unless you install it.

@@ -14,6 +14,17 @@ struct GrantTests {
     )
     func printed(text: String) throws { #expect(try Grant(text).description == text) }
 
+    @Test("a grant is within others only if they allow all that it does")
+    func within() throws {
+        let others = try ["read cache:a*", "write cache:ab*", "read queue:q"].map { try Grant($0) }
+        for text in ["read cache:a", "read cache:a*", "read,write cache:abc*", "read queue:q"] {
+            #expect(try Grant(text).isWithin(others) && Grant(text).isWithin([.all]), "\(text)")
+        }
+        for text in ["all", "read cache:*", "read,write cache:a*", "admin cache:ab", "read queue:q*", "read queue:a"] {
+            #expect(try !Grant(text).isWithin(others), "\(text)")
+        }
+    }
+
     @Test("the order and the spacing of verbs do not matter")
     func verbs() throws { #expect(try Grant("write, read,write  cache:k") == Grant("read,write cache:k")) }
 

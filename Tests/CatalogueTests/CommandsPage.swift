@@ -21,6 +21,11 @@ enum CommandsPage {
         * In HTTP, a field in braces stands percent-encoded in the path. The others stand in the query of a GET or
           DELETE or beside a raw body, and otherwise in a JSON body. An unknown field is an error, and `null` counts as
           absent.
+        * Proxies and browsers may rewrite `%2F` and dots in a path. So a field in braces may also stand in the query,
+          with `_` in its place: `GET /v1/cache/_?key=users%2F7`.
+        * A GET may ask for one `Range` of bytes. Only cached values have tags for `If-Match`. Other conditions, and a
+          body with `Content-Encoding` or `Content-Range`, are refused.
+        * With the header `Syncline-Node: NAME`, every other node answers 421 `other_node` and does nothing.
         * Times are in milliseconds. A word such as `drop_oldest` may also be written `DROPOLDEST`.
         * Where tokens are on, each operation needs the grant that it names. An option that names a further lock or
           queue needs more; [SECURITY.md](SECURITY.md#permissions) has those rules and the ones for Redis' commands.

@@ -16,13 +16,13 @@ extension HTTPTests {
         }
     }
 
-    private static func put(_ key: String, _ value: String, length: Int? = nil, _ fields: String = "") -> String {
+    static func put(_ key: String, _ value: String, length: Int? = nil, _ fields: String = "") -> String {
         "PUT /v1/cache/\(key) HTTP/1.1\r\nHost: x\r\n\(fields)"
             + "Content-Length: \(length ?? value.utf8.count)\r\n\r\n\(value)"
     }
 
     /// All that the server sends until it closes.
-    private func send(_ port: Int, _ text: String, closesOutput: Bool = false) async throws -> String {
+    func send(_ port: Int, _ text: String, closesOutput: Bool = false) async throws -> String {
         let connection = try await RawConnection(port: port)
         try await connection.send(text)
         if closesOutput { try await connection.channel.close(mode: .output) }
@@ -77,7 +77,7 @@ extension HTTPTests {
         "the connection ends with the answer to a request that asks for it, and what follows is not carried out",
         arguments: [
             "1.1\r\nConnection: close", "1.1\r\nConnection: Close", "1.1\r\nConnection: x, CLOSE", "1.0",
-            "1.1\r\nConnection: x\r\nConnection: close", "1.1\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c",
+            "1.1\r\nConnection: x\r\nConnection: close", "1.1\r\nConnection: x;y, Upgrade\r\nUpgrade: h2c",
         ]
     )
     func lastRequest(version: String) async throws {

@@ -149,8 +149,13 @@ extension HTTPTests {
         let (channel, port) = try Self.channel()
         port.answer = { _ in nil }
         let body = ByteBuffer(string: #"{"session": "s"}"#)
-        let acquire = HTTPRequestHead(version: .http1_1, method: .POST, uri: "/v1/locks/a/acquire")
-        let bad = HTTPRequestHead(version: .http1_1, method: .GET, uri: "/v1/cache/a?b=c")
+        let acquire = HTTPRequestHead(
+            version: .http1_1,
+            method: .POST,
+            uri: "/v1/locks/a/acquire",
+            headers: ["Host": "x"]
+        )
+        let bad = HTTPRequestHead(version: .http1_1, method: .GET, uri: "/v1/cache/a?b=c", headers: ["Host": "x"])
         for part in [HTTPServerRequestPart.head(acquire), .body(body), .end(nil)] { try channel.writeInbound(part) }
         for _ in 0..<20_000 {
             for part in [HTTPServerRequestPart.head(bad), .end(nil)] { try channel.writeInbound(part) }
@@ -168,7 +173,7 @@ extension HTTPTests {
     @Test("a client that does not read its answers gets no more of them written ahead")
     func slowReader() throws {
         let (channel, _) = try Self.channel()
-        let get = HTTPRequestHead(version: .http1_1, method: .GET, uri: "/v1/cache/a")
+        let get = HTTPRequestHead(version: .http1_1, method: .GET, uri: "/v1/cache/a", headers: ["Host": "x"])
         channel.isWritable = false
         for part in [HTTPServerRequestPart.head(get), .end(nil)] { try channel.writeInbound(part) }
         #expect(try channel.readOutbound(as: HTTPServerResponsePart.self) == nil)

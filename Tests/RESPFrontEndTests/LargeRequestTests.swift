@@ -161,7 +161,7 @@ struct LargeRequestTests {
     func httpReply() throws {
         let budget = RequestBudget()
         let channel = EmbeddedChannel(handler: HTTPExchangeHandler(delegate: .silent, budget: budget))
-        try channel.writeInbound(HTTPServerRequestPart.head(HTTPRequestHead(version: .http1_1, method: .GET, uri: "/")))
+        try channel.writeInbound(HTTPServerRequestPart.head(HTTPRequestHead(version: .http1_0, method: .GET, uri: "/")))
         channel.write(HTTPServerResponsePart.body(.byteBuffer(ByteBuffer(repeating: 0, count: 1 << 20))), promise: nil)
         #expect(budget.used == 1 << 20)
         channel.flush()

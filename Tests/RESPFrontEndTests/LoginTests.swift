@@ -116,6 +116,21 @@ struct LoginTests {
         #expect(try rotated.heard() == ended && world.port.watching.isEmpty)
     }
 
+    @Test("wider grants reach a connection and end nothing, and taking them back ends it", arguments: [false, true])
+    func widening(toAll: Bool) throws {
+        let world = CacheWorld(principals: ada)
+        let (waiting, idle) = try (world.talk(as: "ada"), world.talk(as: "ada"))
+        try waiting.say("LOCK.WATCH l|LOCK.ACQUIRE l SESSION s WAIT FOREVER")
+        #expect(try idle.say("GET b").hasPrefix("-NOPERM"))
+        var wider = ada
+        wider.grants = try toAll ? [.all] : ada.grants + [Grant("read,write cache:b")]
+        world.services.authenticator.knowing([wider])
+        #expect(try idle.say("SET b 1|GET b|GET b") == "+OK/$1/1/$1/1/")
+        #expect(try waiting.heard() == "" && world.port.cancelled.isEmpty && world.port.watching.count == 1)
+        world.services.authenticator.knowing([ada])
+        #expect(try idle.heard() == ended && waiting.heard() == ended + ended)
+    }
+
     @Test("a token that expires ends its connections, and it works again if the clock was only ahead")
     func expiry() throws {
         let date = Atomic<Int64>(99)

@@ -4,17 +4,6 @@ import Testing
 
 @testable import SynclineFrontEndSupport
 
-extension ValueCipher {
-    static let oldKey = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
-    static let oldID = "92ffa515"
-    static let newKey = String(repeating: "5e", count: 32)
-
-    static func make(_ lines: String..., cluster: UInt8 = 7) throws -> ValueCipher {
-        let ring = try KeyRing(Secret(lines.joined(separator: "\r\n")))
-        return ValueCipher(try #require(EncryptedPrefixes("s:")), ring, cluster: Array(repeating: cluster, count: 16))
-    }
-}
-
 @Suite("The stored form of sealed values, and their keys")
 struct ValueSealerTests {
     private typealias Failure = ValueCipher.Failure

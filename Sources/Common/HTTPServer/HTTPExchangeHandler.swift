@@ -35,6 +35,8 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
     package let signal = DisconnectSignal()
     private let delegate: any HTTPConnectionDelegate
     private let budget: RequestBudget
+    private let decoding: RequestDecoding?
+    private var sequel = RequestDecoding.Sequel.goesOn
     private var exchange: HTTPExchange?
     private var contexts: (own: ChannelHandlerContext, encoder: ChannelHandlerContext)?
     /// What came after the request that is being answered.
@@ -46,8 +48,8 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
     private var isClosing = false
     private var lingering: Scheduled<Void>?
 
-    init(delegate: any HTTPConnectionDelegate, budget: RequestBudget) {
-        (self.delegate, self.budget) = (delegate, budget)
+    init(delegate: any HTTPConnectionDelegate, budget: RequestBudget, decoding: RequestDecoding? = nil) {
+        (self.delegate, self.budget, self.decoding) = (delegate, budget, decoding)
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
@@ -69,7 +71,13 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
     // MARK: Requests
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        arrived(.part(unwrapInboundIn(data)), context)
+        let part = unwrapInboundIn(data)
+        switch part {
+        case .head(let head): sequel = head.sequel
+        case .body: break
+        case .end: decoding?.requestEnded(sequel)
+        }
+        arrived(.part(part), context)
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -110,12 +118,21 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
     private func pass(_ arrival: Arrival, _ context: ChannelHandlerContext) {
         switch arrival {
         case .part(let part):
-            if case .head(let head) = part { exchange = HTTPExchange(head) }
+            if case .head(let head) = part {
+                if let refusal = head.refusal { return refuse(refusal, isHead: head.method == .HEAD, context) }
+                exchange = HTTPExchange(head)
+            }
             if case .end = part { exchange?.isReceived = true }
             context.fireChannelRead(wrapInboundOut(part))
             proceed(context)
         case .malformed(let error):
-            guard let exchange else { return refuse(error, context) }
+            guard let exchange else {
+                let limit = error == .headerOverflow ? decoding?.exceededLimit : nil
+                return refuse(
+                    limit.map { .targetTooLong(limit: $0) } ?? .malformed(error, isFirst: !hasAnswered),
+                    context
+                )
+            }
             // The body does not arrive whole, which whoever reads it answers.
             self.exchange?.isLast = true
             context.fireErrorCaught(error)
@@ -187,7 +204,9 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
             written.cascade(to: promise)
         case .body: context.write(data, promise: promise)
         case .end:
-            context.writeAndFlush(data, promise: promise)
+            // The encoder would end the chunks of a stream, of which the answer to a HEAD has none.
+            let end = exchange?.isHead == true ? wrapOutboundOut(.body(.byteBuffer(ByteBuffer()))) : data
+            context.writeAndFlush(end, promise: promise)
             answered(context)
         }
     }
@@ -210,8 +229,9 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
         finish(exchange.isReceived && waiting.isEmpty ? .all : .output, context)
     }
 
-    private func refuse(_ error: HTTPParserError, _ context: ChannelHandlerContext) {
-        for part in delegate.answer(to: .malformed(error, isFirst: !hasAnswered)) {
+    private func refuse(_ refusal: HTTPRefusal, isHead: Bool = false, _ context: ChannelHandlerContext) {
+        for part in delegate.answer(to: refusal) {
+            if isHead, case .body = part { continue }
             context.write(wrapOutboundOut(part), promise: nil)
         }
         finish(.output, context)
@@ -239,43 +259,5 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
         let channel = context.channel
         lingering?.cancel()
         lingering = context.eventLoop.scheduleTask(in: Self.linger) { channel.close(promise: nil) }
-    }
-}
-
-/// A request and its answer.
-private struct HTTPExchange {
-    private let version: HTTPVersion
-    /// The client waits for a word before it sends the body.
-    var asksToContinue: Bool
-    /// The connection ends with the answer.
-    var isLast: Bool
-    var isReceived = false
-    var isAnswered = false
-
-    var awaitsContinue: Bool { asksToContinue && !isReceived }
-
-    /// Whether it is not answered, and its answer says nothing about the connection.
-    var isOrdinary: Bool { !isAnswered && !isLast && !awaitsContinue && version == .http1_1 }
-
-    init(_ head: HTTPRequestHead) {
-        version = head.version
-        asksToContinue =
-            head.version != .http1_0
-            && head.headers[canonicalForm: "expect"].contains { $0.lowercased() == "100-continue" }
-        // NIO's decoder stops behind a request for another protocol, as Java's client makes them, though none is here.
-        isLast = !head.isKeepAlive || head.method == .CONNECT || head.headers.contains(name: "upgrade")
-    }
-
-    /// Completes the head of the answer and notes whether it is the connection's last.
-    mutating func frame(_ head: inout HTTPResponseHead) {
-        // A client that was not told to continue may or may not send the body: what comes next cannot be told apart.
-        if !head.isKeepAlive || awaitsContinue { isLast = true }
-        head.version = version
-        if version == .http1_0 {
-            // It knows no chunks: an answer without a length ends with the connection.
-            if head.status.mayHaveResponseBody, !head.headers.contains(name: "content-length") { isLast = true }
-            if !isLast { head.headers.replaceOrAdd(name: "connection", value: "keep-alive") }
-        }
-        if isLast { head.headers.replaceOrAdd(name: "connection", value: "close") }
     }
 }

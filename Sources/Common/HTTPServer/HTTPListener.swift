@@ -54,19 +54,10 @@ package final class HTTPListener: Sendable {
     }
 
     private func accept(_ channel: any Channel, for service: any HTTPService) throws {
-        var limits = NIOHTTPDecoderLimitConfiguration()
-        limits.maxHeaderFieldSize = configuration.headerBytes
-        limits.maxHeaderListSize = configuration.headerBytes
-        limits.maxHeaderFieldCount = configuration.headerCount
-        let pipeline = channel.pipeline.syncOperations
-        try pipeline.configureHTTPServerPipeline(
-            withPipeliningAssistance: false,
-            withErrorHandling: false,
-            withOutboundHeaderValidation: false,
-            withEncoderConfiguration: .init(),
-            withDecoderLimitConfiguration: limits
-        )
-        let exchanges = HTTPExchangeHandler(delegate: delegate, budget: configuration.budget)
+        let (pipeline, decoding) = (channel.pipeline.syncOperations, RequestDecoding(configuration))
+        try pipeline.addHandlers([HTTPResponseEncoder(), decoding])
+        try decoding.addDecoder(to: pipeline)
+        let exchanges = HTTPExchangeHandler(delegate: delegate, budget: configuration.budget, decoding: decoding)
         let deadlines = HTTPConnectionHandler(delegate: delegate, configuration: configuration)
         let place = ConnectionLimitHandler(places, delegate: delegate)
         try pipeline.addHandlers([exchanges, deadlines])

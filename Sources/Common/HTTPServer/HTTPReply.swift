@@ -9,7 +9,7 @@ package struct HTTPReply: Sendable {
     package typealias Field = (String, String)
     private static let date = HTTPDate()
 
-    var status: Int
+    package internal(set) var status: Int
     private(set) var fields: [Field]
     package var body: ByteBuffer
 
@@ -41,7 +41,7 @@ package struct HTTPReply: Sendable {
     }
 
     /// All of it as HTTP/1.1 sends it.
-    var bytes: ByteBuffer {
+    package var bytes: ByteBuffer {
         var bytes = ByteBufferAllocator().buffer(capacity: 384 + body.readableBytes)
         bytes.writeString("HTTP/1.1 \(status) \(HTTPResponseStatus(statusCode: status).reasonPhrase)\r\n")
         for (name, value) in fields {

@@ -36,6 +36,10 @@ package protocol HTTPConnectionDelegate: Sendable {
 package enum HTTPRefusal {
     case malformed(HTTPParserError, isFirst: Bool)
     case crowded(limit: Int)
+    /// A request that RFC 9110 or RFC 9112 forbids, with the reason.
+    case forbidden(String)
+    case targetTooLong(limit: Int)
+    case contentCoding, transferCoding, unknownExpectation
 }
 
 /// The address and the bounds of an `HTTPListener`.

@@ -53,6 +53,14 @@ package struct Grant: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
+    /// Returns whether the others together allow all that this one does.
+    package func isWithin(_ others: [Grant]) -> Bool {
+        guard let service else { return others.contains(.all) }
+        return verbs.allSatisfy { verb in
+            others.contains { $0.meets(Permission(verb, service, name, isPrefix ? .every : .exact)) }
+        }
+    }
+
     package var description: String {
         guard let service else { return "all" }
         return "\(verbs.map(\.rawValue).joined(separator: ",")) \(service.rawValue):"

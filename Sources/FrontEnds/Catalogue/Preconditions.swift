@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclineFormats
-import SynclineServices
+package import SynclineServices
 
-/// The header fields If-Match and If-None-Match of a request to the cache (RFC 9110 section 13).
+/// The conditions in the header fields of a request (RFC 9110 section 13).
 package struct Preconditions: Sendable {
     package var match: String?
     package var noneMatch: String?
+    /// Whether the request has If-Unmodified-Since.
+    private var hasDate: Bool
 
-    package init(match: String? = nil, noneMatch: String? = nil) {
-        (self.match, self.noneMatch) = (match, noneMatch)
+    package init(match: String? = nil, noneMatch: String? = nil, hasDate: Bool = false) {
+        (self.match, self.noneMatch, self.hasDate) = (match, noneMatch, hasDate)
     }
 
     /// A tag that cannot be one of our versions matches nothing.
@@ -32,8 +34,12 @@ package struct Preconditions: Sendable {
     }
 
     /// A client would believe that a condition held if it were ignored.
-    func refuseAny() throws(Problem) {
-        if match == nil, noneMatch == nil { return }
+    package func check(isAboutValue: Bool, isRead: Bool) throws(Problem) {
+        guard !hasDate || isRead || match != nil else {
+            throw Problem(.badRequest, "nothing here has a date for If-Unmodified-Since, so nothing was done")
+        }
+        // What has no tag differs from every copy that a reader has.
+        if isAboutValue || match == nil && (noneMatch == nil || isRead && noneMatch != "*") { return }
         throw Problem(.badRequest, "If-Match and If-None-Match are for GET, PUT and DELETE of a key; nothing was done")
     }
 

@@ -21,7 +21,7 @@ final class HTTPAdmission: Sendable {
     init(_ channel: any Channel, _ services: HTTPServices?) {
         (address, loop) = (channel.remoteAddress, channel.eventLoop)
         guard let services, services.authenticator.mode == .required else { return }
-        let places = services.authenticator.anonymous.seat(for: ClientAddress(address), among: services.anonymousSeats)
+        let places = services.authenticator.seat(for: ClientAddress(address), among: services.anonymousSeats)
         let deadline =
             places.isEmpty ? loop.scheduleTask(in: AnonymousClients.shortPatience) { channel.close(promise: nil) } : nil
         seat.withLock { $0 = (places, deadline) }
@@ -40,13 +40,14 @@ final class HTTPAdmission: Sendable {
         -> AccessContext
     {
         guard !head.isCrossSite else {
-            let next = "nothing was done, serve the page from this host or let its proxy pass the header Host on"
+            let next = "nothing was done, serve the page from this host or let it send X-Requested-With: syncline"
             throw Problem(.crossSite, "a web page of another site may not change anything here; \(next)")
         }
         if let token = head.bearerToken, (try? identify(head, authenticator)) == nil {
             // A health check with an outdated token must not get a healthy node restarted.
-            if route.operation.isOpen, route.operation.isFree { return AccessContext(authenticator, from: address) }
-            try? await authenticator.reconsider(token, as: nil, from: ClientAddress(address), on: loop).get()
+            if route.operation.isOpen, route.operation.isFree { return anonymous(head, authenticator) }
+            try? await authenticator.reconsider(token, as: nil, from: anonymous(head, authenticator).address, on: loop)
+                .get()
         }
         let accessContext: AccessContext
         do throws(Problem) {
@@ -70,8 +71,17 @@ final class HTTPAdmission: Sendable {
         throw problem
     }
 
+    private func anonymous(_ head: HTTPRequestHead, _ authenticator: Authenticator) -> AccessContext {
+        let client = ClientAddress(address).behind(
+            authenticator.proxies,
+            clients: head["x-forwarded-for"],
+            scheme: head["x-forwarded-proto"]
+        )
+        return AccessContext(authenticator, for: client)
+    }
+
     private func identify(_ head: HTTPRequestHead, _ authenticator: Authenticator) throws(Problem) -> AccessContext {
-        var accessContext = AccessContext(authenticator, from: address)
+        var accessContext = anonymous(head, authenticator)
         guard authenticator.mode != .off, let token = head.bearerToken else { return accessContext }
         accessContext.login = try authenticator.login(token, as: nil)
         seat.withLock { exchange(&$0, with: ([], nil)) }.deadline?.cancel()
@@ -109,6 +119,9 @@ extension HTTPRequestHead {
         guard method != .GET, method != .HEAD, headers.contains(name: "origin"), let origin = self["origin"] else {
             return false
         }
+        // A proxy may have replaced Host. No page can forge the first of these fields, and a foreign page could add the
+        // second only with a consent that the node never gives.
+        if self["sec-fetch-site"] == "same-origin" || self["x-requested-with"] == "syncline" { return false }
         // Sandboxed pages and local files have the origin `null`.
         guard let scheme = origin.firstRange(of: "://") else { return true }
         let host = Self.host(of: origin[scheme.upperBound...])

@@ -36,6 +36,12 @@ extension Problem {
         if closesConnection { reply.set(("Connection", "close")) }
         return reply
     }
+
+    static func badRange(of size: Int) -> HTTPReply {
+        var reply = Problem(.badRange, "Range must name one range within the answer's \(size) bytes").reply
+        reply.set(("Content-Range", "bytes */\(size)"))
+        return reply
+    }
 }
 
 extension JSONValue {
@@ -48,5 +54,11 @@ extension JSONValue {
 }
 
 extension HTTPRequestHead {
-    var preconditions: Preconditions { Preconditions(match: self["if-match"], noneMatch: self["if-none-match"]) }
+    var preconditions: Preconditions {
+        Preconditions(
+            match: self["if-match"],
+            noneMatch: self["if-none-match"],
+            hasDate: headers.contains(name: "if-unmodified-since")
+        )
+    }
 }

@@ -37,6 +37,8 @@ package struct HTTPConfiguration: HTTPServerConfiguration {
     package var sessionTTL: UInt64
     /// A node that starts cannot check tokens yet, so it keeps its reasons to itself if tokens are required.
     package var explainsStart: Bool = true
+    /// The name under which the node answers while it starts.
+    package var nodeName = ""
     package var filter = ServiceFilter()
     package var slowLog = SlowLog.disabled
 

@@ -16,6 +16,9 @@ struct HTTPConnection: Sendable {
         case events(EventStream)
     }
 
+    /// A number that tells nodes apart without giving their names to a client that has no token.
+    private static let processMark = UInt32.random(in: .min ... .max)
+
     let stream: HTTPService.Stream
     let httpPort: HTTPPort
     let admission: HTTPAdmission
@@ -34,7 +37,9 @@ struct HTTPConnection: Sendable {
                         try await outbound.write(contentsOf: reply.stamped(trace: head.trace).parts(for: head))
                     case .events(let events):
                         let isHead = head.method == .HEAD
-                        let opening = HTTPReply(200, "text/event-stream", isHead ? ByteBuffer() : nil)
+                        var opening = HTTPReply(200, "text/event-stream", nil)
+                        // nginx would otherwise keep the events until its buffer is full.
+                        opening.set(("X-Accel-Buffering", "no"))
                         try await outbound.write(.head(opening.stamped(trace: head.trace).head))
                         if !isHead { try await events.run { try await outbound.write(.body(.byteBuffer($0))) } }
                         try await outbound.write(.end(nil))
@@ -49,7 +54,12 @@ struct HTTPConnection: Sendable {
     }
 
     private func respond(to head: HTTPRequestHead, _ parts: inout Parts) async -> Outcome {
-        switch httpPort.stage.withLock(\.self) {
+        // A command that looks for one node behind a balancer meets this all the time, so it counts as no error.
+        if let wanted = head["syncline-node"], wanted != httpPort.nodeName {
+            let text = "another node answers here (process \(Self.processMark)); nothing was done"
+            return .reply(Problem(.otherNode, text).reply)
+        }
+        return switch httpPort.stage.withLock(\.self) {
         case .starting(let check): .reply(HTTPPort.reply(to: head, waitingFor: check))
         case .open(let table): await respond(to: head, &parts, from: table)
         }
@@ -103,10 +113,10 @@ struct HTTPConnection: Sendable {
                     asking: { request = $0 }
                 )
                 let outcome = try outcome(of: answer, call)
-                if case .reply(let reply) = outcome {
-                    call.accessContext.charge(route, bytes: reply.body.readableBytes)
-                }
-                return outcome
+                guard case .reply(let whole) = outcome else { return outcome }
+                let reply = whole.part(for: head) ?? Problem.badRange(of: whole.body.readableBytes)
+                call.accessContext.charge(route, bytes: reply.body.readableBytes)
+                return .reply(reply)
             }
         } catch {
             services.observer.errorReplied(.http, code: error.code)

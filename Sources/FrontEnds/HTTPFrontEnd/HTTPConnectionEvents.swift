@@ -19,7 +19,10 @@ struct HTTPConnectionEvents: HTTPConnectionDelegate {
     func answer(to refusal: HTTPRefusal) -> [HTTPServerResponsePart] {
         let problem = Problem(refusal)
         observer.errorReplied(.http, code: problem.code)
-        return problem.closingAnswer
+        var reply = problem.reply.stamped()
+        reply.set(("Connection", "close"))
+        if case .contentCoding = refusal { reply.set(("Accept-Encoding", "identity")) }
+        return [.head(reply.head), .body(.byteBuffer(reply.body)), .end(nil)]
     }
 }
 
@@ -27,6 +30,11 @@ extension Problem {
     fileprivate init(_ refusal: HTTPRefusal) {
         switch refusal {
         case .crowded(let limit): self = .crowded("\(limit) HTTP connections are open at this node already")
+        case .forbidden(let reason): self.init(.badRequest, "\(reason); nothing was done")
+        case .targetTooLong(let limit): self.init(.targetTooLong, "a path with its query may have \(limit) bytes")
+        case .contentCoding: self.init(.contentCoding, "a body must come without Content-Encoding; nothing was done")
+        case .transferCoding: self.init(.transferCoding, "the only Transfer-Encoding is chunked; nothing was done")
+        case .unknownExpectation: self.init(.expectation, "the only Expect is 100-continue; nothing was done")
         case .malformed(let error, let isFirst):
             let hint =
                 switch error {
@@ -37,17 +45,5 @@ extension Problem {
                 }
             self.init(.malformedHTTP, "the bytes are not an HTTP/1.1 request (\(error))\(hint)")
         }
-    }
-
-    /// The whole answer, for a connection that it ends.
-    fileprivate var closingAnswer: [HTTPServerResponsePart] {
-        var body = ByteBuffer()
-        json.write(into: &body)
-        var head = HTTPResponseHead(version: .http1_1, status: .init(statusCode: status))
-        head.headers.add(name: "Content-Type", value: "application/problem+json")
-        head.headers.add(name: "Content-Length", value: String(body.readableBytes))
-        head.headers.add(name: "Connection", value: "close")
-        if let retryAfterSeconds { head.headers.add(name: "Retry-After", value: String(retryAfterSeconds)) }
-        return [.head(head), .body(.byteBuffer(body)), .end(nil)]
     }
 }

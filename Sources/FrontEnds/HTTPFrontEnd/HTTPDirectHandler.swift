@@ -71,11 +71,17 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         if arriving == nil { context.fireChannelRead(data) }
     }
 
+    private static func isRare(name: String, value: String) -> Bool {
+        switch name.utf8.count {
+        case 5, 6, 13, 17: ["range", "expect", "syncline-node", "transfer-encoding"].contains(name.lowercased())
+        default: false
+        }
+    }
+
     /// Nil for what is not answered here. A body that is large, in chunks or waits to be asked for is not.
     private func request(_ head: HTTPRequestHead) -> Request? {
         if table == nil { table = findTable() }
-        guard let table, head.uri.utf8.first == UInt8(ascii: "/"), !head.headers.contains(name: "transfer-encoding"),
-            !head.headers.contains(name: "expect")
+        guard let table, head.uri.utf8.first == UInt8(ascii: "/"), !head.headers.contains(where: Self.isRare)
         else { return nil }
         if let length = head.headers.first(name: "content-length") {
             guard let length = Int(length), length <= table.services.configuration.bodyBytes else { return nil }

@@ -28,6 +28,8 @@ package final class HTTPPort: Sendable {
         listener = HTTPListener(configuration, delegate: HTTPConnectionEvents(observer: observer))
     }
 
+    var nodeName: String { table?.services.identity.nodeName ?? configuration.nodeName }
+
     /// Readiness checks get `reason` as what the node is doing, such as `reads its data`.
     package func tells(_ reason: String) {
         guard configuration.explainsStart else { return }

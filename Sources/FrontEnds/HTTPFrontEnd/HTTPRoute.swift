@@ -21,6 +21,8 @@ final class HTTPRoute: Sendable {
     let body: [FieldInfo]
     /// The fields that stand in the query when the body is raw.
     let raw: [FieldInfo]
+    /// Whether the route is that of a cached value, the only thing that has an entity tag.
+    let takesTags: Bool
     /// A segment is nil where a parameter stands.
     private let segments: [[UInt8]?]
 
@@ -30,6 +32,7 @@ final class HTTPRoute: Sendable {
         name = "\(method.rawValue) \(path)"
         group = RouteGroup(family, path: path)
         service = operation.isEverywhere ? [] : ServiceSet(family: family)
+        takesTags = path == "/v1/cache/{key}"
         let parts = path.split(separator: "/")
         segments = parts.map { $0.hasPrefix("{") ? nil : Array($0.utf8) }
         parameters = parts.compactMap { part in operation.fields.first { part == "{\($0.json)}" } }
@@ -58,7 +61,12 @@ final class HTTPRoute: Sendable {
 
     func read(_ values: [[UInt8]], _ sent: HTTPBody, _ text: Substring, into given: inout Arguments) throws(BadRequest)
     {
-        for index in values.indices { given.add(.bytes(ByteBuffer(bytes: values[index])), for: parameters[index].id) }
+        var text = text
+        for index in values.indices {
+            let isElsewhere = values[index].count == 1 && values[index][0] == UInt8(ascii: "_")
+            let value = try isElsewhere ? take(parameters[index].json, from: &text) : nil
+            given.add(.bytes(ByteBuffer(bytes: value ?? values[index])), for: parameters[index].id)
+        }
         switch sent {
         case .json(let value):
             guard let members = value.members else { throw .wrongType("body", expected: "an object") }
@@ -68,6 +76,18 @@ final class HTTPRoute: Sendable {
             if let id = operation.rawBody?.id { given.add(.bytes(bytes), for: id) }
             try given.add(Self.members(ofQuery: text, raw), raw)
         }
+    }
+
+    /// Takes a field of the path out of the query, where no proxy and no browser changes it.
+    private func take(_ name: String, from text: inout Substring) throws(BadRequest) -> [UInt8]? {
+        var pairs = text.split(separator: "&", maxSplits: 32)
+        guard let place = pairs.firstIndex(where: { $0.utf8.starts(with: "\(name)=".utf8) }) else { return nil }
+        let written = pairs.remove(at: place).utf8.dropFirst(name.utf8.count + 1)
+        guard let bytes = PercentEncoding.bytes(written, plusIsBlank: true), !bytes.isEmpty,
+            family == .cache || String(validating: bytes, as: UTF8.self) != nil
+        else { throw .wrongType(name, expected: "a percent-encoded name of at least one byte") }
+        text = pairs.joined(separator: "&")[...]
+        return bytes
     }
 
     private static func members(ofQuery text: Substring, _ fields: [FieldInfo]) throws(BadRequest) -> [JSONValue.Member]

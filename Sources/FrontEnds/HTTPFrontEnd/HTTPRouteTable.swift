@@ -25,6 +25,11 @@ struct HTTPRouteTable: Sendable {
         "the path has an empty part; a name or key has at least one byte, and a slash in one is written %2F"
     )
 
+    /// HAProxy checks with OPTIONS unless it is told otherwise, and asks for `/` unless it is given a path.
+    private static let checks: [Substring: Substring] = [
+        "/": "/readyz", "/readyz": "/readyz", "/livez": "/livez", "/health": "/health",
+    ]
+
     let services: HTTPServices
 
     enum Found: Sendable {
@@ -34,6 +39,7 @@ struct HTTPRouteTable: Sendable {
 
     /// `path` is still percent-encoded.
     static func find(_ method: String, path: Substring) -> Found {
+        if method == "OPTIONS", let check = checks[path] { return find("GET", path: check) }
         var parts: [[UInt8]] = []
         parts.reserveCapacity(4)
         let names = path.utf8.first == UInt8(ascii: "/") ? path.utf8.dropFirst() : path.utf8[...]
@@ -53,14 +59,29 @@ struct HTTPRouteTable: Sendable {
             }
             allowed.append(route.method.rawValue)
         }
-        guard !allowed.isEmpty else {
-            return .problem(.notFound("there is no '\(path.prefix(256))'; GET /routes lists what there is"))
-        }
+        guard !allowed.isEmpty else { return findDecoded(method, path, parts) }
         if allowed.contains("GET") { allowed.append("HEAD") }
         let others = allowed.joined(separator: " or ")
         var problem = Problem(.methodNotAllowed, "\(method) is not possible here; use \(others)")
         problem.allow = allowed
         return .problem(problem)
+    }
+
+    /// A proxy may have decoded a slash in a name. It also merges slashes and resolves dots, so only the one slash that
+    /// the node itself puts into a session's id is taken back. Any other guess could lead to another name.
+    private static func findDecoded(_ method: String, _ path: Substring, _ parts: [[UInt8]]) -> Found {
+        let (words, place) = (path.split(separator: "/"), parts.prefix(2).map { String(decoding: $0, as: UTF8.self) })
+        if place == ["v1", "sessions"], parts.count == 4 || parts.count == 5 && words.last == "renew",
+            !parts[2].contains(UInt8(ascii: "/"))
+        {
+            let joined = ["/v1/sessions", words[2] + "%2F" + words[3]] + words.dropFirst(4)
+            return find(method, path: joined.joined(separator: "/")[...])
+        }
+        let hint = "if a proxy has decoded a slash in a name, give the name in the query, as in /v1/cache/_?key=a%2Fb"
+        let text = "there is no '\(path.prefix(256))'; GET /routes lists what there is"
+        guard parts.count > 3 else { return .problem(.notFound(text)) }
+        // A client would take the status 404 for a missing key.
+        return .problem(Problem(place == ["v1", "cache"] ? .badRequest : .notFound, "\(text); \(hint)"))
     }
 
     /// Runs a route. `signal` is asked for only when the request may wait for others, and `asking` is told what
@@ -93,6 +114,7 @@ struct HTTPRouteTable: Sendable {
     ) throws(Problem) -> Arguments {
         if let refusal = services.configuration.filter.refusal(route.service) { throw refusal }
         var given = Arguments(.http, defaultTTL: services.configuration.sessionTTL)
+        try preconditions.check(isAboutValue: route.takesTags, isRead: route.method == .get)
         given.preconditions = preconditions
         do { try route.read(parameters, body, query, into: &given) } catch { throw Problem(error) }
         return given

@@ -30,7 +30,7 @@ enum IndexPage {
         let node = identity.map { "node <b>\(escape($0.nodeName))</b>" } ?? "a node"
         let rows = HTTPRouteTable.routes.map { route in
             let isLink = route.method == .get && !route.path.contains("{") && route.path != "/v1/events"
-            let path = isLink ? "<a href=\"\(route.path)\">\(route.path)</a>" : route.path
+            let path = isLink ? "<a href=\".\(route.path)\">\(route.path)</a>" : route.path
             return "<tr><td>\(route.method.rawValue)</td><td><code>\(path)</code></td></tr>"
         }
         return """
@@ -40,7 +40,7 @@ enum IndexPage {
             <p>This is \(node). It serves locks, queues and a coherent
             cache. The RESP port (7700 by default) takes any Redis client; the routes below speak
             JSON, values of the cache are raw bytes, and all are described by
-            <a href="/openapi.json">/openapi.json</a>.</p>
+            <a href="openapi.json">/openapi.json</a>.</p>
             <table>\(rows.joined(separator: "\n"))</table></body></html>
 
             """

@@ -11,6 +11,8 @@ enum OpenAPIDocument {
             "title": "Syncline".json, "version": "1".json, "description": description.json,
             "license": object(["name": "Apache-2.0".json, "identifier": "Apache-2.0".json]),
         ]),
+        // The routes stand beside this document, wherever a proxy has put it.
+        "servers": .array([object(["url": ".".json])]),
         "tags": .array(Catalogue.sections.map { object(["name": $0.name.json]) }),
         "paths": .object(paths),
         // The empty requirement stands for a node that asks for no token.
@@ -25,7 +27,8 @@ enum OpenAPIDocument {
         Syncline serves locks, semaphores, leader elections, queues and a coherent cache. Any node answers any \
         request. Times are in milliseconds. Every error is a problem document (RFC 9457) with a stable code and an \
         outcome: not_done, partly_done or unknown. Where tokens are required, a request without a valid one gets 401, \
-        and one without the grant that it needs gets 403. A caller that is over its rate gets 429 with Retry-After.
+        and one without the grant that it needs gets 403. A caller that is over its rate gets 429 with Retry-After. \
+        A parameter of a path may stand in the query instead, with _ in its place: /v1/cache/_?key=a%2Fb.
         """
 
     /// Returns each named schema once, in the order of their first use.

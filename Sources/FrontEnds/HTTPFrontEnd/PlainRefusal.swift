@@ -2,6 +2,7 @@
 import NIOCore
 import SynclineCatalogue
 import SynclineFormats
+import SynclineHTTPServer
 import SynclineServices
 
 /// A client that comes without TLS where it is required is told so in HTTP.
@@ -15,11 +16,9 @@ enum PlainRefusal {
         let host = lines.first { $0.prefix(5).lowercased() == "host:" }?.dropFirst(5).drop(while: \.isWhitespace)
         let address = "https://\(host ?? "HOST:\(channel.localAddress?.port ?? 0)")"
         let path = words.first { $0.hasPrefix("/") } ?? "/"
-        var body = ByteBuffer()
-        Problem(.tlsRequired, "this port takes TLS only; use \(address)\(path)").json.write(into: &body)
-        var answer = ByteBuffer(string: "HTTP/1.1 400 Bad Request\r\nContent-Type: application/problem+json\r\n")
-        answer.writeString("Content-Length: \(body.readableBytes)\r\nConnection: close\r\n\r\n")
-        if words.first != "HEAD" { answer.writeBuffer(&body) }
-        return answer
+        var reply = Problem(.tlsRequired, "this port takes TLS only; use \(address)\(path)").reply.stamped()
+        reply.set(("Connection", "close"))
+        if words.first == "HEAD" { reply.body = ByteBuffer() }
+        return reply.bytes
     }
 }

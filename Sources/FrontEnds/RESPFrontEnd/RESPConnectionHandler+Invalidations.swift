@@ -2,6 +2,7 @@
 import NIOCore
 import Synchronization
 import SynclineCacheCore
+import SynclineCatalogue
 import SynclineRESP
 import SynclineServices
 

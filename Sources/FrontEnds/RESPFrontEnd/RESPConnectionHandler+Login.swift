@@ -63,7 +63,7 @@ extension RESPConnectionHandler {
         let authenticator = services.authenticator
         become(authenticator.anonymousLogin, places: [])
         guard authenticator.mode == .required else { return }
-        seat.places = authenticator.anonymous.seat(for: caller.accessContext.address, among: services.anonymousSeats)
+        seat.places = authenticator.seat(for: caller.accessContext.address, among: services.anonymousSeats)
         let patience = seat.places.isEmpty ? AnonymousClients.shortPatience : AnonymousClients.patience
         let timer = context?.eventLoop.assumeIsolated().scheduleTask(in: patience) {
             self.dismiss("NOAUTH the connection did not log in within \(patience.nanoseconds / 1_000_000) ms")

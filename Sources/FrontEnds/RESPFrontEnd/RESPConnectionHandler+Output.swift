@@ -11,7 +11,9 @@ extension RESPConnectionHandler {
     var hasRoomForAnswers: Bool { writer.buffer.readableBytes <= services.configuration.outboundBytes && isWritable }
 
     /// Whether more waits for the client than a reader that keeps up would leave.
-    var hasTooMuchUnasked: Bool { writer.buffer.readableBytes - output.askedBytes > services.configuration.outboundBytes }
+    var hasTooMuchUnasked: Bool {
+        writer.buffer.readableBytes - output.askedBytes > services.configuration.outboundBytes
+    }
 
     /// Flushes at once when nothing else is in flight, and otherwise at the end of the loop's turn, so that answers
     /// which arrive together leave together.

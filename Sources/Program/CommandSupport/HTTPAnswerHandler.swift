@@ -21,7 +21,12 @@ final class HTTPAnswerHandler: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch unwrapInboundIn(data) {
-        case .head(let head): response.status = Int(head.status.code)
+        case .head(let head):
+            response.status = Int(head.status.code)
+            let type = head.headers.first(name: "content-type") ?? ""
+            let isOurs = type == "application/problem+json" || head.headers["cache-control"] == ["no-store"]
+            let isUsual = type.hasPrefix("text/html") || [301, 302, 307, 308, 502, 503, 504].contains(response.status)
+            response.isForeign = response.status >= 300 && isUsual && !isOurs
         case .body(let part) where response.bytes.count + part.readableBytes > limit:
             errorCaught(context: context, error: HTTPError(message: "the answer is too large"))
         case .body(let part): response.bytes += part.readableBytesView

@@ -14,6 +14,8 @@ package struct HTTPError: Error, Equatable {
     /// The reason why the last address did not answer.
     package var cause: String?
     package var isTLSFailure = false
+    /// The reason why the first address did not answer.
+    package fileprivate(set) var firstCause = ""
 
     package init(
         message: String,
@@ -31,6 +33,8 @@ package struct HTTPError: Error, Equatable {
 package struct HTTPResponse: Sendable {
     package var status: Int
     package var bytes: [UInt8]
+    /// Whether it is an error or a redirection of a kind that no node sends.
+    var isForeign = false
     /// The address that answered.
     package var sender: Endpoint?
 
@@ -52,22 +56,29 @@ package struct HTTPResponse: Sendable {
 
 /// Requests to a node's HTTP port, each on a connection of its own.
 package enum HTTPRequest {
+    /// An address that leads to the same other node this often is taken for that node's own.
+    private static let maxRepeats = 32
+
     /// Asks each address in turn until one answers. A refusal for want of TLS, a token or a grant is thrown.
+    ///
+    /// - Parameter node: The only node that may answer. A balancer is asked again until it picks that one.
     package static func send(
         _ path: String,
         method: String? = nil,
         body: String? = nil,
         to addresses: [Endpoint],
+        node: String? = nil,
         timeout: Duration = .seconds(5),
         maximumBytes: Int = 16 << 20
     ) async throws(HTTPError) -> HTTPResponse {
-        var failures: [String] = []
+        var failures: [(address: Endpoint, cause: String)] = []
         var (cause, isTLSFailure) = ("", false)
         var remedy = "name a node's HTTP address with --http HOST:PORT, or start a cluster with: syncline demo"
         for address in addresses {
             let verb = HTTPMethod(rawValue: method ?? (body == nil ? "GET" : "POST"))
             var head = HTTPRequestHead(version: .http1_1, method: verb, uri: path)
             head.headers = ["Host": "\(address)", "Connection": "close", "Accept": "application/json"]
+            if let node { head.headers.add(name: "Syncline-Node", value: node) }
             if let body {
                 head.headers.add(contentsOf: [
                     "Content-Type": "application/json", "Content-Length": "\(body.utf8.count)",
@@ -77,7 +88,9 @@ package enum HTTPRequest {
                 if let token = try await address.access?.token(within: timeout) {
                     head.headers.add(name: "Authorization", value: "Bearer \(token)")
                 }
-                var response = try admitted(await exchange(head, body, with: address, timeout, maximumBytes))
+                var response = try await reach(node, within: timeout) {
+                    try await exchange(head, body, with: address, timeout, maximumBytes)
+                }
                 response.sender = address
                 return response
             } catch let error as SynclineError where error.isDenial {
@@ -86,19 +99,46 @@ package enum HTTPRequest {
                 remedy = (error as? SynclineError).flatMap(Failure.remedy) ?? remedy
                 cause = (error as? HTTPError)?.message ?? ConnectionCause.text(error)
                 isTLSFailure = (error as? SynclineError)?.code == .tlsFailed
-                failures.append("\(address): \(cause)")
+                failures.append((address, cause))
             }
         }
-        throw HTTPError(
-            message: "no node answers over HTTP (\(failures.joined(separator: "; ")))",
+        var error = HTTPError(
+            message: "no node answers over HTTP (\(failures.map { "\($0): \($1)" }.joined(separator: "; ")))",
             remedy: remedy,
             isUnreachable: true,
             cause: cause,
             isTLSFailure: isTLSFailure
         )
+        error.firstCause = failures.first?.cause ?? ""
+        throw error
     }
 
-    private static func admitted(_ response: HTTPResponse) throws(SynclineError) -> HTTPResponse {
+    private static func reach(_ node: String?, within timeout: Duration, by ask: () async throws -> HTTPResponse)
+        async throws -> HTTPResponse
+    {
+        let deadline = ContinuousClock.now + timeout
+        var (others, tries) = (Set<String>(), 0)
+        while true {
+            let response = try await ask()
+            let problem = response.status == 421 ? try? response.decoded(ProblemView.self) : nil
+            // The balancer may also have picked a node that is down.
+            let isMiss = problem?.code == "other_node" || response.isForeign && [502, 503].contains(response.status)
+            guard let node, isMiss else { return try admitted(response) }
+            others.insert(problem?.detail ?? "")
+            tries += 1
+            guard others.count > 1 || tries < maxRepeats, ContinuousClock.now < deadline else {
+                throw others == [""] ? foreign(response) : HTTPError(message: "it leads to other nodes than \(node)")
+            }
+        }
+    }
+
+    private static func foreign(_ response: HTTPResponse) -> HTTPError {
+        let status = "\(response.status) \(HTTPResponseStatus(statusCode: response.status).reasonPhrase)"
+        return HTTPError(message: "a proxy or another server answered in place of a node: \(status)")
+    }
+
+    private static func admitted(_ response: HTTPResponse) throws -> HTTPResponse {
+        guard !response.isForeign else { throw foreign(response) }
         guard response.status >= 400 else { return response }
         let problem = try? response.decoded(ProblemView.self)
         let detail = problem?.detail ?? "the node answered with HTTP status \(response.status)"

@@ -9,6 +9,7 @@ extension Problem {
         case sessionEnded, ended, conditionFailed, tooLarge, limit, noCredit, unavailable, busy, backendDown
         case partlyDone, notReady, unknown, oom, keyMissing, badSeal, notServed, drained
         case upgradeFirst, nodeAnswers, tooFewNodes, wrongState
+        case targetTooLong, contentCoding, badRange, expectation, transferCoding, otherNode
 
         /// Programs branch on the status and the code, so released ones never change.
         package var names: (status: Int, code: String, title: String) {
@@ -58,6 +59,12 @@ extension Problem {
             case .ended: (410, "ended", "Ended")
             case .conditionFailed: (412, "condition_failed", "Condition failed")
             case .tooLarge: (413, "too_large", "Too large")
+            case .targetTooLong: (414, "target_too_long", "Path or query too long")
+            case .contentCoding: (415, "content_coding", "Content-Encoding not supported")
+            case .badRange: (416, "bad_range", "Range not satisfiable")
+            case .expectation: (417, "expectation", "Expect not supported")
+            case .transferCoding: (501, "transfer_coding", "Transfer-Encoding not supported")
+            case .otherNode: (421, "other_node", "Meant for another node")
             case .notServed: (421, "not_served", "Not served by this node")
             case .limit: (429, "limit", "Limit reached")
             case .noCredit: (429, "no_credit", "No credit")

@@ -29,9 +29,9 @@ def browser_for(cluster: Cluster) -> Browser:
 
 
 @contextlib.contextmanager
-def visit(page: Browser, node: Node, tolerated: tuple[str, ...] = ()) -> Iterator[Browser]:
+def visit(page: Browser, node: Node, tolerated: tuple[str, ...] = (), path: str = "/") -> Iterator[Browser]:
     """Opens a node's page in a new tab. It must ask no other host, and have errors only of the tolerated sources."""
-    address = f"{'https' if node.cluster.ca else 'http'}://{HOST}:{node.http_port}/"
+    address = f"{'https' if node.cluster.ca else 'http'}://{HOST}:{node.http_port}{path}"
     page.new_tab()
     page.call("Page.navigate", url=address)
     try:

@@ -5,6 +5,7 @@ import SynclineCacheCore
 import SynclinePrimitives
 import SynclineSecrets
 import SynclineTelemetry
+import Testing
 
 @testable import SynclineLoopSupport
 @testable import SynclinePorts
@@ -65,5 +66,16 @@ final class EncryptionBench {
 extension CacheOperation {
     static func put(_ text: String, if condition: CacheCondition = .always, wantsOld: Bool = false) -> Self {
         .set(value: Array(text.utf8), expiry: .never, condition: condition, wantsOld: wantsOld)
+    }
+}
+
+extension ValueCipher {
+    static let oldKey = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
+    static let oldID = "92ffa515"
+    static let newKey = String(repeating: "5e", count: 32)
+
+    static func make(_ lines: String..., cluster: UInt8 = 7) throws -> ValueCipher {
+        let ring = try KeyRing(Secret(lines.joined(separator: "\r\n")))
+        return ValueCipher(try #require(EncryptedPrefixes("s:")), ring, cluster: Array(repeating: cluster, count: 16))
     }
 }

@@ -5,7 +5,9 @@ const REQUEST_TIMEOUT_MS = 15000;
 const REFRESH_MS = 2000;
 
 async function request(path, { body, token = login.token, signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS) } = {}) {
-  const headers = { ...(token && { Authorization: `Bearer ${token}` }), "Content-Type": "application/json" };
+  // Behind a proxy that replaces Host, X-Requested-With shows the node that the request comes from its own page.
+  const headers = { "Content-Type": "application/json", "X-Requested-With": "syncline" };
+  if (token) headers.Authorization = `Bearer ${token}`;
   const options = { method: body ? "POST" : "GET", headers, body: JSON.stringify(body), signal };
   const response = await fetch(path, options).catch(() => {
     throw new Error(`This node does not answer${body ? ", so the outcome is unknown" : ""}.`);
@@ -17,13 +19,9 @@ async function request(path, { body, token = login.token, signal = AbortSignal.t
 }
 
 const get = async (path, query = {}) => (await request(`${path}?${new URLSearchParams(query)}`)).json();
-const post = async (path, body = {}) => (await request(path, { body })).json();
-
-/** A browser resolves dots in a path however they are encoded, and would ask for something else. */
-function segment(name) {
-  if (/^\.\.?$/.test(name)) throw new Error(`A browser cannot send the name “${name}”. Use the command line.`);
-  return encodeURIComponent(name);
-}
+/** Names stand in the query, because browsers and proxies rewrite dots and slashes in a path. */
+const post = async (path, names, body = {}) =>
+  (await request(`${path}?${new URLSearchParams(names)}`, { body })).json();
 
 /** A source polls one thing, with one request at a time, and keeps the last good answer when a request fails. */
 class Source {

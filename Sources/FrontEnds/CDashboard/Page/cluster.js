@@ -20,7 +20,7 @@ const drainButton = name => actionButton("Drain", name, ["node", "*"], {
   consequence: `It hands over ${plural(shardsLedBy(name), "shard")} and declines leadership until it is resumed or `
     + "restarted. It keeps its copies, votes and serves its clients.",
   async run() {
-    const { leads } = await post(`v1/cluster/nodes/${segment(name)}/drain`);
+    const { leads } = await post("v1/cluster/nodes/_/drain", { node: name });
     if (!leads.length) return `${name} is drained and leads no shard.`;
     throw new Error(`${name} is drained, but still leads ${plural(leads.length, "shard")} that no other node took.`);
   },
@@ -29,7 +29,7 @@ const drainButton = name => actionButton("Drain", name, ["node", "*"], {
 const resumeButton = name => actionButton("Resume", name, ["node", "*"], {
   consequence: "The shards that prefer this node return to it by themselves.",
   tone: "tone-0",
-  run: () => post(`v1/cluster/nodes/${segment(name)}/resume`).then(() => `${name} accepts leadership again.`),
+  run: () => post("v1/cluster/nodes/_/resume", { node: name }).then(() => `${name} accepts leadership again.`),
 });
 
 function transferButton({ shard, leader, replicas }) {
@@ -38,7 +38,7 @@ function transferButton({ shard, leader, replicas }) {
     consequence: `${leader} hands over the leadership of this shard, whose requests wait for a moment.`,
     fields: field("Next leader", h("select", { name: "target" }, targets.map(name => h("option", {}, name)))),
     tone: "tone-0",
-    run: ({ target }) => post("v1/cluster/leaders", { shard, target }).then(() => `${target} leads shard ${shard}.`),
+    run: ({ target }) => post("v1/cluster/leaders", {}, { shard, target }).then(() => `${target} leads shard ${shard}.`),
   });
 }
 

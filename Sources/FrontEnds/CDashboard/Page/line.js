@@ -5,7 +5,7 @@ const LINE_REFRESH_MS = 400;
 const MAX_LINE_CHANGES = 12;
 
 const keyLine = new Source(async key => {
-  const line = await get(`v1/cache/${segment(key)}/line`);
+  const line = await get("v1/cache/_/line", { key });
   const earlier = keyLine.data?.key === key ? keyLine.data.changes : [];
   const summary = nodes => JSON.stringify(nodes?.map(node => [node.reachable, node.state, node.version]));
   const latest = summary(earlier[0]?.nodes) === summary(line.nodes) ? [] : [{ time: Date.now(), nodes: line.nodes }];

@@ -21,7 +21,7 @@ const breakButton = lock => actionButton("Break", lockPath(lock), ["lock", lockP
     + "working unless its fencing token is checked.",
   fields: field("Reason, for the log and for watchers", h("input", { name: "reason", required: true })),
   async run({ reason }) {
-    const answer = await post(`v1/locks/${segment(lock.name)}/break`, { namespace: lock.namespace, reason });
+    const answer = await post("v1/locks/_/break", { name: lock.name }, { namespace: lock.namespace, reason });
     return `${lockPath(lock)} was taken from ${plural(answer.holders_removed, "holder")}.`;
   },
 });

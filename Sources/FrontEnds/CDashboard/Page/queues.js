@@ -25,7 +25,7 @@ const purgeButton = queue => actionButton("Purge", queue.name, ["queue", queue.n
   consequence: "All of its messages are removed for good, including those in flight, delayed or dead. "
     + `It has ${plural(queueDepth(queue), "message")} at the moment.`,
   async run() {
-    const answer = await post(`v1/queues/${segment(queue.name)}/purge`);
+    const answer = await post("v1/queues/_/purge", { name: queue.name });
     return `The purge removed ${plural(answer.messages_removed, "message")} from ${queue.name}.`;
   },
 });
@@ -35,7 +35,7 @@ const redriveButton = ({ name }) => actionButton("Redrive", name, ["queue", name
   fields: field("Messages per second (empty for no limit)", h("input", { name: "rate", type: "number", min: 1 })),
   tone: "tone-0",
   async run({ rate }) {
-    const { moved, left } = await post(`v1/queues/${segment(name)}/redrive`, { rate: Number(rate) });
+    const { moved, left } = await post("v1/queues/_/redrive", { name }, { rate: Number(rate) });
     return `The redrive has moved ${plural(moved, "message")} and has ${count(left)} left.`;
   },
 });

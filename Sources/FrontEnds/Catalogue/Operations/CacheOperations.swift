@@ -78,8 +78,7 @@ enum CacheOperations {
             .note("Do not send it again when its outcome is unknown, because it may be added twice.")
             .route(.post, "/v1/cache/{key}/increment")
             .takes([key, amount, durability, lock]) {
-                try $0.preconditions.refuseAny()
-                return try write(.add($0[amount]), $0)
+                try write(.add($0[amount]), $0)
             }
             .answersHTTP(.pair(.named("value", Int64.view), version)) { result, _ in
                 if case .written(.count(let value), let version) = result { (value, version) } else { nil }
@@ -90,8 +89,7 @@ enum CacheOperations {
         CacheDefinition("expireValue", "Sets or removes the expiry of a key and tells whether that changed it.")
             .route(.post, "/v1/cache/{key}/expire")
             .takes([key, ttl, durability, lock]) {
-                try $0.preconditions.refuseAny()
-                return try write(.expire(expiry($0), condition: .always, wantsValue: false), $0)
+                try write(.expire(expiry($0), condition: .always, wantsValue: false), $0)
             }
             .answersHTTP(.pair(.flag("changed"), version)) { result, _ in
                 if case .written(.count(let count), let version) = result { (count > 0, version) } else { nil }

@@ -76,7 +76,6 @@ enum TransactionOperations {
     // MARK: The request
 
     private static func transaction(_ given: Arguments) throws -> CacheRequest {
-        try given.preconditions.refuseAny()
         var checks: [CacheCheck] = []
         var requests: [CacheRequest] = []
         for step in try given[steps] {

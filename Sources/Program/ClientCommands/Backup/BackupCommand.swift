@@ -8,7 +8,7 @@ struct BackupCommand: AsyncParsableCommand {
         commandName: "backup",
         abstract: "Copy a running cluster into one file, as it was at one moment.",
         discussion: "This command must reach the HTTP port of every node that leads a shard. It learns the addresses "
-            + "from the cluster; where those do not work from here, name each node with --http."
+            + "from the cluster; where those do not work from here, name each node or their balancer with --http."
     )
 
     @Argument(help: "The file to write, or - for standard output.", completion: .file())

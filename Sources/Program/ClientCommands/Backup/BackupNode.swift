@@ -61,6 +61,7 @@ struct BackupNode: Sendable {
                 method: method,
                 body: body,
                 to: [address],
+                node: name,
                 timeout: limit,
                 maximumBytes: BackupRecord.maxBytes
             )

@@ -22,6 +22,8 @@ struct BackupRun {
     private let withoutQuorum: Bool
     private let mayRestart: Bool
     private var nodes: [BackupNode] = []
+    /// The first reason for which each member could not be reached.
+    private var causes: [String: HTTPError] = [:]
 
     static func write(to writer: BackupWriter, _ addresses: [Endpoint], withoutQuorum: Bool) async throws
         -> BackupHeader
@@ -38,19 +40,35 @@ struct BackupRun {
     private init(_ addresses: [Endpoint], withoutQuorum: Bool, mayRestart: Bool) async throws {
         cluster = try await ClusterRequests.cluster(addresses)
         (self.withoutQuorum, self.mayRestart) = (withoutQuorum, mayRestart)
-        await meet(addresses)
-        await meet(absent.compactMap { addresses.member(at: $0.httpAddress) })
-        for member in absent { Console.error("\(member.name) does not answer, so the backup goes on without it") }
+        let views = await addresses.concurrently { try await ClusterRequests.cluster([$0]) }
+        let answering = zip(addresses, views).compactMap { address, view in (try? view.get()).map { (address, $0) } }
+        for (address, view) in answering { take(view, at: address) }
+        await meet { addresses.member(at: $0.httpAddress) }
+        // One of them may be a balancer.
+        for (address, _) in answering { await meet { $0.isConnected ? address : nil } }
+        for member in absent {
+            let cause = causes[member.name].map { " (\($0.message))" } ?? ""
+            Console.error("\(member.name) does not answer, so the backup goes on without it\(cause)")
+        }
     }
 
     private var absent: [ClusterView.Member] { cluster.nodes.filter { !nodes.map(\.name).contains($0.name) } }
 
-    private mutating func meet(_ addresses: [Endpoint]) async {
-        let views = await addresses.concurrently { try await ClusterRequests.cluster([$0]) }
-        for case (let address, .success(let view)) in zip(addresses, views)
-        where view.clusterID == cluster.clusterID && absent.contains(where: { $0.name == view.node }) {
-            nodes.append(BackupNode(name: view.node, address: address, backup: id))
+    private mutating func meet(at address: (ClusterView.Member) -> Endpoint?) async {
+        let wanted = absent.compactMap { member in address(member).map { (name: member.name, address: $0) } }
+        let views = await wanted.concurrently { try await ClusterRequests.cluster([$0.address], node: $0.name) }
+        for ((name, address), view) in zip(wanted, views) {
+            do { take(try view.get(), at: address) } catch {
+                guard var cause = error as? HTTPError, causes[name] == nil else { continue }
+                cause.message = "\(address): \(cause.cause ?? cause.message)"
+                causes[name] = cause
+            }
         }
+    }
+
+    private mutating func take(_ view: ClusterView, at address: Endpoint) {
+        guard view.clusterID == cluster.clusterID, absent.contains(where: { $0.name == view.node }) else { return }
+        nodes.append(BackupNode(name: view.node, address: address, backup: id))
     }
 
     private func write(to writer: BackupWriter) async throws -> BackupHeader {
@@ -146,9 +164,12 @@ struct BackupRun {
     private func failure(_ missing: String) -> HTTPError {
         let source = withoutQuorum ? "has a replica of" : "is the confirmed leader of"
         let lastResort = withoutQuorum ? "restore an earlier backup" : "use --without-quorum"
+        // Nodes that refuse this command are running, and must not be given up for lost.
+        let refusal = absent.compactMap { causes[$0.name] }.first { $0.isTLSFailure || $0.isDenial }
         return HTTPError(
             message: "no backup was written, because no node that answers \(source) these shards: \(missing)",
-            remedy: "start the missing nodes, or name each node with --http; if they are lost for good, \(lastResort)",
+            remedy: refusal.map { "name each node with --http by an address that works; \($0.message)" }
+                ?? "start the missing nodes, or name each node with --http; if they are lost for good, \(lastResort)",
             isUnreachable: true
         )
     }

@@ -51,16 +51,21 @@ struct CacheReseal: AsyncParsableCommand {
     /// Returns a node to work through, provided that all nodes encrypt alike.
     private func agreement() async throws -> (address: Endpoint, status: Status) {
         var found: [(address: Endpoint, status: Status)] = []
-        for address in try http.addresses(connection) { found.append((address, try await status(address))) }
+        for address in try http.addresses(connection) { found.append((address, try await status([address]))) }
         let first = found[0].status
         for member in first.nodes {
             var known = found.first { $0.status.node == member.name }?.status
-            if known == nil, let address = found.map(\.address).member(at: member.httpAddress) {
-                known = try? await status(address)
+            var cause = ""
+            if known == nil {
+                do {
+                    known = try await status(found.map(\.address).ways(to: member.httpAddress), of: member.name)
+                } catch {
+                    cause = " (\(error.firstCause.isEmpty ? error.message : error.firstCause))"
+                }
             }
             guard let known, known.node == member.name, known.cluster == first.cluster else {
                 let remedy = "start it, or name the address of every node with --http HOST:PORT"
-                throw HTTPError(message: "\(member.name) does not tell which keys it has", remedy: remedy)
+                throw HTTPError(message: "\(member.name) does not tell which keys it has\(cause)", remedy: remedy)
             }
             guard known.sealing == first.sealing else {
                 throw HTTPError(
@@ -88,8 +93,8 @@ struct CacheReseal: AsyncParsableCommand {
         return sum
     }
 
-    private func status(_ address: Endpoint) async throws -> Status {
-        try await ClusterRequests.checked(HTTPRequest.send("/status", to: [address])).decoded(Status.self)
+    private func status(_ ways: [Endpoint], of node: String? = nil) async throws(HTTPError) -> Status {
+        try await ClusterRequests.checked(HTTPRequest.send("/status", to: ways, node: node)).decoded(Status.self)
     }
 
     /// Repeating these requests does no harm, and an election should not end a long walk.

@@ -31,6 +31,9 @@ extension ClusterCommand {
 
         @OptionGroup var options: ClusterOptions
 
+        /// The number of equal answers by which an address is taken for one node's, and not a balancer's.
+        private static let balancerProbes = 16
+
         func validate() throws {
             if cancel, wait { throw ValidationError("--cancel takes effect at once, so leave out --wait") }
         }
@@ -41,6 +44,12 @@ extension ClusterCommand {
             }
             let cluster = try await ClusterRequests.cluster(addresses)
             let name = node ?? cluster.node
+            for _ in 0..<(node == nil ? Self.balancerProbes : 0)
+            where try await ClusterRequests.cluster(addresses).node != name {
+                throw ExitStatus.usage.reporting(
+                    "several nodes answer at this address, so name the one that is to leave"
+                )
+            }
             let path = "/nodes/\(name.percentEncoded)/leave"
             let done = try await ClusterRequests.change(cancel ? "DELETE" : "POST", path, addresses)
             guard wait else {

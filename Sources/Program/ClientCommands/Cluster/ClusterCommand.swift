@@ -57,8 +57,8 @@ extension ClusterSubcommand {
 }
 
 enum ClusterRequests {
-    static func cluster(_ addresses: [Endpoint]) async throws -> ClusterView {
-        try await checked(HTTPRequest.send("/v1/cluster", to: addresses)).decoded(ClusterView.self)
+    static func cluster(_ addresses: [Endpoint], node: String? = nil) async throws -> ClusterView {
+        try await checked(HTTPRequest.send("/v1/cluster", to: addresses, node: node)).decoded(ClusterView.self)
     }
 
     static func shards(_ addresses: [Endpoint], all: Bool = false) async throws -> [ShardView] {
@@ -105,9 +105,8 @@ enum ClusterRequests {
         // Only the leader can hand over; the node that was asked says who that is.
         if answer.status == 409, let leader = try? answer.decoded(ProblemView.self).leader {
             let member = try await cluster(addresses).nodes.first { $0.name == leader }
-            if let address = addresses.member(at: member?.httpAddress) {
-                answer = try await HTTPRequest.send("/v1/cluster/transfer", body: body, to: [address])
-            }
+            let ways = addresses.ways(to: member?.httpAddress)
+            answer = try await HTTPRequest.send("/v1/cluster/transfer", body: body, to: ways, node: leader)
         }
         return try checked(answer).decoded(TransferView.self)
     }

@@ -15,6 +15,14 @@ struct ClusterSurvey: Sendable {
         await ask(addresses.filter { asked.insert("\($0)").inserted }, timeout)
         let others = members.filter { self[$0.name] == nil }.compactMap { addresses.member(at: $0.httpAddress) }
         await ask(others.filter { asked.insert("\($0)").inserted }, timeout)
+        // A given address may be a balancer, behind which the others run.
+        for member in members where member.isConnected && self[member.name] == nil {
+            guard let sample = try? await NodeSample(samples[0].address, node: member.name, timeout: timeout),
+                sample.name == member.name
+            else { break }
+            samples.append(sample)
+            failures.removeAll { "\($0.address)" == member.httpAddress }
+        }
         samples.sort { $0.name < $1.name }
     }
 

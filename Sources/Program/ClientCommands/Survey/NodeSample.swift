@@ -35,14 +35,16 @@ struct NodeSample: Sendable {
     /// The node's clock is ahead of this machine's by `offset` seconds, give or take `error`.
     let clock: (offset: Double, error: Double)?
 
-    init(_ address: Endpoint, timeout: Duration) async throws(HTTPError) {
+    init(_ address: Endpoint, node: String? = nil, timeout: Duration) async throws(HTTPError) {
         self.address = address
         let before = WallClock.milliseconds
-        let answer = try await HTTPRequest.send("/status", to: [address], timeout: timeout)
+        let answer = try await HTTPRequest.send("/status", to: [address], node: node, timeout: timeout)
         let error = Double(abs(WallClock.milliseconds - before) + 1) / 2_000
         status = try ClusterRequests.checked(answer).decoded(Status.self)
         clock = status.time.map { ((Double($0) - Double(before)) / 1_000 - error, error) }
-        let page = try await HTTPRequest.send("/metrics", to: [address], timeout: timeout)
+        // A balancer could pick another node for the second request.
+        let same = status.node.isEmpty ? nil : status.node
+        let page = try await HTTPRequest.send("/metrics", to: [address], node: same, timeout: timeout)
         takenAt = .now
         metrics = MetricValues(try ClusterRequests.checked(page).body)
     }

@@ -61,9 +61,11 @@ struct TokenRequests {
         let changed: Changed = try await ask(method, "/v1/tokens/\(name)\(query)", body)
         return try await withThrowingTaskGroup(of: TokenChange.Laggard?.self) { group in
             for member in members {
-                let address = member.isSelf ? node.first : node.member(at: member.httpAddress)
+                // Another node's refusal of the caller's own token would pass for this one's confirmation.
+                let all = member.isSelf ? node : node.ways(to: member.httpAddress)
+                let ways = name == caller.name || !member.isConnected ? Array(all.prefix(1)) : all
                 group.addTask {
-                    try await Self.wait(for: changed.version, at: address, isOwn: name == caller.name)
+                    try await Self.wait(for: changed.version, of: member.name, at: ways, isOwn: name == caller.name)
                         .map { TokenChange.Laggard(node: member.name, reason: $0) }
                 }
             }
@@ -78,24 +80,30 @@ struct TokenRequests {
     }
 
     private struct Status: SnakeCaseReport, Decodable {
+        var node: String?
         var auth: String?
         var accessVersion: UInt64?
     }
 
     /// Returns nil once the node has the table, and otherwise the reason why it may not have it.
-    private static func wait(for version: UInt64, at address: Endpoint?, isOwn: Bool) async throws -> String? {
-        guard let address else { return "it cannot be reached, because its HTTP address is not known" }
+    private static func wait(for version: UInt64, of node: String, at ways: [Endpoint], isOwn: Bool) async throws
+        -> String?
+    {
         let deadline = ContinuousClock.now + patience
         while ContinuousClock.now < deadline {
             do throws(HTTPError) {
-                let answer = try await HTTPRequest.send("/status", to: [address], timeout: patience)
+                let answer = try await HTTPRequest.send("/status", to: ways, node: node, timeout: patience)
                 let status = try ClusterRequests.checked(answer).decoded(Status.self)
+                // Older programs answer whichever node was meant.
+                guard status.node ?? node == node || status.node == "" else {
+                    return "it cannot be reached at \(ways[0])"
+                }
                 guard status.auth ?? "off" != "off" else { return "it does not check tokens" }
                 if status.accessVersion ?? 0 >= version { return nil }
             } catch {
                 // A node that refuses the caller has learned that the caller gave up its own token or grant.
                 if isOwn, error.isDenial { return nil }
-                return error.isUnreachable ? "it cannot be reached at \(address)" : error.message
+                return error.isUnreachable ? "it cannot be reached at \(ways[0]) (\(error.firstCause))" : error.message
             }
             try await Task.sleep(for: .milliseconds(100))
         }

@@ -13,7 +13,13 @@ extension Authenticator {
     convenience init(_ settings: Settings, _ context: NodeContext) {
         let rates = Principal.Limits(operations: UInt64(settings.rateOperations), bytes: UInt64(settings.rateBytes))
         let events = context.metrics.frontEnds.access
-        self.init(mode: settings.auth, rates: rates, audit: .audit, count: { events[$0.rawValue].increment(by: $1) })
+        self.init(
+            mode: settings.auth,
+            rates: rates,
+            proxies: settings.trustedProxies,
+            audit: .audit,
+            count: { events[$0.rawValue].increment(by: $1) }
+        )
         guard settings.auth != .off, let tokens = settings.adminToken else { return }
         if settings.auth == .optional {
             context.log.warning("tokens are optional, so a client without one may do everything")

@@ -120,6 +120,7 @@ extension HTTPConfiguration {
     init(_ settings: Settings, _ descriptors: DescriptorPlan) {
         self.init(host: settings.host, port: settings.httpPort)
         maximumConnections = descriptors.httpConnections
+        nodeName = settings.nodeID
         explainsStart = settings.auth != .required
         sessionTTL = settings.sessionTTL.milliseconds
     }

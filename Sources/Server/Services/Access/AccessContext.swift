@@ -11,8 +11,11 @@ package struct AccessContext: Sendable {
     package var login: Login
 
     package init(_ authenticator: Authenticator, from address: SocketAddress? = nil) {
-        self.authenticator = authenticator
-        self.address = ClientAddress(address)
+        self.init(authenticator, for: ClientAddress(address))
+    }
+
+    package init(_ authenticator: Authenticator, for address: ClientAddress) {
+        (self.authenticator, self.address) = (authenticator, address)
         login = authenticator.anonymousLogin
     }
 

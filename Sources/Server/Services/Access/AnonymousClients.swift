@@ -2,7 +2,7 @@
 package import NIOCore
 import Synchronization
 import SynclineAccessCore
-package import SynclineLoopSupport
+import SynclineLoopSupport
 
 /// A record of the clients that have no token, by their addresses. Any thread may ask it.
 package final class AnonymousClients: Sendable {
@@ -34,7 +34,7 @@ package final class AnonymousClients: Sendable {
     func bucket(of address: ClientAddress) -> RateBucket { record(address).bucket }
 
     /// Takes one of the address's seats and one of `all`. The result is empty if either has none left.
-    package func seat(for address: ClientAddress, among all: Budget) -> [Budget.Part] {
+    func seat(for address: ClientAddress, among all: Budget) -> [Budget.Part] {
         guard let own = record(address).seats.take(1), let common = all.take(1) else { return [] }
         return [own, common]
     }

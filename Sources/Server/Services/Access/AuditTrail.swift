@@ -44,7 +44,7 @@ final class AuditTrail: Sendable {
 
     /// The name that was given is left out, because people mix it up with the token.
     func failedLogin(from address: ClientAddress, at now: NIODeadline) {
-        note(Source(network: address.network), ["client": "\(address.text)", "outcome": "unauthenticated"], now)
+        note(Source(network: address.network), Self.fields(address, and: ["outcome": "unauthenticated"]), now)
     }
 
     func tableIsStale() { logger?.warning("shard 0 does not answer, so this node does not learn of changed tokens") }
@@ -79,9 +79,20 @@ final class AuditTrail: Sendable {
     private static func fields(_ who: AccessContext, _ operation: String, _ name: String, _ outcome: String)
         -> Logger.Metadata
     {
-        [
-            "principal": "\(who.login.name)", "client": "\(who.address.text)", "operation": "\(operation)",
-            "name": "\(name)", "outcome": "\(outcome)",
-        ]
+        fields(
+            who.address,
+            and: [
+                "principal": "\(who.login.name)", "operation": "\(operation)", "name": "\(name)",
+                "outcome": "\(outcome)",
+            ]
+        )
+    }
+
+    private static func fields(_ address: ClientAddress, and others: Logger.Metadata) -> Logger.Metadata {
+        var fields = others
+        fields["client"] = "\(address.text)"
+        fields["proxy"] = address.proxy.map { "\(ClientAddress($0.address).text)" }
+        fields["scheme"] = address.proxy?.scheme.map { "\($0)" }
+        return fields
     }
 }

@@ -3,8 +3,8 @@ package import Logging
 package import NIOCore
 import Synchronization
 package import SynclineAccessCore
-import SynclineFormats
-import SynclineLoopSupport
+package import SynclineFormats
+package import SynclineLoopSupport
 package import SynclinePorts
 package import SynclineSecrets
 
@@ -29,6 +29,8 @@ package final class Authenticator: Sendable {
     /// Clients have this login until they give a token.
     package let anonymousLogin: Login
     package let anonymous: AnonymousClients
+    /// The proxies that may name the client for whom they ask.
+    package let proxies: NetworkList
     private let rates: Principal.Limits
     private let adminBucket: RateBucket
     private let clock: @Sendable () -> Int64
@@ -38,11 +40,13 @@ package final class Authenticator: Sendable {
     package init(
         mode: Protection = .off,
         rates: Principal.Limits = Principal.Limits(),
+        proxies: NetworkList = NetworkList(),
         audit: Logger? = nil,
         clock: @escaping @Sendable () -> Int64 = { WallClock.milliseconds },
         count: @escaping @Sendable (Event, Int) -> Void = { _, _ in }
     ) {
         (self.mode, self.rates, self.clock, self.count) = (mode, rates, clock, count)
+        self.proxies = proxies
         trail = AuditTrail(mode == .off ? nil : audit)
         anonymous = AnonymousClients(rates: rates)
         adminBucket = RateBucket(Principal.Limits(), defaults: rates)
@@ -58,6 +62,12 @@ package final class Authenticator: Sendable {
 
     /// The version of the table of tokens, or nil until the system shard has answered once.
     var version: UInt64? { logins.withLock(\.version) }
+
+    /// Returns the seats of a connection that has not logged in, or none if there is no room. A proxy speaks for many
+    /// clients, so it is not held to the share of one address.
+    package func seat(for address: ClientAddress, among all: Budget) -> [Budget.Part] {
+        address.isAmong(proxies) ? all.take(1).map { [$0] } ?? [] : anonymous.seat(for: address, among: all)
+    }
 
     // MARK: Tokens
 
@@ -110,6 +120,7 @@ package final class Authenticator: Sendable {
                 let kept = principal.tokens.map { token in
                     old[token.digest].flatMap { $0.stands(for: token, of: principal) ? $0 : nil }
                 }
+                for case let login? in kept { login.widen(to: principal.grants) }
                 let bucket = kept.compactMap { $0?.bucket }.first ?? RateBucket(principal.limits, defaults: rates)
                 return zip(principal.tokens, kept).map { ($0.digest, $1 ?? Login(principal, $0, bucket)) }
             }
@@ -167,7 +178,8 @@ extension Login {
     }
 
     fileprivate func stands(for token: TokenRecord, of principal: Principal) -> Bool {
-        name == principal.name && grants == principal.grants && bucket?.limits == principal.limits
+        name == principal.name && grants.allSatisfy { $0.isWithin(principal.grants) }
+            && bucket?.limits == principal.limits
             && expiresAt == token.expiresAt ?? .max
     }
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import Synchronization
 package import SynclineAccessCore
 package import SynclineLoopSupport
 
-/// A login is what one token stands for at this node. It never changes: when the token or its principal does, the login
-/// ends, and so does everything that was begun under it. Nothing is checked again in place, where it could be
-/// forgotten.
+/// What one token stands for at this node. It can only gain rights: when the token or its principal changes in any
+/// other way, the login ends, and so does everything that was begun under it. Nothing is checked again in place, where
+/// it could be forgotten.
 package final class Login: Sendable {
     package enum Kind {
         /// The node does not ask for tokens.
@@ -18,7 +19,10 @@ package final class Login: Sendable {
 
     package let kind: Kind
     package let name: String
-    package let grants: [Grant]
+    /// The grants with which it began, which are read without a lock.
+    private let firstGrants: [Grant]
+    private let laterGrants = Mutex<[Grant]?>(nil)
+    /// Whether it has had the grant `all` from its beginning.
     let mayDoAll: Bool
     /// The token ends at this Unix time in milliseconds.
     let expiresAt: UInt64
@@ -28,23 +32,34 @@ package final class Login: Sendable {
     package let ended = DisconnectSignal()
 
     package init(_ kind: Kind, _ name: String, _ grants: [Grant], bucket: RateBucket? = nil, expiresAt: UInt64? = nil) {
-        (self.kind, self.name, self.grants, self.bucket) = (kind, name, grants, bucket)
+        (self.kind, self.name, firstGrants, self.bucket) = (kind, name, grants, bucket)
         self.expiresAt = expiresAt ?? .max
         mayDoAll = grants.contains(.all)
+    }
+
+    package var grants: [Grant] { laterGrants.withLock(\.self) ?? firstGrants }
+
+    /// - Precondition: The new grants allow all that the present ones do.
+    func widen(to grants: [Grant]) { laterGrants.withLock { $0 = grants == firstGrants ? nil : grants } }
+
+    @inline(__always)
+    private func has(_ isEnough: (Grant) -> Bool) -> Bool {
+        mayDoAll || firstGrants.contains(where: isEnough)
+            || laterGrants.withLock(\.self)?.contains(where: isEnough) == true
     }
 
     package func may(_ permission: Permission) -> Bool {
         // A token made by an anonymous client would let it in after tokens have become required.
         if permission.service == nil, kind != .principal { return false }
-        return mayDoAll || grants.contains { $0.meets(permission) }
+        return has { $0.meets(permission) }
     }
 
     /// Cache hits ask this, because it needs no copy of the key.
     func may(_ verb: Verb, key: UnsafeRawBufferPointer) -> Bool {
-        mayDoAll
-            || grants.contains { grant in
-                grant.service == .cache && (grant.isPrefix || grant.name.count == key.count)
-                    && key.starts(with: grant.name) && grant.verbs.contains(verb)
-            }
+        has { grant in
+            // The grant `all` has no service, and the empty prefix as its name.
+            grant.service ?? .cache == .cache && (grant.isPrefix || grant.name.count == key.count)
+                && key.starts(with: grant.name) && grant.verbs.contains(verb)
+        }
     }
 }
