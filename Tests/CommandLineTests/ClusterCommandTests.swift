@@ -71,7 +71,7 @@ struct ClusterCommandTests {
 
     @Test("the doctor names nodes that are down, missing copies and an unfinished upgrade")
     func doctor() throws {
-        func findings(_ states: String..., level: Int = 3, missing: Int = 0) throws -> [String] {
+        func findings(_ states: String..., level: Int = 4, missing: Int = 0) throws -> [String] {
             let nodes = states.enumerated().map { member("n\($0)", $1) }.joined(separator: ",")
             let status: NodeSample.Status = try decoded(
                 #"{"node":"n0","version":"1","cluster_id":"c","incarnation":1,"ready":true,"shards":[],"#
@@ -86,6 +86,25 @@ struct ClusterCommandTests {
         )
         #expect(try findings("active", "active", "active", "down") == [#"warning ["n3"] Follow"#])
         #expect(try findings("active", "active", "draining") == [#"warning ["n2"] Add a "#])
-        for level in 1...2 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
+        for level in 1...3 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
+    }
+
+    @Test("the doctor names the zones, the shards that depend on one, and nodes without one")
+    func zones() throws {
+        func findings(_ layout: String, risks: String = "") throws -> [String] {
+            let nodes = layout.enumerated().map { number, zone in
+                member("n\(number)", "active").dropLast() + (zone == "-" ? "}" : #","zone":"\#(zone)"}"#)
+            }
+            let status: NodeSample.Status = try decoded(
+                #"{"node":"n0","version":"1","cluster_id":"c","incarnation":1,"ready":true,"shards":[],"#
+                    + #""nodes":[\#(nodes.joined(separator: ","))],"zone_risks":[\#(risks)],"#
+                    + #""settings":\#(Self.settings)}"#
+            )
+            return ZoneChecks.findings(status).map { "\($0.status) \($0.nodes.joined()) \($0.remedy?.prefix(5) ?? "")" }
+        }
+        let risk = #"{"zone":"a","shards":[1,2]}"#
+        #expect(try findings("---") == ["skipped  "] && findings("aabc") == ["ok  "])
+        #expect(try findings("aab", risks: risk) == ["warning n0n1 Bring"])
+        #expect(try findings("aab-", risks: risk) == ["warning n0n1 Let t", "warning n3 Resta"])
     }
 }

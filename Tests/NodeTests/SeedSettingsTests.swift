@@ -32,7 +32,7 @@ struct SeedSettingsTests {
             ("--seeds n=a:1", "does not name a host"), ("--advertise 0.0.0.0", "nobody can connect"),
             ("--seeds " + repeatElement("a", count: 257).joined(separator: ","), "more than 256"),
             ("--weight 0", "0.001–100"), ("--weight nan", "0.001–100"), ("--weight 1e300", "0.001–100"),
-            ("--bootstrap-expect 3", "no seeds"),
+            ("--bootstrap-expect 3", "no seeds"), ("--zone eu/1", "'eu/1' is not a zone"),
             ("--peers node-0=a:7702 --seeds a --bootstrap-expect 1", "peers already"),
             ("--seeds a --cluster-id 0123456789abcdef0123456789abcdef", "two clusters"),
             ("--data-pool p", "only seeds"), ("--data-pool p --seeds a --node-id n", "named after its directory"),
@@ -47,6 +47,17 @@ struct SeedSettingsTests {
     @Test("a pool or leave-on-stop turns rejoin on, unless it is written") func rejoin() throws {
         let lines = ["--seeds a", "--seeds a --data-pool p", "--leave-on-stop", "--leave-on-stop --rejoin=false"]
         #expect(try lines.map { try resolve($0).rejoin } == [false, true, true, false])
+    }
+
+    @Test("a node takes its first zone, and keeps it unless a change is accepted") func zone() throws {
+        func zone(_ line: String, after known: String) throws -> String {
+            try resolve(line).zone(after: Zone(known))?.description ?? ""
+        }
+        #expect(try ["--zone a", "--zone=", ""].map { try zone($0, after: "") } == ["a", "", ""])
+        #expect(try ["--zone a", "--zone=", ""].map { try zone($0, after: "a") } == ["a", "a", "a"])
+        #expect(try ["--zone b", ""].map { try zone($0 + " --accept-zone-change", after: "a") } == ["b", ""])
+        let error = #expect(throws: NodeStartError.self) { try zone("--zone b", after: "a") }
+        #expect(error?.description.contains("in the zone a, but its setting zone says b") == true)
     }
 
     @Test("a small cluster wants three copies later, unless replicas is written") func replicas() throws {

@@ -12,6 +12,8 @@ struct TestCluster {
     var full: [String] = []
     var leased: [String] = []
     var movesEnd = true
+    /// The zone that each node reports.
+    var zones: [String: Zone] = [:]
 
     init(nodes: Int = 3, shards: Int = 16, replicas: Int = 3) throws {
         let names = (0..<nodes).map { "node-\($0)" }
@@ -68,6 +70,7 @@ struct TestCluster {
                 (report.registration, report.hasRoom, report.isDone) = (
                     node.registration, !full.contains(node.name), true
                 )
+                report.zone = zones[node.name]
                 for shard in map.shardIDs where movesEnd && !map[shard].isSettled && map[shard].holders[0] == node.id {
                     report.moves.append(MoveReport(shard: shard, version: map[shard].version))
                     report.moves[report.moves.count - 1].isComplete = true

@@ -6,7 +6,7 @@ import SynclineRaftCore
 import SynclineReplica
 import Testing
 
-@Suite("Reaching levels 2 and 3")
+@Suite("Reaching levels 2 to 4")
 struct LevelTests {
     private let peer = NodeID(name: "b")
 
@@ -40,9 +40,9 @@ struct LevelTests {
         #expect(try ShardState(decoding: state.encoded(), shard: .system, limits: ShardLimits()).digest == state.digest)
     }
 
-    @Test("level 3 begins with the map if all know it, and otherwise when the last node has registered anew")
-    func transactionLevel() throws {
-        for (version, level) in [(ClusterMap.transactionPeerVersion, UInt64(3)), (ClusterMap.peerVersion, 2)] {
+    @Test("a level begins with the map if all know it, and otherwise when the last node has registered anew")
+    func laterLevels() throws {
+        for (version, level) in [(UInt16(7), UInt64(4)), (6, 3), (5, 2)] {
             var solo = try leader()
             solo.step(.peerConnected(peer, version: version))
             _ = try solo.answer(.cluster(.finishUpgrade(without: [])))
@@ -52,7 +52,7 @@ struct LevelTests {
             report.registration.incarnation = 2
             solo.step(.cluster(.report(from: peer, report)))
             for _ in 0..<5 { solo.pass(milliseconds: 100) }
-            #expect(solo.replica.state.cluster.map?.level == 3)
+            #expect(solo.replica.state.cluster.map?.level == 4)
         }
     }
 
@@ -65,6 +65,16 @@ struct LevelTests {
         #expect(solo.replica.state.applied == applied)
         #expect(try refusal(&solo, .finishUpgrade(without: [peer])) == nil)
         #expect(solo.replica.state.cluster.map?.node(peer)?.state == .down)
+    }
+
+    @Test("a leader without level 4 is not asked to finish the upgrade")
+    func olderLeader() {
+        let reply = Request.cluster(.finishUpgrade(without: [])).replyInPlaceOfPeer(version: 6, isLeader: true)
+        guard case .answer(.cluster(.refused(let refusal, let reason))) = reply else {
+            Issue.record("The request is not refused.")
+            return
+        }
+        #expect(refusal == .upgradeFirst && reason.contains("older program"))
     }
 
     @Test("a node outside the map gets no lease, and a restored cluster has no map")

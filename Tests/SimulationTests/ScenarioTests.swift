@@ -211,6 +211,13 @@ struct ScenarioTests {
         #expect(probes[.levelRaised] == 12 && probes[.upgradeTakenBack] > 0 && probes[.oldNodeGivenUp] > 0)
     }
 
+    @Test("shards are spread over uneven zones, survive the loss of one, and are spread again when it returns", .slow)
+    func zones() throws {
+        let probes = try run("zones", seeds: 1..<13)
+        let expected: [Probe] = [.shardSpread, .zoneLostSafely, .zoneAwaited, .zoneReturned]
+        for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
+    }
+
     @Test("empty directories found exactly one cluster", .slow)
     func founding() throws {
         let probes = try run("founding", seeds: 1..<201)
@@ -241,7 +248,7 @@ struct ScenarioTests {
             "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together", "tokens",
             "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
             "commits-lag", "commits-redis", "commits-moving", "commits-upgrade", "copied-disks", "forgotten-log",
-            "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies",
+            "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

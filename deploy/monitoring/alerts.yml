@@ -51,6 +51,13 @@ groups:
         annotations:
           summary: "Some shards have fewer copies than they should."
 
+      - alert: SynclineZoneRisk
+        expr: max by (job) (syncline_cluster_zone_risk_shards) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Some shards would not survive the loss of one zone."
+
       # A large move may take long, so only one that neither sends bytes nor changes the map counts as stuck.
       - alert: SynclineMoveStuck
         expr: >-

@@ -14,6 +14,8 @@ package struct ClusterMetrics: Sendable {
     }
     package let missingCopies =
         Gauge("cluster_missing_copies", "The number of replicas that are on nodes that are down, or are not made yet.")
+    package let shardsAtZoneRisk =
+        Gauge("cluster_zone_risk_shards", "The number of shards that would not survive the loss of one zone.")
     package let moves = Gauge("cluster_moves", "The number of shards that are moving.")
     package let endedMoves = LabelledCounters(
         "cluster_moves_total",

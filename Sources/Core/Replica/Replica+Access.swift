@@ -28,6 +28,9 @@ extension Request {
         switch self {
         case .access: answer = .refused(.olderNode)
         case .accessTable(let known): answer = AccessState().table(newerThan: known)
+        case .cluster(.finishUpgrade) where isLeader():
+            let reason = "the system shard's leader has an older program; upgrade it, as syncline cluster upgrade shows"
+            return .answer(.cluster(.refused(.upgradeFirst, reason: reason)))
         case .cluster where isLeader(): return .answer(.cluster(ClusterState.notBegun))
         case .cluster: return .notLeader(hint: nil)
         default:

@@ -60,6 +60,8 @@ package enum Request: Sendable, Equatable {
     var peerVersion: UInt16 {
         switch self {
         case .access, .accessTable: AccessState.peerVersion
+        // An older leader would call the upgrade finished, although it is among the nodes that lack it.
+        case .cluster(.finishUpgrade): ClusterMap.zonePeerVersion
         case .cluster: ClusterMap.peerVersion
         case .commit: ClusterMap.transactionPeerVersion
         case .queueQuery(.page, _), .cache(.leave): RuleSet.second.peerVersion

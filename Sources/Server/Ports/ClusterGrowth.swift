@@ -76,6 +76,11 @@ extension ClusterGrowth {
         if map[.moves] == 0, stranded.contains(where: { map.node($0)?.state == .draining }) {
             warnings.append("No node can finish leaving while the setting moves is off.")
         }
+        warnings += map.zoneRisks.map { risk in
+            ZoneWarnings.risk(of: "\(risk.zone)", shards: risk.shards.map { Int($0.rawValue) })
+        }
+        let unzoned = map.nodes.filter { $0.state == .active && $0.zone == nil }.map(\.id)
+        if map.hasZones, !unzoned.isEmpty { warnings.append(ZoneWarnings.missing(on: map.names(unzoned))) }
     }
 
     private static func obstacle(

@@ -92,6 +92,7 @@ package struct MemberStatus: Sendable, Equatable {
     /// The feature level that the node's program understands, or nil while that is not known.
     package var level: UInt64?
     package var weight: Double = 1
+    package var zone: String?
     /// The number of shards for which the map lists the node, as a holder or as leaving.
     package var copies: Int = 0
 

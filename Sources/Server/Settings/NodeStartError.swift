@@ -32,6 +32,14 @@ package struct NodeStartError: Error, CustomStringConvertible {
         )
     }
 
+    static func zoneDiffers(known: String, written: String) -> NodeStartError {
+        NodeStartError(
+            description:
+                "the cluster has this node in the zone \(known), but its setting zone says \(written). Correct "
+                + "the setting, or, if the node has moved, start it with --accept-zone-change."
+        )
+    }
+
     package static func placementDiffers(stored version: UInt64) -> NodeStartError {
         NodeStartError(
             description: "the cluster's placement table (version \(version)) names other nodes than these settings "

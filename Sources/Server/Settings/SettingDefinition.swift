@@ -15,6 +15,8 @@ package enum SettingKind: Sendable, Equatable {
     case text(maximumBytes: Int)
     /// A node's name: 1–63 letters, digits, `.`, `_` or `-`, beginning with a letter or digit.
     case nodeName
+    /// A zone's name, or nothing for no zone.
+    case zone
     /// A fixed number of bytes, two hexadecimal digits each, not all zero.
     case hexadecimal(bytes: Int)
     /// `name=host:port,…`
@@ -38,6 +40,7 @@ package enum SettingKind: Sendable, Equatable {
         case .choices(let names): "one or more of \(names.joined(separator: ","))"
         case .text(let maximum): "text, at most \(maximum) bytes"
         case .nodeName: "name of 1–63 letters, digits, `.`, `_`, `-`"
+        case .zone: "name of up to 63 letters and digits, with `.`, `_`, `-` between them"
         case .hexadecimal(let bytes): "\(bytes * 2) hexadecimal digits"
         case .peers: "name=host:port,…"
         case .address: "host[:port]"

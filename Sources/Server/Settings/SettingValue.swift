@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineFormats
+import SynclinePlacementCore
 import SynclineSecrets
 import SynclineTransport
 
@@ -39,6 +40,11 @@ enum SettingValue: Sendable, Equatable {
         case .nodeName:
             guard NodeName.isValid(text) else {
                 throw SettingValueError("'\(text)' is not a node name", "use a \(kind.summary), for example node-0")
+            }
+            self = .text(text)
+        case .zone:
+            guard text.isEmpty || Zone(text) != nil else {
+                throw SettingValueError("'\(text)' is not a zone", "use a \(kind.summary), for example eu-west-1a")
             }
             self = .text(text)
         case .hexadecimal(let count):

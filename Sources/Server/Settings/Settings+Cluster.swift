@@ -33,6 +33,17 @@ extension Settings {
         return registration
     }
 
+    /// The zone that the operator has written.
+    package var zone: Zone? { values.text("zone").flatMap { Zone($0) } }
+
+    /// Returns the zone of a node that the map has in `known`. A misspelt or forgotten setting would let the driver put
+    /// a shard's majority into one real zone, so the first is refused and the second changes nothing.
+    package func zone(after known: Zone?) throws(NodeStartError) -> Zone? {
+        guard let known, !values.boolean("accept-zone-change") else { return zone }
+        if let zone, zone != known { throw .zoneDiffers(known: "\(known)", written: "\(zone)") }
+        return known
+    }
+
     /// Returns these settings with the cluster's shards and quotas in place of their defaults.
     ///
     /// - Throws: if the operator has written another value.

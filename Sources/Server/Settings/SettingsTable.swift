@@ -54,6 +54,13 @@ extension SettingDefinition {
             ),
         Self("weight", .thousandths(NodeWeight.range), default: "1")
             .common("The node's weight. It holds replicas of shards in proportion to this number."),
+        Self("zone", .zone)
+            .common(
+                "The rack or zone in which the node stands. Each shard's replicas are spread over the zones. An empty "
+                    + "value names none."
+            ),
+        Self("accept-zone-change", .boolean, default: "false")
+            .advanced("Whether a node that has a zone may start in another one, or give it up if `zone` is empty."),
         Self("leave-on-stop", .boolean, default: "false")
             .advanced("Whether a node that is asked to stop first gives its replicas away and leaves the cluster."),
         Self("rejoin", .boolean, default: "false")

@@ -5,8 +5,9 @@ package import SynclinePrimitives
 /// What a node asks in place of a hello when it has no link: it has no cluster yet, or has lost its peers' addresses.
 /// The connection carries one question and one answer.
 package enum DiscoveryRequest: Sendable, Equatable {
-    /// A member sends its map along if that is newer than this version.
-    case who(mapVersion: UInt64)
+    /// A member sends its map along if that is newer than this version, and if a program of this feature level can read
+    /// it. Programs below level 4 send no level.
+    case who(mapVersion: UInt64, level: UInt64 = ClusterMap.newestLevel)
     case found(BootstrapRequest)
     case join(clusterID: [UInt8], ticket: [UInt8], Registration)
 }
@@ -116,7 +117,7 @@ package enum DiscoveryFrame {
 extension DiscoveryRequest: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .who(let version): writer.put(Byte(1), version)
+        case .who(let version, let level): writer.put(Byte(1), version, level)
         case .found(let request): writer.put(Byte(2), request)
         case .join(let cluster, let ticket, let own): writer.put(Byte(3), Blob(cluster), Blob(ticket), own)
         }
@@ -124,7 +125,11 @@ extension DiscoveryRequest: ByteCodable {
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         switch try reader.u8() {
-        case 1: self = try .who(mapVersion: reader.read())
+        case 1:
+            self = try .who(
+                mapVersion: reader.read(),
+                level: reader.isAtEnd ? ClusterMap.transactionLevel : reader.read()
+            )
         case 2: self = try .found(reader.read())
         case 3:
             self = try .join(

@@ -7,7 +7,7 @@ package import SynclinePrimitives
 package struct HandshakePolicy: Sendable {
     /// Peer protocol versions that this build speaks, both inclusive.
     package static let minVersion: UInt16 = 1
-    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, ClusterMap.transactionPeerVersion)
+    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, ClusterMap.zonePeerVersion)
 
     package var own: Hello
     /// The nodes of the cluster, this one included or not.
@@ -29,8 +29,7 @@ package struct HandshakePolicy: Sendable {
         self.map = map
         knownNodes = map.nodes.map(\.id)
         memory.met.removeAll { map.removed.contains($0.node) }
-        own.minVersion =
-            map.level >= ClusterMap.transactionLevel ? ClusterMap.transactionPeerVersion : ClusterMap.peerVersion
+        own.minVersion = map.minPeerVersion
         own.mapVersion = map.version
     }
 

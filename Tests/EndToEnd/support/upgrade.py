@@ -78,8 +78,11 @@ def rolling_upgrade(old: str, shards: int, stage_seconds: float = 0) -> None:
                 assert last.name in str(awaited), awaited
             else:
                 same(awaited, None)
-            install(last, new)
             same([status(node)["level"] for node in cluster], [old_level] * 3)
+            install(last, new)
+            # Only the first level waits for the operator. Later ones begin when the last node has been upgraded.
+            if old_level < GROWING_LEVEL:
+                same([status(node)["level"] for node in cluster], [old_level] * 3)
 
             fourth = cluster.add()
             if old_level < GROWING_LEVEL:

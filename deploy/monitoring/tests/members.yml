@@ -20,6 +20,18 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'syncline_cluster_zone_risk_shards{job="syncline",instance="a"}', values: '5x20 0x20' }
+    alert_rule_test:
+      - { alertname: SynclineZoneRisk, eval_time: 10m, exp_alerts: [] }
+      - alertname: SynclineZoneRisk
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: syncline }
+            exp_annotations: { summary: "Some shards would not survive the loss of one zone." }
+      - { alertname: SynclineZoneRisk, eval_time: 22m, exp_alerts: [] }
+
+  - interval: 1m
+    input_series:
       - { series: 'syncline_cluster_moves{job="syncline",instance="a"}', values: '1x40' }
       - { series: 'syncline_cluster_move_bytes_total{job="syncline",instance="a"}', values: '5x40' }
       - { series: 'syncline_cluster_map_version{job="syncline",instance="a"}', values: '7x40' }

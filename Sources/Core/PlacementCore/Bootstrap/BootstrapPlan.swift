@@ -97,5 +97,7 @@ package struct BootstrapPlan: FieldList, Sendable, Equatable {
 }
 
 extension ClusterNode {
-    fileprivate var canFound: Bool { isValid && !ticket.isEmpty && id == NodeID(name: name) && state == .active }
+    fileprivate var canFound: Bool {
+        isValid && !ticket.isEmpty && id == NodeID(name: name) && state == .active && zone == nil
+    }
 }

@@ -28,6 +28,8 @@ package enum ClusterCommand: Sendable, Equatable {
     /// The node holds nothing any more, and its id goes to `removed`.
     case forget(NodeID)
     case raise(level: UInt64)
+    /// It needs feature level 4.
+    case setZone(NodeID, Zone?)
 }
 
 package enum ClusterAnswer: Sendable, Equatable {
@@ -68,6 +70,7 @@ extension ClusterCommand: ByteCodable {
         case .settle(let shard, let version): writer.put(Byte(12), shard, version)
         case .forget(let node): writer.put(Byte(13), node)
         case .raise(let level): writer.put(Byte(14), level)
+        case .setZone(let node, let zone): writer.put(Byte(15), node, zone)
         }
     }
 
@@ -93,6 +96,7 @@ extension ClusterCommand: ByteCodable {
         case 12: self = try .settle(reader.read(), version: reader.read())
         case 13: self = try .forget(reader.read())
         case 14: self = try .raise(level: reader.position("level"))
+        case 15: self = try .setZone(reader.read(), reader.read())
         case let tag: throw .unknownTag(what: "cluster command", value: UInt64(tag))
         }
     }

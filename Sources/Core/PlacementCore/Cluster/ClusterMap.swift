@@ -11,15 +11,25 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package static let growingLevel: UInt64 = 2
     /// The feature level from which on a transaction can have several keys.
     package static let transactionLevel: UInt64 = 3
-    package static let newestLevel: UInt64 = transactionLevel
+    /// The feature level from which on the map can have zones.
+    package static let zoneLevel: UInt64 = 4
+    package static let newestLevel: UInt64 = zoneLevel
     /// The first version of the peer protocol whose nodes understand feature level 2.
     package static let peerVersion: UInt16 = 5
     /// The first version whose nodes understand feature level 3.
     package static let transactionPeerVersion: UInt16 = 6
+    /// The first version whose nodes understand feature level 4.
+    package static let zonePeerVersion: UInt16 = 7
 
     /// Returns the highest feature level that a node understands if its links have this version.
     package static func level(ofPeerVersion version: UInt16) -> UInt64 {
-        version >= transactionPeerVersion ? transactionLevel : version >= peerVersion ? growingLevel : 1
+        1 + UInt64([peerVersion, transactionPeerVersion, zonePeerVersion].count { $0 <= version })
+    }
+
+    /// The first version of the peer protocol whose nodes can read this map and understand its feature level.
+    package var minPeerVersion: UInt16 {
+        if level >= Self.zoneLevel { return Self.zonePeerVersion }
+        return level >= Self.transactionLevel ? Self.transactionPeerVersion : Self.peerVersion
     }
 
     /// A number that rises with each change.
@@ -123,7 +133,7 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
         return (1...PlacementLimits.members).contains(ids.count) && ids.areDistinct && nodes.allSatisfy(\.isValid)
             && (1...PlacementLimits.shards).contains(shards.count)
             && (1...PlacementLimits.virtualNodes).contains(virtualNodes)
-            && options.count >= ClusterOption.allCases.count
+            && (level >= Self.zoneLevel || !hasZones) && options.count >= ClusterOption.allCases.count
             && ClusterOption.allCases.allSatisfy { $0.range.contains(self[$0]) }
             && shards.allSatisfy { shard in
                 [shard.founders, shard.holders, shard.voters].allSatisfy(\.canHoldShard)

@@ -68,6 +68,8 @@ package struct ClusterNode: FieldList, Sendable, Equatable {
     package var isLeaving: Bool = false
     /// The name has had another peer address, so what `peers` says about it may be out of date.
     package var hasMoved: Bool = false
+    /// The zone that the node has reported last. No node has one below feature level 4.
+    package var zone: Zone?
     package var registration: Registration = Registration()
 
     package init(name: String, generation: UInt64 = 1) {
@@ -90,7 +92,7 @@ package struct ClusterNode: FieldList, Sendable, Equatable {
         try coder.field(&state)
         try coder.amount(&since)
         try coder.field(&isLeaving)
-        try coder.field(&hasMoved)
+        try coder.flag(&hasMoved, andZone: &zone)
         try coder.field(&registration)
     }
 }

@@ -88,6 +88,9 @@ private struct MapEdit {
         case .raise(let level):
             let isKnown = map.nodes.allSatisfy { $0.state == .down || $0.registration.level >= level }
             if isKnown { map.level = max(map.level, level) }
+        case .setZone(let node, let zone):
+            let place = try position(of: node)
+            if map.level >= ClusterMap.zoneLevel { map.nodes[place].zone = zone }
         }
     }
 
@@ -189,9 +192,16 @@ private struct MapEdit {
         func burden(_ id: NodeID) -> Int {
             map.node(id)?.state == .active ? map.shards.count { $0.holders.contains(id) } : .max
         }
-        let giver = source ?? holders.reversed().max { burden($0) < burden($1) }
+        let givers = map.givers(of: map.shards[index], to: target)
+        let giver = source ?? givers.reversed().max { burden($0) < burden($1) }
         guard let place = holders.firstIndex(where: { $0 == giver }) else {
             throw Refusal(.conflict, "that node has no copy of shard \(index); see syncline cluster shards")
+        }
+        guard givers.contains(holders[place]) else {
+            throw Refusal(
+                .conflict,
+                "the zone of \(node.name) would hold too many copies of shard \(index); take the copy from that zone"
+            )
         }
         holders[place] = target
         map.shards[index].place(holders, version: map.version + 1)

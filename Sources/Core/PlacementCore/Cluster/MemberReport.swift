@@ -8,6 +8,8 @@ package struct MemberReport: FieldList, Sendable, Equatable {
 
     package var mapVersion: UInt64 = 0
     package var registration: Registration = Registration()
+    /// Only a node that knows feature level 4 may be sent a zone.
+    package var zone: Zone?
     /// The node's disk and memory can take another replica.
     package var hasRoom: Bool = true
     /// The node has left: it holds nothing, its journal is written back, and it takes no more requests.
@@ -21,7 +23,7 @@ package struct MemberReport: FieldList, Sendable, Equatable {
         try coder.field(&mapVersion)
         try coder.field(&registration)
         try coder.field(&hasRoom)
-        try coder.field(&isDone)
+        try coder.flag(&isDone, andZone: &zone)
         try coder.field(&moves)
     }
 }

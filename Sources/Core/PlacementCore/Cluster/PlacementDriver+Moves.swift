@@ -9,6 +9,7 @@ extension PlacementDriver {
             var nodes: [NodeID]
             var states: [ClusterNode.State]
             var weights: [Int]
+            var zones: [Zone?]
             var avoided: [NodeID]
             var replicas: Int
             var pins: [UInt64]
@@ -21,7 +22,7 @@ extension PlacementDriver {
     }
 
     private enum Urgency: Comparable {
-        case repair, drain, balance
+        case repair, drain, spread, balance
     }
 
     mutating func placements(_ map: ClusterMap, stamp: UInt64, _ now: Instant) -> [ClusterCommand] {
@@ -32,17 +33,19 @@ extension PlacementDriver {
                 let loads = map.nodes.map { node in map.shards.count { $0.voters.contains(node.id) } }
                 if let busiest = loads.firstIndex(of: loads.max() ?? 0) { map.nodes[busiest].registration.weight = 1 }
             }
+            if plantedBug == .zonesIgnored { for place in map.nodes.indices { map.nodes[place].zone = nil } }
         #endif
         let avoided = map.nodes.map(\.id).filter { unfitness(of: $0, now) != nil }
         let grounds = Plan.Grounds(
             nodes: map.nodes.map(\.id),
             states: map.nodes.map(\.state),
             weights: map.nodes.map(\.registration.weight),
+            zones: map.nodes.map(\.zone),
             avoided: avoided,
             replicas: map.replicas,
             pins: map.shards.filter(\.isPinned).map(\.version)
         )
-        if plan?.grounds != grounds {
+        if plan?.grounds != grounds || isOvertaken(map) {
             plan = Plan(grounds: grounds, holders: PlacementPlanner.adapt(map, avoiding: avoided))
         }
         guard let wanted = plan?.holders, plan?.restsAt != map.version else { return [] }
@@ -53,6 +56,16 @@ extension PlacementDriver {
         let reordered = map.shards.indices.filter { map.shards[$0].holders != wanted[$0] }
         if reordered.isEmpty { plan?.restsAt = map.version }
         return reordered.map { .place(ShardID(UInt16($0)), after: map.shards[$0].version, holders: wanted[$0]) }
+    }
+
+    /// A move that was to be called off may have ended first. It is not taken back if it has improved the spread.
+    private func isOvertaken(_ map: ClusterMap) -> Bool {
+        guard let plan, plan.restsAt != map.version, map.hasZones else { return false }
+        return zip(map.shards, plan.holders).contains { shard, wanted in
+            shard.isSettled && !shard.isHeld(by: wanted) && wanted.count == shard.holders.count
+                && shard.holders.allSatisfy { map.node($0)?.state == .active }
+                && map.crowding(wanted) > map.crowding(shard.holders)
+        }
     }
 
     private func moves(
@@ -66,28 +79,36 @@ extension PlacementDriver {
         var outgoing = map.shards.flatMap(\.leaving)
         var commands: [ClusterCommand] = []
         let ranked = changed.map { (urgency: urgency(map.shards[$0], wanted[$0], map, now), shard: $0) }
+        let spreads = ranked.contains { $0.urgency == .spread }
         for (urgency, index) in ranked.sorted(by: { ($0.urgency, $0.shard) < ($1.urgency, $1.shard) }) {
             let shard = map.shards[index]
-            let added = wanted[index].filter { !shard.holders.contains($0) && !shard.voters.contains($0) }
-            let dropped = shard.holders.filter { !wanted[index].contains($0) && shard.voters.contains($0) }
+            let next = nextHolders(of: shard, towards: wanted[index], map)
+            let added = next.filter { !shard.holders.contains($0) && !shard.voters.contains($0) }
+            let dropped = shard.holders.filter { !next.contains($0) && shard.voters.contains($0) }
             if urgency != .repair {
-                guard map[.moves] > 0, shard.isSettled, map.shards[0].isSettled,
+                guard map[.moves] > 0, shard.isSettled, map.shards[0].isSettled, urgency != .balance || !spreads,
                     dropped.allSatisfy({ node in outgoing.count { $0 == node } < map[.movesOut] })
                 else { continue }
                 if index == 0 {
                     let tried = added.allSatisfy { stamp >= (map.node($0)?.since ?? 0) + timing.probation.milliseconds }
-                    guard changed == [0], map.shards.allSatisfy(\.isSettled), tried || urgency == .drain else {
-                        continue
-                    }
+                    let isLast = ranked.allSatisfy { $0.shard == 0 || (urgency == .spread && $0.urgency == .balance) }
+                    guard isLast, map.shards.allSatisfy(\.isSettled), tried || urgency != .balance else { continue }
                 }
             }
             guard added.allSatisfy({ node in answers(node, now) && incoming.count { $0 == node } < map[.movesIn] })
             else { continue }
             incoming += added
             outgoing += dropped
-            commands.append(.place(ShardID(UInt16(index)), after: shard.version, holders: wanted[index]))
+            commands.append(.place(ShardID(UInt16(index)), after: shard.version, holders: next))
         }
         return commands
+    }
+
+    private func nextHolders(of shard: ShardPlacement, towards wanted: [NodeID], _ map: ClusterMap) -> [NodeID] {
+        #if PLANTED_BUGS
+            if plantedBug == .exchangesAtOnce { return wanted }
+        #endif
+        return map.firstExchange(of: shard, towards: wanted)
     }
 
     /// A repair restores a missing replica, or calls off a move that cannot end.
@@ -99,6 +120,8 @@ extension PlacementDriver {
                 || (!shard.voters.contains(node) && (state != .active || unfitness(of: node, now) != nil))
         }
         if isBroken || wanted.count > shard.holders.count { return .repair }
-        return dropped.contains { map.node($0)?.state == .draining } ? .drain : .balance
+        if dropped.contains(where: { map.node($0)?.state == .draining }) { return .drain }
+        let spreads = wanted.count == shard.holders.count && map.crowding(wanted) < map.crowding(shard.holders)
+        return spreads ? .spread : .balance
     }
 }

@@ -85,7 +85,9 @@ package struct PlacementDriver: Sendable {
         }
         for shard in outsiders.keys where map[shard].isSettled { outsiders[shard] = nil }
         let replaces = map[.replaceAfter] > 0 && !isPartitioned(map, now)
-        var commands = map.nodes.compactMap { change(of: $0, map, replaces: replaces, hasLease: hasLease, now) }
+        var commands = map.nodes.compactMap { node in
+            change(of: node, map, replaces: replaces, isKept: { hasLease($0.id) || awaits($0, map, stamp, now) }, now)
+        }
         for move in contacts.values.compactMap(\.report).flatMap(\.moves) where move.isComplete {
             guard Int(move.shard.rawValue) < map.shards.count, !map[move.shard].isSettled,
                 map[move.shard].version == move.version
@@ -123,20 +125,36 @@ package struct PlacementDriver: Sendable {
         of node: ClusterNode,
         _ map: ClusterMap,
         replaces: Bool,
-        hasLease: (NodeID) -> Bool,
+        isKept: (ClusterNode) -> Bool,
         _ now: Instant
     ) -> ClusterCommand? {
         let report = answers(node.id, now) ? contacts[node.id]?.report : nil
         if let report, report.registration.isValid, report.registration.incarnation > node.registration.incarnation {
             return .register(node.id, report.registration)
         }
+        if let report, report.zone != node.zone, map.level >= ClusterMap.zoneLevel {
+            return .setZone(node.id, report.zone)
+        }
         if report != nil, node.state == .joining || node.state == .down {
             return .setState(node.id, from: node.state, to: node.isLeaving ? .draining : .active)
         }
         let hasEnded = node.state == .down || (node.state == .draining && contacts[node.id]?.report?.isDone == true)
-        if hasEnded { return map.holdsNothing(node.id) && !hasLease(node.id) ? .forget(node.id) : nil }
+        if hasEnded { return map.holdsNothing(node.id) && !isKept(node) ? .forget(node.id) : nil }
         let grace = max(.milliseconds(map[.replaceAfter]), timing.answering)
         return replaces && silence(of: node.id, now) >= grace ? .setState(node.id, from: node.state, to: .down) : nil
+    }
+
+    /// A node that went down with its whole zone is likely to return with it, and could not if it had been removed. So
+    /// it stays a member until another node of its zone has been back for `replace-after`.
+    private func awaits(_ node: ClusterNode, _ map: ClusterMap, _ stamp: UInt64, _ now: Instant) -> Bool {
+        #if PLANTED_BUGS
+            if plantedBug == .lostZoneRemoved { return false }
+        #endif
+        guard node.zone != nil, !node.isLeaving else { return false }
+        return !map.nodes.contains { other in
+            other.zone == node.zone && other.state == .active && answers(other.id, now)
+                && contacts[other.id]?.report?.zone == node.zone && stamp >= other.since + map[.replaceAfter]
+        }
     }
 
     /// Checks what only the reports can tell about a command from outside, and returns the refusal if there is one.
@@ -162,10 +180,31 @@ package struct PlacementDriver: Sendable {
                 !map[shard].holders.contains(target), let reason = unfitness(of: target, now)
             else { return nil }
             return .refused(.conflict, reason: "\(node.name) takes no copies because \(reason); choose another node")
-        case .leave, .cancelLeave, .configure, .finishUpgrade: break
-        case .begin, .register, .setState, .place, .settle, .forget, .raise:
+        case .finishUpgrade(let without): return vetUpgrade(&command, without: without, map, now)
+        case .leave, .cancelLeave, .configure: break
+        case .begin, .register, .setState, .place, .settle, .forget, .raise, .setZone:
             return .refused(.invalid, reason: "only the placement driver may propose this change")
         }
+        return nil
+    }
+
+    /// The level rises by itself once every node that is not down knows it, so it is only left to give one up.
+    private func vetUpgrade(_ command: inout ClusterCommand, without: [NodeID], _ map: ClusterMap, _ now: Instant)
+        -> ClusterAnswer?
+    {
+        let older = map.nodes.filter { node in
+            node.state != .down
+                && (contacts[node.id]?.report?.registration ?? node.registration).level < ClusterMap.newestLevel
+        }
+        guard let last = older.last else { return nil }
+        if let node = older.first(where: { !without.contains($0.id) || answers($0.id, now) }) {
+            let remedy = answers(node.id, now) ? "" : ", or give it up with --without \(node.name)"
+            return .refused(.upgradeFirst, reason: "\(node.name) has an older program; upgrade it\(remedy)")
+        }
+        guard older.count == 1 else {
+            return .refused(.upgradeFirst, reason: "several nodes are away; give each up with syncline cluster remove")
+        }
+        command = .setState(last.id, from: last.state, to: .down)
         return nil
     }
 

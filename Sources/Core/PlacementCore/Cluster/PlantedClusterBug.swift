@@ -28,5 +28,11 @@
         case leadsWhileHindered
         /// A damaged replica never asks to be replaced.
         case haltedStays
+        /// The driver plans as if no node had a zone.
+        case zonesIgnored
+        /// A goal exchanges several replicas of a shard, in an order that its leader chooses.
+        case exchangesAtOnce
+        /// The nodes of a lost zone are removed as soon as they hold nothing.
+        case lostZoneRemoved
     }
 #endif

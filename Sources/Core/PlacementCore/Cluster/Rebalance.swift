@@ -4,14 +4,15 @@ package import SynclinePrimitives
 extension PlacementPlanner {
     /// Returns the holders that each shard should have, with its preferred leader first.
     ///
-    /// Replicas stay where they are, missing ones go to nodes with room, and then replicas move from the fullest node
-    /// to the emptiest while one is 10 % off its share. The result depends on the arguments alone and is its own
-    /// successor, so nothing goes to and fro.
+    /// Replicas stay where they are, missing ones go to nodes with room, and each shard is spread over the zones. Then
+    /// replicas move from the fullest node to the emptiest while one is 10 % off its share, as far as that keeps the
+    /// spread. The result depends on the arguments alone and is its own successor, so nothing goes to and fro.
     ///
     /// - Parameter avoided: these nodes keep what they have, but get nothing more.
     package static func adapt(_ map: ClusterMap, avoiding avoided: [NodeID] = []) -> [[NodeID]] {
         var plan = Rebalance(map, avoided: avoided)
         for shard in map.shards.indices { plan.complete(shard) }
+        for shard in map.shards.indices where map.hasZones { while plan.spread(shard) {} }
         while plan.moveOne() {}
         while plan.spreadLeaders() {}
         return map.shards.indices.map(plan.result)
@@ -23,6 +24,8 @@ private struct Rebalance {
     private let map: ClusterMap
     private let ids: [NodeID]
     private let takesCopies: [Bool]
+    /// For each node, the first node of its zone, or itself if it has none.
+    private let zones: [Int]
     /// The thousandths of a replica that each node should hold.
     private let shares: [Int]
     /// For each shard and node, this says how many nodes come before it clockwise on the ring.
@@ -35,26 +38,17 @@ private struct Rebalance {
         let ids = active.map(\.id)
         (self.map, self.ids) = (map, ids)
         takesCopies = ids.map { !avoided.contains($0) }
-        shares = Self.shares(active.map(\.registration.weight), shards: map.shards.count, replicas: map.replicas)
+        zones = active.enumerated().map { place, node in
+            node.zone.flatMap { zone in active.firstIndex { $0.zone == zone } } ?? place
+        }
+        let weights = active.map(\.registration.weight)
+        shares = Shares.of(weights, zones: zones, shards: map.shards.count, replicas: map.replicas)
         ranks = Self.ranks(active, map)
         holders = map.shards.map { shard in
             shard.holders.filter { shard.voters.contains($0) || !avoided.contains($0) }.compactMap(ids.firstIndex)
         }
         loads = ids.map { _ in 0 }
         for node in holders.joined() { loads[node] += 1 }
-    }
-
-    /// A node has at most one replica of each shard, so what a heavy one cannot hold is shared out among the others.
-    private static func shares(_ weights: [Int], shards: Int, replicas: Int) -> [Int] {
-        var shares = weights
-        var (rest, total) = (shards * min(replicas, weights.count) * 1_000, weights.reduce(0, +))
-        var remaining = (rest: rest, total: total)
-        for node in weights.indices.sorted(by: { (weights[$1], $0) < (weights[$0], $1) }) {
-            shares[node] = min(shards * 1_000, remaining.rest * weights[node] / remaining.total)
-            (rest, total) = (rest - shares[node], total - weights[node])
-            if shares[node] == shards * 1_000 { remaining = (rest, total) }
-        }
-        return shares
     }
 
     /// The ring only breaks ties, so a cluster that is too large for one goes by the order of the names.
@@ -76,22 +70,52 @@ private struct Rebalance {
     /// Taking the shard would cost the node no transfer.
     private func has(_ node: Int, _ shard: Int) -> Bool { map.shards[shard].voters.contains(ids[node]) }
 
+    /// Counts the shard's other holders in the node's zone, apart from one that is to go.
+    private func neighbours(_ node: Int, _ shard: Int, without giver: Int? = nil) -> Int {
+        holders[shard].count { zones[$0] == zones[node] && $0 != node && $0 != giver }
+    }
+
+    /// The holder with the highest value is the first to give the shard up.
+    private func surplus(_ node: Int, _ shard: Int) -> (Int, Int) { (neighbours(node, shard), excess(node)) }
+
+    private mutating func move(_ shard: Int, from giver: Int, to taker: Int) {
+        holders[shard] = holders[shard].map { $0 == giver ? taker : $0 }
+        loads[giver] -= 1
+        loads[taker] += 1
+    }
+
     /// Gives the shard as many active holders as it should have, as far as there are any.
     mutating func complete(_ shard: Int) {
         while holders[shard].count > map.replicas {
-            guard let node = holders[shard].reversed().max(by: { excess($0) < excess($1) }) else { return }
+            guard let node = holders[shard].reversed().max(by: { surplus($0, shard) < surplus($1, shard) })
+            else { return }
             holders[shard].removeAll { $0 == node }
             loads[node] -= 1
         }
-        func cost(_ node: Int) -> (Int, Int, Int) {
-            (has(node, shard) ? 0 : 1, max(0, loads[node] + 1 - shares[node] / 1_000), ranks[shard][node])
-        }
         while holders[shard].count < map.replicas {
             let able = ids.indices.filter { !holders[shard].contains($0) && (takesCopies[$0] || has($0, shard)) }
-            guard let node = able.min(by: { cost($0) < cost($1) }) else { return }
+            guard let node = able.min(by: { cost($0, shard) < cost($1, shard) }) else { return }
             holders[shard].append(node)
             loads[node] += 1
         }
+    }
+
+    /// The node with the lowest value is the first to take the shard.
+    private func cost(_ node: Int, _ shard: Int) -> (Int, Int, Int, Int) {
+        let overload = max(0, loads[node] + 1 - shares[node] / 1_000)
+        return (neighbours(node, shard), has(node, shard) ? 0 : 1, overload, ranks[shard][node])
+    }
+
+    /// Moves one replica from the zone that has most of the shard to one that has at least two fewer. That is done for
+    /// a shard that was moved by hand too, which may have happened before the nodes had zones.
+    mutating func spread(_ shard: Int) -> Bool {
+        let able = ids.indices.filter { takesCopies[$0] && !holders[shard].contains($0) }
+        guard let giver = holders[shard].reversed().max(by: { surplus($0, shard) < surplus($1, shard) }),
+            let taker = able.min(by: { cost($0, shard) < cost($1, shard) }),
+            neighbours(taker, shard) < neighbours(giver, shard)
+        else { return false }
+        move(shard, from: giver, to: taker)
+        return true
     }
 
     /// Each move brings two nodes closer to their shares, so the moves come to an end.
@@ -105,9 +129,7 @@ private struct Rebalance {
                 guard isOver || isUnder, takesCopies[empty], let shard = cheapestShard(from: full, to: empty) else {
                     continue
                 }
-                holders[shard] = holders[shard].map { $0 == full ? empty : $0 }
-                loads[full] -= 1
-                loads[empty] += 1
+                move(shard, from: full, to: empty)
                 return true
             }
         }
@@ -122,6 +144,7 @@ private struct Rebalance {
         }
         return holders.indices.lazy
             .filter { holders[$0].contains(full) && !holders[$0].contains(empty) && !map.shards[$0].isPinned }
+            .filter { neighbours(empty, $0, without: full) <= neighbours(full, $0) }
             .min { cost($0) < cost($1) }
     }
 

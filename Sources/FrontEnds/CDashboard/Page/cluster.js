@@ -45,6 +45,7 @@ function transferButton({ shard, leader, replicas }) {
 const nodeTable = new Table("Nodes", { key: node => node.name }, [
   textColumn("Node", node => node.name, node => [nodeLabel(node.name), node.self && badge("plain", "this node")]),
   { label: "State", show: node => [membershipBadge(node), nodeState(node)] },
+  { ...textColumn("Zone", node => node.zone ?? "–"), isShown: nodes => nodes.some(node => node.zone) },
   { label: "Address", show: node => node.client_address ?? "–" },
   { label: "Serves", show: node => node.serve?.join(", ") ?? "–" },
   { label: "Version", show: node => node.report?.version ?? "–" },

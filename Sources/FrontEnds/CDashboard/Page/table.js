@@ -3,7 +3,7 @@
 
 const collator = new Intl.Collator("en", { numeric: true });
 
-// A column shows `show(row)`, and it can be sorted if it has a `value`.
+// A column shows `show(row)`, and it can be sorted if it has a `value`. `isShown(rows)` may hide it.
 const textColumn = (label, value, show = value) => ({ label, value, show, style: "wrap" });
 const numberColumn = (label, value, format = count) =>
   ({ label, value, show: row => format(value(row)), style: "numeric" });
@@ -24,12 +24,13 @@ class Table {
     this.page = Math.max(0, Math.min(this.page, lastPage));
     const first = this.page * this.pageSize;
     const shown = this.sorted(rows).slice(first, first + this.pageSize);
+    const columns = this.columns.filter(column => column.isShown?.(rows) ?? true);
     const turn = (text, step, isAtEnd) =>
       button(text, () => this.change({ page: this.page + step }), { "aria-disabled": isAtEnd });
     return [
       scroller(this.label, h("table", { "aria-label": this.label },
-        h("thead", {}, h("tr", {}, this.columns.map(column => this.heading(column)))),
-        h("tbody", {}, shown.map(row => this.row(row))))),
+        h("thead", {}, h("tr", {}, columns.map(column => this.heading(column)))),
+        h("tbody", {}, shown.map(row => this.row(row, columns))))),
       lastPage > 0 && box("row end",
         hint(`${count(first + 1)}–${count(first + shown.length)} of ${count(rows.length)}`),
         turn("Previous", -1, this.page === 0), turn("Next", 1, this.page === lastPage)),
@@ -55,8 +56,8 @@ class Table {
       column.value ? button(column.label, () => this.change({ order: column, direction, page: 0 })) : column.label);
   }
 
-  row(row) {
-    return h("tr", { "data-key": this.key(row) }, this.columns.map(({ label, style, show }, index) =>
+  row(row, columns) {
+    return h("tr", { "data-key": this.key(row) }, columns.map(({ label, style, show }, index) =>
       h(index ? "td" : "th", { class: style, "data-label": label, scope: !index && "row" }, show(row))));
   }
 }

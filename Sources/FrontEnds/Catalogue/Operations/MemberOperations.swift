@@ -11,7 +11,7 @@ enum MemberOperations {
     private static let shard = Field("shard", .count(0...Int(UInt16.max))).means("The shard of which a replica moves.")
     private static let target = Field("to", nodeName).means("The node that gets the replica.")
     private static let source = Field("from", nodeName).optional
-        .means("The node that gives up its replica. Without it, the holder with the most replicas does.")
+        .means("The node that gives up its replica. Without it, the fullest holder that the zones allow does.")
     private static let without = Field("without", nodeName.list(0...PlacementLimits.members)).optional
         .means("The nodes that are dead for good. They count as down, and are replaced.")
     private static let options: [(option: ClusterOption, field: Field<UInt64?>)] = ClusterOption.allCases.map {

@@ -10,7 +10,7 @@ extension ClusterNode.State: Worded {
 extension ClusterGrowth {
     static let members: [Member<Self>] = [
         Member("moves", \.moves),
-        Member("warnings", \.warnings, "The reasons why replicas are not replaced, as sentences."),
+        Member("warnings", \.warnings, "The risks of zones, and the reasons why replicas are not replaced."),
     ]
 }
 
@@ -20,6 +20,14 @@ extension ClusterGrowth.Move: ReplyFormatted {
         Member("shard", \.shard), Member("arriving", \.arriving), Member("leaving", \.leaving),
         Member("percent", \.percent, "The share of its replica that the receiving node has."),
         Member("waits_for", \.waitsFor, "The obstacle, as text for people. It may change."),
+    ]
+}
+
+extension ZoneRisk: ReplyFormatted {
+    static let view = ReplyFormat.record(members, named: "ZoneRisk")
+    private static let members: [Member<Self>] = [
+        Member("zone", \.zone.description),
+        Member("shards", \.shards, "The shards that would have no majority without the zone."),
     ]
 }
 

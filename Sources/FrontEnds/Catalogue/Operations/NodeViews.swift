@@ -20,6 +20,7 @@ extension MemberStatus: ReplyFormatted {
         Member("level", \.level, "The feature level that the node's program understands, or null if not known."),
         Member("weight", \.weight, "The weight, in proportion to which nodes hold replicas."),
         Member("copies", \.copies, "The number of the node's replicas, including those that arrive or leave."),
+        Member("zone", \.zone, "The node's zone, or null if the cluster knows of none."),
     ]
 }
 
@@ -62,6 +63,7 @@ extension NodeStatus {
             \.map.missingCopies,
             "The number of replicas on a node that is down, or still to come."
         ),
+        Member("zone_risks", \.map.zoneRisks, "The zones whose loss some shard would not survive."),
         .named("settings", MemberOperations.settings.of(\.map)),
     ]
 

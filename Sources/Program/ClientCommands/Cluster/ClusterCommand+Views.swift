@@ -31,18 +31,20 @@ extension ClusterCommand {
                 lines.append("level \(level), map version \(version), \(copies) missing")
             }
             if let settings = cluster.settings { lines.append(ClusterAssignment.text(settings)) }
+            let hasZones = cluster.nodes.contains { $0.zone != nil }
             let nodes = cluster.nodes.map { node -> [String] in
-                [
+                let row: [String] = [
                     node.name, node.isSelf ? "this node" : node.isConnected ? "connected" : "unreachable",
                     "\(shards.count { $0.leader == node.name })", node.address, node.clientAddress ?? "-",
                     node.httpAddress ?? "-", cell(node.serve), node.membership ?? "-", cell(node.copies),
                     cell(node.level),
                 ]
+                return hasZones ? row + [node.zone ?? "-"] : row
             }
             let headers = [
                 "NODE", "STATE", "LEADS", "PEERS", "CLIENTS", "HTTP", "SERVES", "MEMBERSHIP", "COPIES", "LEVEL",
             ]
-            lines.append(TextTable.render(headers, nodes, style: style))
+            lines.append(TextTable.render(hasZones ? headers + ["ZONE"] : headers, nodes, style: style))
             let moves = (cluster.moves ?? []).map { move -> [String] in
                 ["\(move.shard)", cell(move.arriving), cell(move.leaving), "\(move.percent)%", move.waitsFor]
             }

@@ -18,9 +18,10 @@ struct ClusterView: Codable, Sendable {
         var level: UInt64?
         var weight: Double?
         var copies: Int?
+        var zone: String?
 
         enum CodingKeys: String, CodingKey {
-            case name, address, serve, membership, level, weight, copies
+            case name, address, serve, membership, level, weight, copies, zone
             case clientAddress = "client_address"
             case httpAddress = "http_address"
             case isSelf = "self"
@@ -37,6 +38,11 @@ struct ClusterView: Codable, Sendable {
             case shard, percent, arriving, leaving
             case waitsFor = "waits_for"
         }
+    }
+
+    struct ZoneRisk: Codable, Sendable {
+        var zone: String
+        var shards: [Int]
     }
 
     struct Settings: Codable, Sendable {
@@ -77,11 +83,13 @@ struct ClusterView: Codable, Sendable {
     var settings: Settings?
     var moves: [Move]?
     var warnings: [String]?
+    var zoneRisks: [ZoneRisk]?
 
     enum CodingKeys: String, CodingKey {
         case node, shards, nodes, version, formats, level, settings, moves, warnings
         case mapVersion = "map_version"
         case missingCopies = "missing_copies"
+        case zoneRisks = "zone_risks"
         case clusterID = "cluster_id"
         case isReady = "ready"
         case notReady = "not_ready"

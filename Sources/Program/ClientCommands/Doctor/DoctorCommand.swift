@@ -7,9 +7,9 @@ struct DoctorCommand: AsyncParsableCommand {
         commandName: "doctor",
         abstract: "Check a cluster for problems, and say what to do about each.",
         discussion: """
-            The command checks nodes, ports, links, quorums, members, services, clocks, disks, certificates and \
-            versions. It changes nothing and needs no quorum, and its token needs the grant 'read node:*'. The exit \
-            status is 0 if no check fails, 1 if one does, 77 if the token is refused, and 123 if no node answers.
+            The command checks nodes, ports, links, quorums, members, zones, services, clocks, disks, certificates \
+            and versions. It changes nothing and needs no quorum, and its token needs the grant 'read node:*'. The \
+            exit status is 0 if no check fails, 1 if one does, 77 if the token is refused, and 123 if no node answers.
             """
     )
 
@@ -33,7 +33,7 @@ struct DoctorCommand: AsyncParsableCommand {
         if survey.outage == nil {
             findings += await network.ports() + network.links() + network.services()
             findings += ShardQuorum.findings(shards, survey) + MachineChecks(survey: survey, earlier: earlier).all
-            findings += survey.newest.map { MemberChecks.findings($0.status) } ?? []
+            findings += survey.newest.map { MemberChecks.findings($0.status) + ZoneChecks.findings($0.status) } ?? []
         }
         let report = DoctorReport(findings, shards: shards)
         Console.out(options.isJSON ? JSONText.encode(report) : report.text())

@@ -18,11 +18,13 @@ struct NodeSample: Sendable {
         var mapVersion, level: UInt64?
         var missingCopies: Int?
         var settings: ClusterView.Settings?
+        var zoneRisks: [ClusterView.ZoneRisk]?
 
         enum CodingKeys: String, CodingKey {
             case node, version, incarnation, ready, nodes, shards, level, settings
             case mapVersion = "map_version"
             case missingCopies = "missing_copies"
+            case zoneRisks = "zone_risks"
             case cluster = "cluster_id"
             case time = "time_ms"
         }

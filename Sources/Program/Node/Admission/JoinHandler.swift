@@ -24,7 +24,12 @@ struct JoinHandler {
             (card.clusterID, card.restoreID) = (identity.clusterID, identity.restoreID)
             (card.node, card.incarnation, card.peerAddress) = (identity.node, identity.incarnation, address)
             card.configuration = identity.configuration
-            if case .who(let known) = discovery, map.canGrow, map.version > known { card.map = map }
+            if case .who(let known, let level) = discovery, map.canGrow, map.version > known {
+                guard level >= ClusterMap.zoneLevel || !map.hasZones else {
+                    return reply(.declined("the cluster is at level \(map.level); install a newer program on \(name)"))
+                }
+                card.map = map
+            }
             return reply(.member(card))
         }
         guard map.canGrow else { return reply(.cluster(ClusterState.notBegun)) }

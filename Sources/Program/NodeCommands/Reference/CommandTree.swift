@@ -70,6 +70,7 @@ extension CommandTree.Parameter {
         case .choice(let values): allValues = values
         case .integer: valueName = "number"
         case .bytes: valueName = "bytes"
+        case .zone: valueName = "name"
         case .peers: valueName = "name=host:port,…"
         case .address: valueName = "host:port"
         case .networks: valueName = "address/bits,…"

@@ -34,6 +34,7 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case members = "members"
     case copies = "copies"
     case map = "map"
+    case zones = "zones"
     case founding = "founding"
     case oldFormats = "old-formats"
     case identity = "identity"

@@ -21,6 +21,8 @@ struct GrowthSwarm: Sendable {
     var replaceAfter = Interval.milliseconds(4_000)
     var movesAtOnce: UInt64 = 2
     var hasWeights = false
+    /// The founders' zones in their order. A node that joins or changes its zone draws one of them.
+    var zones: [Zone?] = []
     var upgradeDelay = Interval.zero
     var learnerPatience = Interval.milliseconds(2_000)
     var reportInterval = Interval.milliseconds(400)

@@ -49,6 +49,21 @@ extension Scenario {
             // One step may go back, which takes two more, and the last one finishes the upgrade.
             growth.script = Array(repeating: .upgradeNode, count: swarm.nodes + 3) + [.joinNode, .leaveNode]
         },
+        growth("zones", "uneven zones are lost and come back, while nodes join, leave and change zones") {
+            swarm,
+            growth,
+            random in
+            // Each letter is a node's zone, and a dash is a node without one.
+            let layouts = ["aabbcc", "aaabbc", "aaaabbc", "abbccc", "aaabb", "aaabcd", "aabb--"]
+            growth.zones = layouts[Int(random.below(UInt64(layouts.count)))].map { Zone(String($0)) }
+            (swarm.nodes, swarm.shards) = (growth.zones.count, 4 + Int(random.below(5)))
+            growth.replicas = [[3], [3], [3], [3, 5]][Int(random.below(4))]
+            swarm.faults = swarm.faults.filter { _ in random.chance(1, in: 4) }
+            swarm.faults += [.loseZone, .changeZone, .joinNode, .leaveNode, .removeNode, .moveShard, .killDriver]
+            (swarm.calmMin, swarm.calmMax) = (.milliseconds(1_000), .milliseconds(5_000))
+            swarm.chaos = .milliseconds(20_000)
+            (growth.spare, growth.script, growth.scriptGap) = (2, [.loseZone], .milliseconds(6_000))
+        },
         Scenario("founding", "empty directories found one cluster, whatever network and DNS do") { swarm, random in
             let quorum = [1, 2, 2, 2, 3, 3, 4][Int(random.below(7))]
             swarm.bootstrapQuorum = quorum

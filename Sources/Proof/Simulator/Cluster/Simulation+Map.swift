@@ -61,7 +61,7 @@ extension Simulation {
         }
         var report = MemberReport()
         (report.mapVersion, report.registration, report.moves) = (map.version, node.registration, moves)
-        (report.hasRoom, report.isDone) = (!node.isDiskFull, node.member.isDone)
+        (report.hasRoom, report.isDone, report.zone) = (!node.isDiskFull, node.member.isDone, node.zone)
         for holder in map.shards[0].holders + map.shards[0].leaving {
             deliver(.report(report), to: holder, from: node, local)
         }

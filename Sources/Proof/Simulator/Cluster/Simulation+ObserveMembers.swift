@@ -97,6 +97,7 @@ extension Simulation {
             if map.removed.count > before.removed.count { probes.hit(.nodeRemoved) }
             let down = { (map: ClusterMap) in map.nodes.count { $0.state == .down && !$0.isLeaving } }
             if down(map) > down(before) { probes.hit(.nodeCalledDown) }
+            if before.hasZones { observeZones(map, after: before) }
         } else {
             probes.hit(.levelRaised)
             violations.expect(

@@ -20,6 +20,10 @@ extension Simulation {
     /// An operator removes the dead nodes that the driver is not allowed to replace.
     func removeDeadNodes() {
         guard let map = committedMap, !changes.outgoingRequests.contains(where: \.isOpen) else { return }
+        // The driver may wait for these for ever, because their zone may return.
+        for node in map.nodes where node.zone != nil && node.state == .down && !node.isLeaving && isLost(node.id) {
+            order(OutgoingRequest(command: .remove(node.id), insists: true))
+        }
         let dead = map.nodes.filter { $0.state != .down && isLost($0.id) }
         let serving = map.nodes.filter { $0.state == .active || $0.state == .draining }
         guard map[.replaceAfter] == 0 || serving.count(where: { isLost($0.id) }) * 3 > serving.count else { return }
@@ -53,6 +57,7 @@ extension Simulation {
         }
         if member.state != (member.isLeaving ? .draining : .active) { return "runs and is \(member.state)" }
         if member.registration != node.registration { return "has not registered" }
+        if member.zone != node.zone { return "has not told its zone" }
         if node.member.map?.version != map.version { return "lacks the newest map" }
         for (shard, rules) in checkers.memberships.enumerated() {
             let wanted = rules.committed.voters.first { $0.node == member.id }?.number

@@ -77,12 +77,18 @@ package enum FaultKind: Int, Sendable, CaseIterable {
     /// A node comes back with an older file `map`.
     case oldMap
     case upgradeNode
+    /// All nodes of a zone are killed at once, and come back seconds later.
+    case loseZone
+    /// A node comes back in another zone.
+    case changeZone
 
     package var name: String { "\(self)" }
 
     /// What the default mix draws from. Damage and old disks cost a node for good and have scenarios of their own,
     /// but a few seeds of the mix have them too.
     static let mix: [FaultKind] = allCases.filter { $0.rawValue < hostPause.rawValue }
-    /// The faults that need a cluster whose members can change.
-    static let changes: [FaultKind] = allCases.filter { $0.rawValue >= joinNode.rawValue }
+    /// The faults that need a cluster whose members can change, but no zones.
+    static let changes: [FaultKind] = allCases.filter {
+        (joinNode.rawValue...upgradeNode.rawValue).contains($0.rawValue)
+    }
 }

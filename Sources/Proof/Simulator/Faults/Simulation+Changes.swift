@@ -52,7 +52,7 @@ extension Simulation {
         return true
     }
 
-    private func draw<Element>(_ choices: [Element]) -> Element? {
+    func draw<Element>(_ choices: [Element]) -> Element? {
         choices.isEmpty ? nil : choices[Int(nemesis.random.below(UInt64(choices.count)))]
     }
 

@@ -53,6 +53,8 @@ extension Simulation {
             .killLearner, .killInJoint, .isolateOutgoing, .oldMap, .upgradeNode:
             return inflictChange(kind)
         case .forgetLog, .haltReplica, .wrongWallClock, .oneLink, .failingDisk, .copyDisk: return inflictLasting(kind)
+        case .loseZone: return loseZone()
+        case .changeZone: return changeZone()
         case .flapping: return flap()
         case .loss, .delay, .duplication, .reordering: return changeWeather(kind)
         case .connectionReset: return resetConnections()

@@ -34,6 +34,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case lostNodeReturned, levelRaised, upgradeTakenBack, oldNodeGivenUp
     case logForgotten, copyTurnedAway, olderDirectoryRefused, pauseLogged, nodeHindered, deliveredToDead
     case copyHalted
+    case shardSpread, zoneLostSafely, zoneAwaited, zoneReturned
     case clusterFounded, charterTakenOver, foundedClusterJoined
 }
 

@@ -88,6 +88,7 @@ final class SimNode {
     /// Its address has changed this often.
     var moves = 0
     var weight = NodeWeight.one.perMille
+    var zone: Zone?
     /// The node has never had an older map.
     var firstMapVersion: UInt64 = 1
     var condition = NodeCondition.down

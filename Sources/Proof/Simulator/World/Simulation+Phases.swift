@@ -19,10 +19,12 @@ extension Simulation {
         case .chaos: if !isScriptRunning { heal() }
         case .healing:
             removeDeadNodes()
+            checkSpread(isAtRest: false)
             if isAtRest() {
                 checkFinalStates()
                 checkFinalCache()
                 checkFinalPlacement()
+                checkSpread(isAtRest: true)
                 phase = .finished
             } else {
                 violations.expect(

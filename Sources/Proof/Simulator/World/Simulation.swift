@@ -143,6 +143,9 @@ package final class Simulation {
     func makeNode(named name: String?) -> SimNode {
         let node = SimNode(index: nodes.count, name: name, swarm: swarm, peers: network.nodeCount, clock: makeClock())
         if swarm.growth?.hasWeights == true { node.weight = [500, 1_000, 1_000, 3_000][Int(random.below(4))] }
+        if let zones = swarm.growth?.zones, !zones.isEmpty {
+            node.zone = zones[node.index < zones.count ? node.index : Int(random.below(UInt64(zones.count)))]
+        }
         nodes.append(node)
         return node
     }

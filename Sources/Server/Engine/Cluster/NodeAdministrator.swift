@@ -84,6 +84,7 @@ package final class NodeAdministrator: NodeAdministration {
             )
             (member.membership, member.copies) = (node.state, copies[node.id] ?? 0)
             member.level = map.canGrow ? told?.level ?? known?.level : known?.level
+            member.zone = node.zone?.description
             member.weight = Double(registered.weight) / Double(NodeWeight.one.perMille)
             return (node.id, member)
         }

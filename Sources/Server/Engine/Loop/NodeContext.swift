@@ -18,6 +18,7 @@ package import SynclineTransport
 /// guard themselves; hence unchecked.
 package final class NodeContext: @unchecked Sendable {
     package let node: NodeID
+    let zone: Zone?
     /// The newest map. Each loop has its own copy, which needs no lock.
     package var map: ClusterMap {
         get { newestMap.withLock { $0 } }
@@ -74,7 +75,7 @@ package final class NodeContext: @unchecked Sendable {
         metrics: SynclineMetrics,
         log: Logger
     ) {
-        node = store.directory.node
+        (node, zone) = (store.directory.node, store.zone)
         newestMap = Mutex(store.map)
         shardCount = store.map.shards.count
         replicas = ReplicaFactory(store)

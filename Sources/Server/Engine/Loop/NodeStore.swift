@@ -22,6 +22,7 @@ package struct NodeStore {
     let firstTable: PlacementTable?
     /// Peers reach the node at this address.
     let address: HostPort
+    let zone: Zone?
     let seals: EncryptionWatch
     let writer: LogWriter
     let snapshots: SnapshotDirectory
@@ -43,6 +44,21 @@ package struct NodeStore {
         var registration = settings.registration(at: address)
         (registration.incarnation, registration.nonce) = (directory.identity.incarnation, directory.identity.nonce)
         return registration
+    }
+
+    private static func startingZone(_ directory: DataDirectory, _ settings: Settings, _ logger: Logger) throws -> Zone?
+    {
+        let zone = try settings.zone(after: directory.storedMap?.node(directory.node)?.zone)
+        guard let zone else { return nil }
+        if settings.zone == nil {
+            logger.warning(
+                "the setting zone is empty, but the node keeps its zone; --accept-zone-change would give it up",
+                metadata: ["zone": "\(zone)"]
+            )
+        } else if !directory.isNewCluster, directory.storedMap?.level ?? 1 < ClusterMap.zoneLevel {
+            logger.notice("the zone counts once the upgrade of all nodes is finished", metadata: ["zone": "\(zone)"])
+        }
+        return zone
     }
 
     private static func snapshotSettings(openFiles: Int, _ metrics: DamageMetrics, _ logger: Logger)
@@ -67,6 +83,7 @@ package struct NodeStore {
         _ metrics: SynclineMetrics,
         _ logger: Logger
     ) throws -> NodeStore {
+        let zone = try startingZone(directory, settings, logger)
         var options = LogSettings()
         options.segmentBytes = settings.walSegmentBytes
         options.onSync = { nanoseconds, bytes, records in
@@ -113,6 +130,7 @@ package struct NodeStore {
             map: directory.storedMap ?? ClusterMap(settings),
             firstTable: directory.storedMap == nil ? PlacementTable(settings) : nil,
             address: address,
+            zone: zone,
             seals: EncryptionWatch(directory),
             writer: writer,
             snapshots: snapshots,

@@ -20,6 +20,10 @@ struct MapJournal {
         if new.level != old.level { log.notice("the cluster has reached level \(new.level)") }
         let before = Dictionary(uniqueKeysWithValues: old.nodes.map { ($0.id, $0.state) })
         for node in new.nodes where before[node.id] != node.state { tell(new.name(of: node.id), "\(node.state)") }
+        for node in new.nodes where old.node(node.id)?.zone != node.zone {
+            let zone = node.zone?.description ?? ""
+            log.notice("a member changed its zone", metadata: ["member": "\(node.name)", "zone": "\(zone)"])
+        }
         for id in new.removed.dropFirst(old.removed.count) { tell(old.name(of: id), "removed") }
         for shard in new.shardIDs where new[shard].version != old[shard].version || !old[shard].isSettled {
             let since = movingSince[shard] ?? now
@@ -44,6 +48,7 @@ struct MapJournal {
             gauge.set(map.nodes.count { $0.state == state })
         }
         metrics.missingCopies.set(map.shardIDs.reduce(0) { $0 + map.missingCopies(of: $1) })
+        metrics.shardsAtZoneRisk.set(Set(map.zoneRisks.flatMap(\.shards)).count)
         metrics.moves.set(map.shards.count { !$0.isSettled })
     }
 }

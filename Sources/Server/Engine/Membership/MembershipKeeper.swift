@@ -145,7 +145,7 @@ package final class MembershipKeeper {
 
     /// An older node would close the link on a message that it does not know.
     private func send(_ message: PeerMessage, to node: NodeID) {
-        guard loop.peerVersions[node] ?? 0 >= ClusterMap.peerVersion else { return }
+        guard loop.peerVersions[node] ?? 0 >= loop.map.minPeerVersion else { return }
         loop.enqueue(message, to: node)
         loop.scheduleTurn()
     }
@@ -177,10 +177,13 @@ package final class MembershipKeeper {
     /// Every replica of the system shard is told, so that this node need not know which of them leads.
     private func report(_ moves: [MoveReport], _ now: Instant) {
         var report = MemberReport()
-        (report.mapVersion, report.registration) = (loop.map.version, registration)
+        (report.mapVersion, report.registration, report.zone) = (loop.map.version, registration, context.zone)
         (report.hasRoom, report.isDone, report.moves) = (hasRoom, isDone, moves)
         (reportedMoves, nextReport) = (moves, now + MemberReport.interval)
         loop.step(.system, .cluster(.report(from: context.node, report)))
-        for node in loop.map[.system].holders + loop.map[.system].leaving { send(.report(report), to: node) }
+        for node in loop.map[.system].holders + loop.map[.system].leaving {
+            report.zone = loop.peerVersions[node] ?? 0 >= ClusterMap.zonePeerVersion ? context.zone : nil
+            send(.report(report), to: node)
+        }
     }
 }
