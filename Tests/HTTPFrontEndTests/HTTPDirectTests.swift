@@ -204,7 +204,7 @@ extension HTTPTests {
     func direct(method: String, target: String, field: String, body: String, isDirect: Bool) throws {
         let (channel, _) = try Self.channel()
         let parts = field.split(separator: ": ").map(String.init)
-        let headers = parts.isEmpty ? HTTPHeaders() : HTTPHeaders([(parts[0], parts[1])])
+        let headers = HTTPHeaders([("Host", "x")] + (parts.isEmpty ? [] : [(parts[0], parts[1])]))
         let head = HTTPRequestHead(version: .http1_1, method: .init(rawValue: method), uri: target, headers: headers)
         let bytes: [HTTPServerRequestPart] = body.isEmpty ? [] : [.body(ByteBuffer(string: body))]
         let arrived = [.head(head)] + bytes + [.end(nil)]
