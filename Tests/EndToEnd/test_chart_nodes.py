@@ -15,6 +15,7 @@ pytestmark = pytest.mark.needs("helm", "namespaces", "nsenter", "chroot")
 VALUES = {
     "settings": {"shards": 2, "wal-segment-bytes": "1MiB", "cache-sealed": "card:", "log-level": "warning"},
     "cacheKeysSecret": "own-keys",
+    "minReadySeconds": 5,
     "serviceMonitor": {"enabled": True, "tokenSecret": "metrics"},
 }
 
@@ -85,8 +86,26 @@ def test_a_node_without_a_quorum_is_alive_and_finds_its_peers_again_at_other_add
     same(release.delete(1, 2), [0, 0])
     eventually("the last node is not ready", lambda: not pods[0].passes("readinessProbe"))
     assert pods[0].passes("livenessProbe")
+    same(pods[0].pre_stop().wait(DEADLINE), 0)
     release.reconcile()
     has_value(pods[2])
+
+
+def test_a_deleted_pod_keeps_its_node_only_while_the_cluster_needs_it(release, pods):
+    release.delete(0)
+    held = pods[2].pre_stop()
+    # A hook that does not hold ends after minReadySeconds, and so before this one reaches its limit.
+    limited = render(VALUES | {"maxStopDelaySeconds": 10})["StatefulSet", "syncline"]["spec"]["template"]
+    (pods[1].container,) = limited["spec"]["containers"]
+    same(pods[1].pre_stop().wait(DEADLINE), 0)
+    same(held.poll(), None)
+    release.reconcile()
+    same(held.wait(DEADLINE), 0)
+
+    # An uninstallation removes the Services.
+    release.delete(0)
+    (release.folder / "hosts").write_text("")
+    same(pods[2].pre_stop().wait(DEADLINE), 0)
 
 
 def test_a_fourth_node_joins_and_leaves_twice_and_then_a_lost_disk_is_rebuilt(release, pods):

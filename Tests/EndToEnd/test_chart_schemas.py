@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The chart's objects fit the schemas of Kubernetes and each other, and wrong values are refused."""
 
+import base64
 import json
+import ssl
 
 import kubernetes_validate
 import pytest
@@ -21,6 +23,10 @@ def admits(objects, labels, port):
 
 def template(objects):
     return objects["StatefulSet", "syncline"]["spec"]["template"]
+
+
+def variables(objects):
+    return {entry["name"]: entry for entry in template(objects)["spec"]["containers"][0]["env"]}
 
 
 @pytest.fixture(scope="module")
@@ -69,8 +75,31 @@ def test_the_network_policy_admits_a_pod_only_to_its_ports(request, labels, poli
     same([port for port in (7700, 7701, 7702) if admits(objects, labels[pod], port)], ports)
 
 
-def test_a_changed_setting_restarts_the_nodes(usual):
-    assert template(render({"settings": {"log-level": "debug"}})) != template(usual)
+def test_a_changed_setting_restarts_the_nodes_and_reaches_no_pod_that_is_there(usual):
+    changed = render({"settings": {"log-level": "debug"}, "cacheKeysSecret": "own-keys"})
+    assert template(changed) != template(usual)
+    same(*({key: each for key, each in objects.items() if key[0] == "ConfigMap"} for objects in (changed, usual)))
+
+
+def test_a_zone_and_a_certificate_for_clients_are_passed_only_on_request(usual):
+    asked = render({"zoneLabel": "example.com/rack", "tls": {"serverSecret": "public"}})
+    added = {name: entry for name, entry in variables(asked).items() if name not in variables(usual)}
+    same(added.pop("SYNCLINE_ZONE")["valueFrom"]["fieldRef"]["fieldPath"], "metadata.labels['example.com/rack']")
+    same({name: entry["value"] for name, entry in added.items()},
+         {"SYNCLINE_TLS_SERVER_CERT": "/etc/syncline/tls-server/tls.crt",
+          "SYNCLINE_TLS_SERVER_KEY": "/etc/syncline/tls-server/tls.key"})
+
+
+def test_no_revision_holds_a_secret_that_a_rollback_could_write_back(usual):
+    same([each["metadata"]["annotations"]["helm.sh/hook"] for (kind, _), each in usual.items() if kind == "Secret"],
+         ["pre-install,pre-upgrade"] * 3)
+
+
+def test_the_certificate_lasts_at_most_825_days(usual):
+    text = base64.b64decode(usual["Secret", "syncline-tls"]["data"]["tls.crt"]).decode()
+    dates = run("openssl", "x509", "-noout", "-dates", input=text).stdout.splitlines()
+    start, end = (ssl.cert_time_to_seconds(line.split("=")[1]) for line in dates)
+    assert 800 * 86_400 < end - start < 825 * 86_400
 
 
 def test_a_rebuild_restarts_no_node(usual):
@@ -81,7 +110,7 @@ def test_a_rebuild_restarts_no_node(usual):
 def test_scaling_restarts_no_node_and_gives_the_new_ones_seeds(listed):
     small, large = (render({"nodes": count, "listedNodes": listed}) for count in (3, 5))
     same(template(small), template(large))
-    files = [json.loads(text) for text in large["ConfigMap", "syncline"]["data"].values()]
+    files = [json.loads(text) for text in large["ConfigMap", "syncline-nodes"]["data"].values()]
     same([("peers" in file, "seeds" in file) for file in files],
          [(True, False)] * listed + [(False, True)] * (5 - listed))
 
@@ -98,6 +127,9 @@ def test_no_secret_is_made_beside_those_of_the_operator(closed):
     ({"settings": {"http.port": 80}}, "manages settings.http.port"),
     ({"settings": {"accept-data-loss": True}}, "manages settings.accept-data-loss"),
     ({"settings": {"bootstrap.expect": 1}}, "manages settings.bootstrap.expect"),
+    ({"settings": {"NODE_ID": "a"}}, "manages settings.NODE_ID"),
+    ({"settings": {"zone": "a"}, "zoneLabel": "rack"}, "manages settings.zone"),
+    (PLAIN | {"tls": {"enabled": False, "serverSecret": "public"}}, "needs tls.enabled"),
     ({"rebuild": "syncline-3"}, "must be one of syncline-0, syncline-1, syncline-2"),
     ({"serviceMonitor": {"enabled": True}}, "needs serviceMonitor.tokenSecret"),
 ])

@@ -19,10 +19,11 @@ settings: {}
 
 tls:
   enabled: true
-  # The Secret with ca.crt, tls.crt and tls.key. Without it, the chart makes a certificate for ten years.
+  # The Secret with ca.crt, tls.crt and tls.key. Without it, the chart makes a certificate for 824 days.
   existingSecret: ""
-  # The number of nodes and the further DNS names in the chart's own certificate. Both count only at the first
-  # installation.
+  # The Secret with the tls.crt and tls.key that clients are shown instead, such as one from cert-manager.
+  serverSecret: ""
+  # The number of nodes and the further DNS names in the chart's own certificate. Both count only when it is made.
   maxNodes: 32
   extraNames: []
 
@@ -37,6 +38,7 @@ cacheKeysSecret: ""
 redisPasswordSecret: ""
 
 persistence:
+  # The size of new disks. README.md says how to change it.
   size: 10Gi
   # The class of the volumes, by default the cluster's default class.
   storageClass: ""
@@ -65,6 +67,8 @@ serviceMonitor:
 
 # The spread of the nodes. With `required`, no two share a machine. `preferred` also starts with too few machines.
 antiAffinity: preferred
+# The label of a pod that its node takes as its `zone`, such as topology.kubernetes.io/zone. See README.md.
+zoneLabel: ""
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
@@ -83,7 +87,11 @@ extraVolumeMounts: []
 clusterDomain: cluster.local
 # The time that a rolling update gives each node to catch up before it stops the next.
 minReadySeconds: 15
+# The longest time for which the node of a deleted pod keeps running while another node is down.
+maxStopDelaySeconds: 86400
 
+# Consent for one upgrade to go ahead although pods are down. README.md says when to give it.
+skipChecks: false
 # The pod that may return with an empty disk as the node that it was. README.md has this and the next value.
 rebuild: ""
 # Whether the pods mount their disks but run no node, so that a backup can be restored.

@@ -32,7 +32,8 @@ class Pod:
         self.variables = {"PATH": "/opt:/usr/sbin:/usr/bin"}
         for entry in self.container.get("env", []):
             value = entry.get("value") or {"metadata.name": name}[entry["valueFrom"]["fieldRef"]["fieldPath"]]
-            self.variables[entry["name"]] = re.sub(r"\$\((\w+)\)", lambda match: self.variables[match[1]], value)
+            expand = lambda match: self.variables[match[1]] if match[1] else "$"
+            self.variables[entry["name"]] = re.sub(r"\$\$|\$\((\w+)\)", expand, value)
         self._make_sandbox(next(release.numbers))
 
     def _make_sandbox(self, number):
@@ -88,6 +89,12 @@ class Pod:
         # The change of user has cleared the signal with which a process follows its parent.
         self.process = spawn(*self.command("setpriv", "--pdeathsig", "KILL", *self.container["command"]))
         self.release.processes.append(self.process)
+
+    def pre_stop(self):
+        """Starts the hook whose end the kubelet awaits before it stops the node."""
+        command = self.container["lifecycle"]["preStop"]["exec"]["command"]
+        self.release.processes.append(spawn(*self.command(*command)))
+        return self.release.processes[-1]
 
     def port(self, name):
         return next(port["containerPort"] for port in self.container["ports"] if port["name"] == name)

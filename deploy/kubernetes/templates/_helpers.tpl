@@ -27,13 +27,29 @@
 {{- end }}
 {{- end }}
 
+{{/* Maps the files of the installed nodes to their text. Earlier charts gave the ConfigMap the plain name. */}}
+{{- define "syncline.installedFiles" -}}
+{{- $name := include "syncline.name" . }}
+{{- $earlier := lookup "v1" "ConfigMap" .Release.Namespace $name }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-nodes" $name) | default $earlier }}
+{{- $installed.data | default dict | toJson }}
+{{- end }}
+
+{{/* Is empty unless a pod reads all its settings from the ConfigMap of an earlier chart. */}}
+{{- define "syncline.hasEarlierPods" -}}
+{{- range $file, $_ := (lookup "v1" "ConfigMap" .Release.Namespace (include "syncline.name" .)).data }}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace (trimSuffix ".json" $file) }}
+{{- dig "metadata" "annotations" "checksum/settings" "" $pod }}
+{{- end }}
+{{- end }}
+
 {{/*
 This many nodes get `peers`. Those that have the list keep it, because they need it until their upgrade is finished,
 and because an older image knows no `seeds`. A restore needs it to know the new cluster's members.
 */}}
 {{- define "syncline.listedNodes" -}}
 {{- $found := 0 }}
-{{- range (lookup "v1" "ConfigMap" .Release.Namespace (include "syncline.name" .)).data }}
+{{- range include "syncline.installedFiles" . | fromJson }}
 {{- if (fromJson .).peers }}{{ $found = add1 $found }}{{ end }}
 {{- end }}
 {{- ternary .Values.nodes (.Values.listedNodes | default $found) .Values.maintenance | min .Values.nodes }}
@@ -69,6 +85,7 @@ labels:
 {{/* Maps each folder below /etc/syncline to the Secret that is mounted there. */}}
 {{- define "syncline.secrets" -}}
 {{ if .Values.tls.enabled }}tls: {{ include "syncline.tlsSecret" . | quote }}{{ end }}
+{{ with .Values.tls.serverSecret }}tls-server: {{ quote . }}{{ end }}
 {{ if .Values.auth.enabled }}admin: {{ include "syncline.adminSecret" . | quote }}{{ end }}
 {{ with .Values.cacheKeysSecret }}cache: {{ quote . }}{{ end }}
 {{ with .Values.redisPasswordSecret }}redis: {{ quote . }}{{ end }}

@@ -1,35 +1,40 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- $nodes := include "syncline.nodes" (list . .Values.nodes) | fromYaml }}
 {{- $listed := include "syncline.nodes" (list . (include "syncline.listedNodes" .)) | fromYaml }}
+{{- $peers := list }}
+{{- range $node, $host := $listed }}
+{{- $peers = append $peers (printf "%s=%s:7702" $node $host) }}
+{{- end }}
 {{- if and .Values.rebuild (not (hasKey $nodes .Values.rebuild)) }}
 {{- fail (printf "The value of rebuild must be one of %s." (keys $nodes | sortAlpha | join ", ")) }}
 {{- end }}
-{{- /* Two nodes that go at once may have two of a shard's three copies. A node that has left is not ready. */}}
-{{- range $file, $_ := (lookup "v1" "ConfigMap" .Release.Namespace (include "syncline.name" .)).data }}
-{{- $node := trimSuffix ".json" $file }}
-{{- if not (hasKey $nodes $node) }}
-{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $node) }}
-{{- if and (eq .type "Ready") (eq .status "True") }}
-{{- fail (printf "%s still serves. Run syncline cluster leave %s --wait before you lower nodes." $node $node) }}
-{{- end }}
-{{- end }}
-{{- end }}
-{{- end }}
+{{- /* These settings stay out of the pods' template, so that scaling and `rebuild` restart no node. */}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "syncline.name" . }}
+  name: {{ include "syncline.name" . }}-nodes
   {{- include "syncline.metadata" . | nindent 2 }}
 data:
   {{- range $node, $host := $nodes }}
-  {{- $settings := set (include "syncline.settings" $ | fromJson) "node-id" $node }}
-  {{- /* These stay out of the pods' checksum, so that scaling restarts no node. */}}
-  {{- if not (hasKey $listed $node) }}
-  {{- $_ := set (unset $settings "peers") "seeds" (printf "%s:7702" (include "syncline.peersHost" $)) }}
+  {{- $settings := dict "node-id" $node "accept-data-loss" (eq $node $.Values.rebuild) }}
+  {{- if hasKey $listed $node }}
+  {{- $_ := set $settings "peers" (join "," $peers) }}
+  {{- else }}
+  {{- $_ := set $settings "seeds" (printf "%s:7702" (include "syncline.peersHost" $)) }}
   {{- $_ := set $settings "bootstrap-expect" (int $.Values.nodes) }}
   {{- $_ := set $settings "advertise" (printf "%s:7702" $host) }}
   {{- $_ := set $settings "rejoin" true }}
   {{- end }}
   {{ $node }}.json: |
-    {{- set $settings "accept-data-loss" (eq $node $.Values.rebuild) | toPrettyJson | nindent 4 }}
+    {{- toPrettyJson $settings | nindent 4 }}
   {{- end }}
+{{- if include "syncline.hasEarlierPods" . }}
+---
+{{- /* The pods that have not been replaced yet must find their settings as they were. */}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "syncline.name" . }}
+  {{- include "syncline.metadata" . | nindent 2 }}
+data: {{ (lookup "v1" "ConfigMap" .Release.Namespace (include "syncline.name" .)).data | toJson }}
+{{- end }}
