@@ -102,6 +102,13 @@ def test_the_certificate_lasts_at_most_825_days(usual):
     assert 800 * 86_400 < end - start < 825 * 86_400
 
 
+def test_a_node_that_hangs_is_killed_without_the_delay_of_a_deleted_pod(usual):
+    pod = template(usual)["spec"]
+    (container,) = pod["containers"]
+    assert container["livenessProbe"]["terminationGracePeriodSeconds"] < 60
+    assert pod["terminationGracePeriodSeconds"] > 60 + int(container["lifecycle"]["preStop"]["exec"]["command"][-2])
+
+
 def test_a_rebuild_restarts_no_node(usual):
     same(template(render({"rebuild": "syncline-1"})), template(usual))
 

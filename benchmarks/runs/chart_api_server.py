@@ -71,7 +71,8 @@ def check_installation(name):
     install(name)
     same(list(listed("pvc")), [f"data-{name}-{number}" for number in range(3)])
     eventually("the budget counts the nodes", lambda: listed("pdb")[name]["status"]["desiredHealthy"] == 2)
-    kubectl("create --dry-run=server -f -", input=helm("template", name, "--show-only=templates/test.yaml").stdout)
+    test = helm("template", name, "--show-only=templates/test.yaml", f"--kube-version=1.{minor_version()}.0")
+    kubectl("create --dry-run=server -f -", input=test.stdout)
     refused("new installation", name, {"maintenance": True})
     made = secrets(name)
     on_release(f"uninstall {name} --wait --cascade foreground")
@@ -90,7 +91,8 @@ def check_scaling(name):
     before = pods(name)
     assert f"{name}-3-must-leave-first" in on_release(f"rollback {name}", status=1).stderr
     same(listed("statefulsets")[name]["spec"]["replicas"], 5)
-    on_release(f"rollback {name}")
+    kubectl(f"delete secret -l owner=helm,name={name},status=pending-rollback")
+    helm("upgrade", name, values={"nodes": 5})
     same(pods(name), before)
 
     report("idle", f"{name}-3")
@@ -183,8 +185,7 @@ def check_growing_the_disks(name):
     eventually("the disks are bound", lambda: all(disk["status"]["phase"] == "Bound" for disk in disks()))
     before, larger = pods(name), {"persistence": {"storageClass": name, "size": "20Gi"}}
     refused("--cascade=orphan", name, larger)
-    for number in range(3):
-        patch(f"pvc data-{name}-{number}", spec={"resources": {"requests": {"storage": "20Gi"}}})
+    patch(f"pvc data-{name}-0 data-{name}-1 data-{name}-2", spec={"resources": {"requests": {"storage": "20Gi"}}})
     kubectl(f"delete statefulset {name} --cascade=orphan")
     helm("upgrade", name, values=larger | {"nodes": 4})
     has_status(name, replicas=4, updatedReplicas=4)

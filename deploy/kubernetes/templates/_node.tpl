@@ -6,7 +6,7 @@
 {{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled }}
 {{- $nodes := dict "matchLabels" (include "syncline.selector" . | fromYaml) }}
 {{- $machine := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $nodes }}
-{{- /* The Service needs a few seconds to stop sending clients here, and the node before this one needs to catch up. */}}
+{{- /* The Service needs a few seconds to stop sending clients here, and the previous node needs to catch up. */}}
 {{- $calm := max 5 .Values.minReadySeconds }}
 {{- /* With --reuse-values, a release of an earlier chart lacks this value. */}}
 {{- $delay := .Values.maxStopDelaySeconds | default 86400 | int64 -}}
@@ -43,6 +43,8 @@ spec:
         periodSeconds: 10
         timeoutSeconds: 5
         failureThreshold: 6
+        # A node that hangs ignores its signal, and must not get the pod's long period.
+        terminationGracePeriodSeconds: 30
       readinessProbe:
         httpGet: { path: /readyz, port: api, scheme: {{ $scheme }} }
         periodSeconds: 2
