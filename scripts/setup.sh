@@ -128,6 +128,7 @@ case ${1:-build} in
     package) ensure strip:binutils dpkg-shlibdeps:dpkg-dev ;;
     package-test)
         ensure strip:binutils dpkg-shlibdeps:dpkg-dev debootstrap:debootstrap systemd-nspawn:systemd-container pgrep:procps
+        ensure lintian:lintian ip:iproute2
         ;;
     chart-test)
         ensure python3:python3 ip:iproute2 openssl:openssl

@@ -37,7 +37,7 @@ shared_files() {
     "$program" completion fish | put "$1/share/fish/vendor_completions.d/syncline.fish"
     put "$1/lib/sysusers.d/syncline.conf" <deploy/systemd/sysusers.conf
     put "$doc/examples/node.conf" <deploy/systemd/node.conf
-    install -m 0644 docs/*.md "$doc"
+    install -m 0644 docs/*.md docs/*.png "$doc"
     deploy/package/licences.sh >"$doc/copyright"
 }
 
@@ -51,11 +51,34 @@ tarball() {
         | gzip -n | put "$stage/out/$name.tar.gz"
 }
 
+# debian_documents FOLDER RELEASE MAINTAINER writes a changelog, and a copyright file that refers to Debian's own copy
+# of the licence, as its policy demands.
+debian_documents() {
+    mv "$1/copyright" "$1/NOTICE"
+    cat >"$1/copyright" <<END
+Copyright $(date -u -d "@$SOURCE_DATE_EPOCH" +%Y) The Syncline authors
+
+Syncline is licensed under the Apache License 2.0, which is in
+/usr/share/common-licenses/Apache-2.0. The licences and notices of the projects
+whose code its program includes are in /usr/share/doc/syncline/NOTICE.
+END
+    gzip -9n >"$1/changelog.Debian.gz" <<END
+syncline ($2) unstable; urgency=medium
+
+  * Package version $version.
+
+ -- $3  $(date -u -R -d "@$SOURCE_DATE_EPOCH")
+END
+}
+
 deb() {
     local root=$stage/debian/syncline libraries
+    local release=$version-${REVISION:-1}
+    local maintainer="${DEBFULLNAME:-The Syncline authors} <${DEBEMAIL:-syncline@example.invalid}>"
     install -D -t "$root/DEBIAN" deploy/package/debian/*
     mv "$stage/shared" "$root/usr"
     mv "$root"/usr/share/zsh/{site-functions,vendor-completions}
+    debian_documents "$root/usr/share/doc/syncline" "$release" "$maintainer"
     put "$root/usr/lib/systemd/system/syncline.service" <deploy/systemd/syncline.service
     put "$root/etc/syncline/node.conf" <deploy/systemd/node.conf
     echo /etc/syncline/node.conf >"$root/DEBIAN/conffiles"
@@ -65,11 +88,11 @@ deb() {
     libraries=$(cd "$stage" && dpkg-shlibdeps -O "$root/usr/bin/syncline")
     cat >"$root/DEBIAN/control" <<END
 Package: syncline
-Version: $version-${REVISION:-1}
+Version: $release
 Architecture: $(dpkg --print-architecture)
-Maintainer: ${DEBFULLNAME:-The Syncline authors} <${DEBEMAIL:-syncline@example.invalid}>
+Maintainer: $maintainer
 Installed-Size: $(du -sk --apparent-size "$root" | cut -f1)
-Depends: ${libraries#*=}, passwd
+Depends: ${libraries#*=}, ca-certificates, passwd
 Suggests: redis-tools
 Section: database
 Priority: optional

@@ -39,9 +39,11 @@ syncline cache set greeting hello
 eventually shows StatusText "node-0 is ready"
 same "$(man --warnings syncline 2>&1 >/tmp/manual)" ""
 grep -q -- --client-port /tmp/manual
-for name in swift-nio-ssl/NOTICE CNIOLLHTTP "OpenSSL Project" Dispatch; do
-    grep -q "$name" /usr/share/doc/syncline/copyright
+for name in swift-{nio-ssl,crypto,certificates,asn1}/NOTICE CNIOLLHTTP "OpenSSL Project" Dispatch; do
+    grep -q "$name" /usr/share/doc/syncline/NOTICE
 done
+[[ $(dpkg-query --show --showformat '${Depends}' syncline) = *ca-certificates* ]]
+(cd /usr/share/doc/syncline && sed -nE 's/.*!\[.*\]\((.*)\).*/\1/p' ./*.md | xargs stat >/dev/null)
 for script in bash-completion/completions/syncline zsh/vendor-completions/_syncline fish/vendor_completions.d/syncline.fish; do
     grep -q -- --query "/usr/share/$script"
 done
@@ -82,7 +84,7 @@ syncline init my-cluster >/dev/null
 source my-cluster/client.env
 cd my-cluster
 example cluster
-shows StatusText "is not ready"
+shows StatusText "is waiting for an answer from node-1, node-2"
 start_peers() { for n in 1 2; do systemd-run -qd -u peer-$n -p Type=notify syncline node --config node-$n/node.conf; done; }
 start_peers
 eventually shows StatusText "is ready, reaches 3 of 3"
@@ -91,7 +93,10 @@ export SYNCLINE_ENDPOINTS=127.0.0.1:7700
 
 step "a backup is restored"
 eventually syncline backup nightly.backup
-systemctl stop syncline peer-1 peer-2
+systemctl stop peer-1 peer-2
+systemctl restart syncline
+shows StatusText "is not ready"
+systemctl stop syncline
 same "$(unit Result)" success
 rm -r node-?-data
 export time=$EPOCHSECONDS
@@ -124,4 +129,20 @@ example tarball
 syncline cache set greeting hello
 has_value greeting
 man -w syncline
+
+step "the confined node finds the machine's address"
+printf 'insecure = true\nleave.on.stop = true\n' >>/etc/syncline/node.conf
+sed -i 's/^host = .*/host = 0.0.0.0/' /etc/syncline/node.conf
+systemctl restart syncline
+# test.sh has given the container this address.
+[[ $(syncline cluster status) = *192.0.2.7:7700* ]]
+
+step "a node that cannot give its replicas away still stops in time"
+eventually syncline cluster set replicas=1 moves=off
+systemd-run -qd -u heir -p Type=notify syncline node --node-id heir --seeds 127.0.0.1:7702 \
+    --client-port 7710 --http-port 7711 --peer-port 7712
+eventually syncline health --ready --endpoint 127.0.0.1:7710
+systemctl stop syncline
+same "$(unit Result)" success
+eventually bash -c 'journalctl -u syncline | grep "stops before it has left"'
 step "all checks passed"

@@ -12,7 +12,8 @@ fail() { printf 'package-test: %s\n' "$*" >&2; exit 1; }
 program=$(realpath "$1")
 cd "$(dirname "$0")/../.."
 release=${DEBIAN_RELEASE:-bookworm}
-image=$PWD/.build-package/$release.tar
+packages=systemd,dbus,man-db,ca-certificates
+image=$PWD/.build-package/$release,$packages.tar
 scratch=$(mktemp -d)
 root=$scratch/syncline-test
 container=
@@ -33,12 +34,14 @@ if [ -f "$image" ]; then
     tar -C "$root" --numeric-owner -xf "$image"
 else
     echo "── making Debian $release"
-    unshare --mount debootstrap --variant=minbase --include=systemd,dbus,man-db "$release" "$root" \
+    unshare --mount debootstrap --variant=minbase --include=$packages "$release" "$root" \
         "${DEBIAN_MIRROR:-http://deb.debian.org/debian}" >"$scratch/log" 2>&1 || fail "$(tail -20 "$scratch/log")"
     tar -C "$root" --numeric-owner --exclude='*.deb' -cf "$image.part" .
     mv "$image.part" "$image"
 fi
 for revision in 1 2; do REVISION=$revision deploy/package/build.sh "$program" "$root/srv/$revision" >/dev/null; done
+echo "── lintian finds no error"
+lintian --allow-root --fail-on error "$root"/srv/1/*.deb
 cp deploy/package/checks.sh docs/INSTALL.md "$root/srv"
 echo syncline-test >"$root/etc/hostname"
 
@@ -52,4 +55,5 @@ until inside systemctl is-active multi-user.target &>/dev/null; do
     kill -0 "$container" && [ $SECONDS -lt $deadline ] || fail "the container does not boot: $(tail -20 "$scratch/log")"
     sleep 0.2
 done
+nsenter --net --target "$(pgrep -x -P "$container" systemd)" ip address add 192.0.2.7/32 dev lo
 inside /srv/checks.sh || { inside journalctl --no-pager -n 20 -u syncline; exit 1; }
