@@ -185,8 +185,8 @@ valkey-run: $(BUILT) ## Run Valkey's tests of MULTI and scripts from a checkout 
 	@scripts/setup.sh valkey
 	@$(RUN).valkey_tests "$(VALKEY)"
 
-docker-test: ## Test the containers on a real engine. This is slow, and it installs an engine if there is none.
-	@deploy/docker/test.sh $(ARGS)
+docker-test: ## Test the containers on a real engine, which it installs if there is none (PROGRAM=path is faster).
+	@$(if $(PROGRAM),SYNCLINE_DOCKER_BINARY="$(PROGRAM)") deploy/docker/test.sh $(ARGS)
 
 package-test: $(BUILT) ## Install, run, upgrade and remove the packages in a fresh Debian with systemd.
 	@scripts/setup.sh package-test
@@ -194,7 +194,7 @@ package-test: $(BUILT) ## Install, run, upgrade and remove the packages in a fre
 
 chart-test: ## Install and upgrade the Helm chart on a real Kubernetes API server. This needs root and micromamba.
 	@scripts/setup.sh chart-test
-	@$(RUN).chart_api_server
+	@$(RUN).chart_api_server $(ARGS)
 
 client-test: $(BUILT) ## Build and run a program that depends on the last commit by its git URL.
 	@scripts/setup.sh test

@@ -12,6 +12,7 @@ import codecs
 import contextlib
 import functools
 import itertools
+import json
 import os
 import random
 import ssl
@@ -80,6 +81,16 @@ def tls_context(**_: object) -> ssl.SSLContext:
         raise ValueError(f"SYNCLINE_TLS_CA does not name a readable PEM file: {error}") from None
 
 
+def announced_hosts() -> list[str]:
+    """Returns the `host:port` of the nodes in the folder SYNCLINE_TARGETS, whose files are those of Prometheus."""
+    folder, hosts = os.environ.get("SYNCLINE_TARGETS"), []
+    for path in sorted(Path(folder).glob("*.json")) if folder else []:
+        # A node removes its file when it ends.
+        with contextlib.suppress(FileNotFoundError):
+            hosts += [host for group in json.loads(path.read_text()) for host in group["targets"]]
+    return hosts
+
+
 class Service:
     """One user's connection to a node of one service. It moves on to the next node when its own fails."""
 
@@ -88,6 +99,7 @@ class Service:
         self.urls = [url.rstrip("/") for url in listed.replace(",", " ").split()]
         if not self.urls or not all(url.startswith(("http://", "https://")) for url in self.urls):
             raise ValueError(f"'{listed}' is not a list of URLs such as http://127.0.0.1:7701.")
+        self.urls += [f"{self.urls[0].partition(':')[0]}://{host}" for host in announced_hosts()]
         self.client, self.position = user.client, user.number
 
     def call(self, name: str, method: str, path: str, normal: dict[str, str] | None = None, **request: Any) -> Any:

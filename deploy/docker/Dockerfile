@@ -10,6 +10,9 @@ ARG RUNTIME_IMAGE=debian:bookworm-slim
 # This stage has everything but the program, which needs only libc, libm, libstdc++ and libgcc_s from the slim Debian.
 FROM ${RUNTIME_IMAGE} AS base
 
+# A node checks a backing Redis against the system's authorities, and the command line a public certificate.
+RUN apt-get update -q && apt-get install -qy --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
+
 RUN groupadd --system --gid 10001 syncline \
     && useradd --system --uid 10001 --gid syncline --home-dir /var/lib/syncline --shell /usr/sbin/nologin syncline \
     && install -d -o syncline -g syncline -m 0750 /var/lib/syncline
@@ -59,10 +62,14 @@ RUN swift build -c release --static-swift-stdlib -debug-info-format none --produ
     && mkdir -p /out \
     && install -m 0755 "$(swift build -c release --static-swift-stdlib --show-bin-path)/syncline" /out/syncline \
     && strip /out/syncline
+COPY LICENSE ./
+COPY deploy/package/licences.sh ./deploy/package/
+RUN deploy/package/licences.sh >/out/copyright
 
 # ── the image ────────────────────────────────────────────────────────────────────────────────────────────────────
 FROM base AS node
 COPY --from=build /out/syncline /usr/local/bin/syncline
+COPY --from=build /out/copyright /usr/share/doc/syncline/copyright
 
 # With --target lock, queue or cache, the node takes only the requests of that service.
 FROM node AS lock

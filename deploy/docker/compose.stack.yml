@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # This runs a cluster with TLS and tokens, and the tools around it:  ./init.sh && docker compose up --detach
+# Add `--scale node=5` for five nodes.
 #
 # Choose one of the profiles `nodes` and `components`, and any of `redis`, `monitoring` and `load`. See README.md.
 x-service: &service
@@ -31,7 +32,8 @@ x-node: &node
   profiles: [nodes]
   image: ${SYNCLINE_IMAGE:-syncline:latest}
   env_file: stack/store-${SYNCLINE_BACKING_STORE:-cluster}.env
-  stop_grace_period: 20s
+  # With leave-on-stop, a node gives its replicas away for up to a minute before it ends.
+  stop_grace_period: 2m
   mem_limit: ${SYNCLINE_MEMORY:-512m}
   # Compose does not restart unhealthy containers, so it can show readiness where the image checks only liveness.
   healthcheck:
@@ -39,8 +41,6 @@ x-node: &node
     test: [CMD, syncline, health, --ready]
 
 x-settings: &settings
-  SYNCLINE_PEERS: node-0=node-0:7702,node-1=node-1:7702,node-2=node-2:7702
-  SYNCLINE_WAIT_FOR_PEERS: "true"
   SYNCLINE_TLS_CA: /run/secrets/tls-ca
   SYNCLINE_TLS_CERT: /run/secrets/tls-cert
   SYNCLINE_TLS_KEY: /run/secrets/tls-key
@@ -60,6 +60,11 @@ x-settings: &settings
   SYNCLINE_CACHE_BYTES:
   SYNCLINE_CACHE_STORE_BYTES:
 
+x-founder: &founder
+  <<: *settings
+  SYNCLINE_PEERS: node-0=node-0:7702,node-1=node-1:7702,node-2=node-2:7702
+  SYNCLINE_WAIT_FOR_PEERS: "true"
+
 services:
   node-0: &node-0
     <<: *node
@@ -67,7 +72,7 @@ services:
     build: *build
     hostname: node-0
     environment:
-      <<: *settings
+      <<: *founder
       SYNCLINE_NODE_ID: node-0
       SYNCLINE_ACCEPT_DATA_LOSS: ${SYNCLINE_NODE_0_ACCEPT_DATA_LOSS:-false}
     ports:
@@ -86,7 +91,7 @@ services:
     <<: *node
     hostname: node-1
     environment:
-      <<: *settings
+      <<: *founder
       SYNCLINE_NODE_ID: node-1
       SYNCLINE_ACCEPT_DATA_LOSS: ${SYNCLINE_NODE_1_ACCEPT_DATA_LOSS:-false}
     ports:
@@ -105,7 +110,7 @@ services:
     <<: *node
     hostname: node-2
     environment:
-      <<: *settings
+      <<: *founder
       SYNCLINE_NODE_ID: node-2
       SYNCLINE_ACCEPT_DATA_LOSS: ${SYNCLINE_NODE_2_ACCEPT_DATA_LOSS:-false}
     ports:
@@ -116,6 +121,35 @@ services:
       - tls-ca
       - { source: node-2-cert, target: tls-cert }
       - { source: node-2-key, target: tls-key }
+      - admin-token
+      - cache-keys
+      - redis-password
+
+  # With `--scale node=N`, the cluster has N nodes. The three above count, so the first three containers only sleep.
+  node:
+    <<: *node
+    scale: ${SYNCLINE_SCALE:-0}
+    # These containers stop first, while the founders can still take their replicas.
+    depends_on: [node-0, node-1, node-2]
+    entrypoint: [bash, /etc/syncline/node.sh]
+    command: [run]
+    environment:
+      <<: *settings
+      SYNCLINE_SEEDS: node-0:7702,node-1:7702,node-2:7702
+      SYNCLINE_LEAVE_ON_STOP: "true"
+    healthcheck:
+      <<: *check
+      test: [CMD, bash, /etc/syncline/node.sh, health]
+    # The engine chooses the ports:  docker compose port --index 4 node 7700
+    ports: ["${SYNCLINE_PUBLISH:-127.0.0.1}::7700", "${SYNCLINE_PUBLISH:-127.0.0.1}::7701"]
+    volumes:
+      - scaled:/var/lib/syncline
+      - targets:/var/tmp
+      - ./stack/node.sh:/etc/syncline/node.sh:ro
+    secrets:
+      - tls-ca
+      - { source: scaled-cert, target: tls-cert }
+      - { source: scaled-key, target: tls-key }
       - admin-token
       - cache-keys
       - redis-password
@@ -177,7 +211,7 @@ services:
   redis:
     <<: *service
     profiles: [redis]
-    image: ${REDIS_IMAGE:-redis:7.4.6}
+    image: ${REDIS_IMAGE:-redis:7.4.11}
     user: redis
     mem_limit: ${REDIS_MEMORY:-512m}
     # Redis reads its configuration from standard input, so the password is in no argument and no variable.
@@ -218,6 +252,7 @@ services:
     ports: ["127.0.0.1:${PROMETHEUS_PORT:-9090}:9090"]
     volumes:
       - prometheus:/prometheus
+      - targets:/mnt/targets:ro
       - ./stack/prometheus.yml:/etc/prometheus/prometheus.yml:ro
       - ../monitoring/alerts.yml:/etc/prometheus/alerts.yml:ro
     secrets: [tls-ca, prometheus-token]
@@ -249,13 +284,14 @@ services:
   locust:
     <<: *service
     profiles: [load]
-    image: ${LOCUST_IMAGE:-locustio/locust:2.48.0}
+    image: ${LOCUST_IMAGE:-locustio/locust:2.47.0}
     depends_on: { tokens: { condition: service_completed_successfully } }
     mem_limit: ${LOCUST_MEMORY:-512m}
     command: [--class-picker, --users, "20", --spawn-rate, "5"]
     environment:
       LOCUST_LOCUSTFILE: /mnt/locust/load_test_scenarios.py
       SYNCLINE_URLS: https://node-0:7701,https://node-1:7701,https://node-2:7701
+      SYNCLINE_TARGETS: /mnt/targets
       SYNCLINE_LOCKS_URLS:
       SYNCLINE_QUEUES_URLS:
       SYNCLINE_CACHE_URLS:
@@ -267,7 +303,9 @@ services:
       test: [CMD, python, -c, "import urllib.request; urllib.request.urlopen('http://127.0.0.1:8089/').read()"]
     ports: ["127.0.0.1:${LOCUST_PORT:-8089}:8089"]
     tmpfs: [/tmp]
-    volumes: ["../../benchmarks/load_test_scenarios.py:/mnt/locust/load_test_scenarios.py:ro"]
+    volumes:
+      - targets:/mnt/targets:ro
+      - ../../benchmarks/load_test_scenarios.py:/mnt/locust/load_test_scenarios.py:ro
     secrets: [tls-ca, locust-token]
 
 networks:
@@ -278,6 +316,9 @@ volumes:
   node-0:
   node-1:
   node-2:
+  # The folders of the nodes that `--scale` adds, and the files that announce them to Prometheus and Locust.
+  scaled:
+  targets:
   redis:
   prometheus:
   grafana:
@@ -292,6 +333,8 @@ secrets:
   node-1-key: { file: "${SYNCLINE_SECRETS:-./secrets}/node-1/node-1.key" }
   node-2-cert: { file: "${SYNCLINE_SECRETS:-./secrets}/node-2/node-2.pem" }
   node-2-key: { file: "${SYNCLINE_SECRETS:-./secrets}/node-2/node-2.key" }
+  scaled-cert: { file: "${SYNCLINE_SECRETS:-./secrets}/scaled/node.pem" }
+  scaled-key: { file: "${SYNCLINE_SECRETS:-./secrets}/scaled/node.key" }
   redis-password: { file: "${SYNCLINE_SECRETS:-./secrets}/redis.password" }
   grafana-password: { file: "${SYNCLINE_SECRETS:-./secrets}/grafana.password" }
   prometheus-token: { file: "${SYNCLINE_SECRETS:-./secrets}/prometheus.token" }

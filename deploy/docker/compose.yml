@@ -15,7 +15,8 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  stop_grace_period: 20s
+  # With leave-on-stop, a node gives its replicas away for up to a minute before it ends.
+  stop_grace_period: 2m
   # The bound keeps a node from being killed for its neighbours' use of memory.
   # A node's defaults follow this bound.
   mem_limit: ${SYNCLINE_MEMORY:-512m}

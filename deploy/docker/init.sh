@@ -11,6 +11,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./common.sh
+MAX_NODES=32
 
 # setting NAME DEFAULT: prints the value that Compose takes from the environment or from .env.
 setting() {
@@ -34,16 +35,30 @@ drop_profile() { profiles=${profiles//,$1,/,}; }
 add_profile() { drop_profile "$1"; profiles+=$1,; }
 has_profile() { [[ $profiles = *,$1,* ]]; }
 
-# The files come through a pipe instead of a mount, so they belong to this user with a rootless engine too.
+# in_image SCRIPT ARGUMENT…: files go through pipes, so they belong to this user with a rootless engine too.
+in_image() {
+    docker run --rm --interactive --network none --log-driver none --read-only --tmpfs /tmp --workdir /tmp \
+        --entrypoint sh "$(setting SYNCLINE_IMAGE syncline:latest)" -ec "$1" - "${@:2}"
+}
+
 make_certificates() {
     local name=${host:-127.0.0.1}
     if [[ $name = *:* ]]; then name=[$name]; fi
     [ -z "$(find "$secrets/" -name admin.token -o -name '*.key*')" ] \
         || fail "$secrets has keys but no ca.pem. Copy it from node-0/ca.pem, or choose another SYNCLINE_SECRETS."
-    docker run --rm --network none --log-driver none --read-only --tmpfs /tmp --entrypoint sh \
-        "$(setting SYNCLINE_IMAGE syncline:latest)" \
-        -c 'syncline init /tmp/new --peers "$0" >/dev/null && cd /tmp/new && tar -c .gitignore *' \
-        "node-0=$name:7702,node-1=$name:7712,node-2=$name:7722" | tar -xof - -C "$secrets"
+    in_image 'syncline init new --peers "$1" >/dev/null && cd new && tar -c .gitignore *' \
+        "node-0=$name:7702,node-1=$name:7712,node-2=$name:7722" </dev/null | tar -xof - -C "$secrets"
+}
+
+# The nodes that `--scale` adds share a certificate. It has the hosts of node-0's, and the names of their containers.
+make_scaled_certificate() {
+    local project number names=()
+    project=$(setting COMPOSE_PROJECT_NAME docker)
+    for number in $(seq 4 $MAX_NODES); do names+=("node-$((number - 1))" "$project-node-$number"); done
+    tar -C "$secrets" -c ca.pem ca.key node-0/node-0.pem | in_image 'tar -x
+        hosts=$(syncline certs show node-0/node-0.pem | sed -n "s/.* node-0 //p")
+        syncline certs node node "$@" $hosts --dir . --out scaled >/dev/null
+        tar -c scaled' "${names[@]}" | tar -xof - -C "$secrets"
 }
 
 client_port() { setting "SYNCLINE_NODE_$1_CLIENT_PORT" "77${1}0"; }
@@ -89,11 +104,14 @@ secrets=$(cd "$secrets" && pwd)
 # machine's other users out.
 chmod 700 "$secrets"
 [ -e "$secrets/ca.pem" ] || make_certificates
+[ -e "$secrets/scaled" ] || make_scaled_certificate \
+    || echo "No certificate could be made with $secrets/ca.key, so --scale cannot add nodes." >&2
 for file in redis.password grafana.password prometheus.token locust.token; do
     [ -s "$secrets/$file" ] || od -vAn -N32 -tx1 /dev/urandom | tr -d ' \n' | awk 1 >"$secrets/$file"
 done
-find "$secrets"/{ca.pem,*.token,*.password,node-?} stack ../monitoring ../../benchmarks/load_test_scenarios.py \
-    -type f ! -perm -444 -exec chmod a+r {} +
+shopt -s extglob
+find "$secrets"/{ca.pem,*.token,*.password,@(node-?|scaled)} stack ../monitoring \
+    ../../benchmarks/load_test_scenarios.py -type f ! -perm -444 -exec chmod a+r {} +
 
 address=$(setting SYNCLINE_PUBLISH 127.0.0.1)
 [ "$address" != 0.0.0.0 ] || address=127.0.0.1

@@ -4,7 +4,7 @@
 # This tries the images, Compose files and scripts on a real engine, which it starts if none runs. It works in a copy of
 # the source, so it leaves your .env, secrets and cluster alone.
 #
-#   deploy/docker/test.sh [--keep] [basic] [stack] [components] [scale]
+#   deploy/docker/test.sh [--keep] [basic] [stack] [growth] [components] [scale]
 #
 #   SYNCLINE_DOCKER_BINARY=path   The images get this program instead of compiling one. Link it with
 #                                 --static-swift-stdlib.
@@ -17,16 +17,17 @@ cd "$(dirname "$0")"
 . test/images.sh
 . test/stand-ins.sh
 . test/helpers.sh
+. test/scaling.sh
 
 KEEP=false PARTS=() NOTES=() ENGINE=''
 for argument in "$@"; do
     case $argument in
         --keep) KEEP=true ;;
-        basic | stack | components | scale) PARTS+=("$argument") ;;
+        basic | stack | growth | components | scale) PARTS+=("$argument") ;;
         *) usage 64 ;;
     esac
 done
-[ ${#PARTS[@]} -gt 0 ] || PARTS=(basic stack components scale)
+[ ${#PARTS[@]} -gt 0 ] || PARTS=(basic stack growth components scale)
 STATE=$(realpath ../..)/.build-docker
 WORK=$(mktemp -d /tmp/syncline-docker.XXXXXX)
 unset COMPOSE_FILE COMPOSE_PROFILES SYNCLINE_SECRETS

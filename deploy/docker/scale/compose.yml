@@ -44,7 +44,7 @@ services:
   # This is a load test:  docker compose run --rm locust --headless --users 20 --run-time 1m
   locust:
     profiles: [load]
-    image: ${LOCUST_IMAGE:-locustio/locust:2.48.0}
+    image: ${LOCUST_IMAGE:-locustio/locust:2.47.0}
     command: [--class-picker, --users, "20", --spawn-rate, "5"]
     environment:
       LOCUST_LOCUSTFILE: /mnt/locust/load_test_scenarios.py

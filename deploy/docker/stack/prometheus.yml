@@ -12,3 +12,5 @@ scrape_configs:
     authorization: { credentials_file: /run/secrets/prometheus-token }
     static_configs:
       - targets: ["node-0:7701", "node-1:7701", "node-2:7701"]
+    file_sd_configs:
+      - { files: [/mnt/targets/*.json], refresh_interval: 15s }

@@ -52,7 +52,11 @@ prebuilt_image() {
     strip -o "$WORK/prebuilt/syncline" "$SYNCLINE_DOCKER_BINARY"
     printf '#!/bin/sh\necho /usr/local/bin\n' | tee "$WORK/prebuilt/swift" >"$WORK/prebuilt/strip"
     chmod +x "$WORK"/prebuilt/*
-    derive "$BUILD_IMAGE" "$WORK/prebuilt" <<<'COPY syncline swift strip /usr/local/bin/'
+    # That image has neither Swift nor the packages' sources, so their licences come from this machine.
+    quietly "$STATE/../deploy/package/licences.sh"
+    cp "$WORK/output" "$WORK/prebuilt/copyright"
+    printf '#!/bin/sh\ncat /usr/local/bin/copyright\n' >../package/licences.sh
+    derive "$BUILD_IMAGE" "$WORK/prebuilt" <<<'COPY syncline swift strip copyright /usr/local/bin/'
 }
 
 # derive IMAGE FOLDER: builds the instructions on standard input on top of RUNTIME_IMAGE.

@@ -19,7 +19,8 @@ quietly sha256sum --check <<<"$before"
 refused "exist already" ./init.sh --host other.example
 [ "$(stat -c %a secrets secrets/ca.key | xargs)" = "700 600" ] || fail "Other users can read the secrets."
 # Python 3.13, which Locust's image may have, checks certificates this strictly.
-quietly openssl verify -x509_strict -verify_hostname syncline.example -CAfile secrets/ca.pem secrets/node-1/node-1.pem
+quietly openssl verify -x509_strict -verify_hostname syncline.example -CAfile secrets/ca.pem \
+    secrets/{node-1/node-1,scaled/node}.pem
 refused "must be running" ./partition.sh
 SYNCLINE_BACKING_STORE=cluster refused "would not use this Redis" compose run --rm -T redis
 
@@ -28,6 +29,8 @@ up
 cli cluster status
 [[ $(api 0 admin /) = *"<title>"*Syncline* ]] || fail "The dashboard is not served."
 [[ $(docker exec "$(container node-1)" syncline config print) = *" 777 "* ]] || fail "A setting of .env was lost."
+quietly docker exec "$(container node-0)" grep -q "BEGIN CERTIFICATE" /etc/ssl/certs/ca-certificates.crt
+quietly docker exec "$(container node-0)" grep -q swift-certificates /usr/share/doc/syncline/copyright
 (
     quietly docker cp "$(container node-0):/usr/local/bin/syncline" "$WORK"
     . secrets/client.env
