@@ -151,6 +151,22 @@ def test_a_node_accepts_the_own_secrets_of_the_operator(release):
          "the settings of syncline-4, which joins the cluster of its seeds or founds one of 5 or more, are valid")
 
 
+def test_clients_get_a_public_certificate_while_the_commands_in_the_pods_still_work(release):
+    folder = release.folder
+    run(program(), "certs", "ca", "--dir", folder)
+    run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-CA", "ca.pem", "-CAkey", "ca.key",
+        "-subj", "/CN=shop.example", "-addext", "subjectAltName=DNS:shop.example", "-addext",
+        "basicConstraints=CA:false", "-addext", "extendedKeyUsage=serverAuth", "-out", "tls.crt", "-keyout", "tls.key",
+        cwd=folder)
+    release.add_secret("public", {name: (folder / name).read_text() for name in ("tls.crt", "tls.key")})
+    install(release, VALUES | {"nodes": 1, "tls": {"serverSecret": "public"}})
+    release.run("curl", "--fail", "--noproxy", "*", "--cacert", folder / "ca.pem", "--resolve",
+                f"shop.example:7701:{release.pods[0].address}", "https://shop.example:7701/readyz")
+    helm_test(release)
+    # The preStop hook asks in the same way.
+    release.pods[0].exec("syncline", "cluster", "status")
+
+
 def test_a_second_node_joins_an_unprotected_one_that_is_listed_as_under_earlier_charts(release):
     pods = release.pods
     install(release, PLAIN | {"listedNodes": 1})
