@@ -7,7 +7,7 @@ import pytest
 
 from harness import RELEASED, Cluster, eventually, fields, same
 from support.backups import fencing_token, restore
-from support.released_data import BACKUP, FLAGS, state, three_nodes, unpack
+from support.released_data import BACKUP, FLAGS, state, three_nodes, unpack, zones
 
 pytestmark = pytest.mark.needs("c-compiler")
 
@@ -43,6 +43,7 @@ def test_what_a_release_stored_opens_whole(archive):
         noted = unpack(RELEASED / archive, cluster)
         cluster.start()
         check_state(cluster, noted["kept"], noted["state"])
+        same(zones(cluster[0]), noted.get("zones", {}))
 
 
 @pytest.mark.parametrize("archive", [name for name in ARCHIVES if name not in WITHOUT_BACKUP])

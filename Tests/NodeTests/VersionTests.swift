@@ -11,7 +11,8 @@ struct VersionTests {
     /// What each version knows, oldest first. A new format needs a new version, and so a new row.
     private static let history: KeyValuePairs<String, ProgramFormats> = [
         "0.2.0": ProgramFormats(level: 3, ruleSet: 2, peerVersion: 6),
-        "0.3.0": ProgramFormats(level: 4, ruleSet: 3, peerVersion: 7),
+        "0.3.0": ProgramFormats(level: 3, ruleSet: 3, peerVersion: 7),
+        "0.4.0": ProgramFormats(level: 4, ruleSet: 3, peerVersion: 7),
     ]
 
     @Test("it changes whenever the level, the rule set or the peer version does")

@@ -172,6 +172,10 @@ def state(cluster, kept):
     }
 
 
+def zones(node):
+    return {each["name"]: each["zone"] for each in node.http("GET", "/v1/cluster").json["nodes"] if each.get("zone")}
+
+
 def make(archive):
     """Writes the archive with the program under test."""
     with three_nodes() as cluster:
@@ -180,11 +184,15 @@ def make(archive):
         cluster.write(CACHE_KEYS, secrets.token_hex(32))
         protect(cluster)
         set_clocks(cluster, DATE)
+        wanted = {node.name: f"zone-{number}" for number, node in enumerate(cluster)}
+        for node in cluster:
+            node.flags += ["--zone", wanted[node.name]]
         cluster.start()
         begun(cluster)
+        eventually("the map has the zones", lambda: all(zones(node) == wanted for node in cluster))
         kept = fill(cluster, admin)
         noted = {"version": run(cluster.binary, "version").stdout.strip(), "kept": kept, "state": state(cluster, kept)}
-        noted["date"] = DATE + 600
+        noted["date"], noted["zones"] = DATE + 600, wanted
         for node in cluster:
             node.kill()
         files = (path for path in pathlib.Path(cluster.folder).rglob("*") if path.is_file())
