@@ -76,9 +76,11 @@ def test_every_link_stays_under_the_sub_path(front):
     page = "/syncline/routes"
     links = re.findall(r'href="([^"]*)"', front.http("GET", page).text)
     assert len(links) > 20
+    same(front.http("GET", "/syncline/./version").status, 200)
     links.append(front.http("GET", "/syncline/openapi.json").json["servers"][0]["url"])
     for link in links:
-        assert front.http("GET", urljoin(page, link)).status == 200 and urljoin(page, link).startswith("/syncline/"), link
+        path = urljoin(page, link)
+        assert path.startswith("/syncline/") and front.http("GET", path).status == 200, link
 
 
 @pytest.mark.needs("chromium")

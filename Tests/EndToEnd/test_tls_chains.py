@@ -74,7 +74,7 @@ def test_an_authority_of_an_unsupported_kind_does_not_spoil_its_bundle(folder):
     folder.make("n", "ca")
     folder.join("ca.pem", "odd.pem", "ca.pem")
     assert folder.refusal() is None
-    assert "also holds a certificate with a kind of key" in run(program(), "certs", "show", folder.path / "ca.pem").stderr
+    assert "also holds a certificate with a kind" in run(program(), "certs", "show", folder.path / "ca.pem").stderr
     folder.make("n")
     assert "ca.pem also holds a certificate with a kind of key" in folder.refusal()
 
@@ -144,9 +144,9 @@ def test_a_root_binds_an_intermediate_that_stands_beside_it(folder):
 def test_an_excluded_subject_is_known_in_any_spelling(folder, subject):
     folder.make("ca", extensions=f"{AUTHORITY} nameConstraints=critical,excluded;dirName:prod [prod] O=Prod")
     (folder.path / "request.conf").write_text("[req]\nstring_mask=MASK:0x800\ndistinguished_name=none\n[none]\n")
-    run("openssl", "req", "-config", "request.conf", "-newkey", "ed25519", "-nodes", "-keyout", "n.key", "-out", "n.pem",
-        "-subj", subject, "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", "subjectAltName=DNS:n.example",
-        cwd=folder.path)
+    run("openssl", "req", "-config", "request.conf", "-newkey", "ed25519", "-nodes", "-keyout", "n.key",
+        "-out", "n.pem", "-subj", subject, "-CA", "ca.pem", "-CAkey", "ca.key",
+        "-addext", "subjectAltName=DNS:n.example", cwd=folder.path)
     assert "outside the names" in folder.refusal()
 
 

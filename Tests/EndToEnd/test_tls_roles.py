@@ -136,7 +136,8 @@ def test_config_check_takes_the_view_of_clients(folder):
 @pytest.mark.parametrize("names, rule", [("DNS:*.sync.example", "host"), (f"IP:{HOST}", "host"), ("DNS:other", "any")])
 def test_a_setting_lets_wildcards_and_addresses_name_nodes(folder, names, rule):
     folder.make("n", "ca", NODE.replace("DNS:n.example", names))
-    with Cluster(2, flags=["--shards", 1, "--tls", "optional", *flags(folder.path / "n", folder.path / "ca.pem")]) as two:
+    files = flags(folder.path / "n", folder.path / "ca.pem")
+    with Cluster(2, flags=["--shards", 1, "--tls", "optional", *files]) as two:
         for node, name in zip(two, "ab"):
             node.name = f"{name}.sync.example"
         assert "tls-peer-names" in run(*two[0].command(), status=1).stderr

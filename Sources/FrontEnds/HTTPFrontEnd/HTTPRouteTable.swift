@@ -40,6 +40,8 @@ struct HTTPRouteTable: Sendable {
     /// `path` is still percent-encoded.
     static func find(_ method: String, path: Substring) -> Found {
         if method == "OPTIONS", let check = checks[path] { return find("GET", path: check) }
+        // Some tools append a route to the OpenAPI document's server `.` without resolving it.
+        let path = path.utf8.starts(with: "/./".utf8) ? Substring(path.utf8.dropFirst(2)) : path
         var parts: [[UInt8]] = []
         parts.reserveCapacity(4)
         let names = path.utf8.first == UInt8(ascii: "/") ? path.utf8.dropFirst() : path.utf8[...]

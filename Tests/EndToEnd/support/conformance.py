@@ -28,9 +28,9 @@ def search(*options: str) -> None:
         same(node.http("POST", f"/v1/cluster/nodes/{former.name}/leave").status, 202)
         same(former.process.wait(DEADLINE), 0)
         url = f"http://{HOST}:{node.http_port}"
-        # Schemathesis would not take 413 for a refusal.
+        # Schemathesis would not take 413 or 414 for a refusal.
         cluster.write("schemathesis.toml",
-                      "checks.negative_data_rejection.expected-statuses = [400, 404, 405, 409, 413]")
+                      "checks.negative_data_rejection.expected-statuses = [400, 404, 405, 409, 413, 414]")
         process = spawn(
             sys.executable, "-B", "-c", "from schemathesis.cli import schemathesis; schemathesis()", "run",
             f"{url}/openapi.json", "--header", f"Authorization: Bearer {cluster.token}",
