@@ -196,6 +196,9 @@ def check_growing_the_disks(name):
 def check_the_released_chart(name):
     install(name, chart=earlier_chart(RELEASED))
     patch(f"secret {name}-admin", stringData={"token": "7" * 48})
+    kubectl(f"annotate secret {name}-admin helm.sh/resource-policy-")
+    refused(f"kubectl annotate secret {name}-admin", name, DEBUG)
+    kubectl(f"annotate secret {name}-admin helm.sh/resource-policy=keep")
     before, made, files = pods(name), secrets(name), listed("configmaps")[name]["data"]
     notes = helm("upgrade", name, "--reuse-values", values=DEBUG).stdout
     kubectl(next(line for line in notes.splitlines() if "delete secret" in line).split("shop ", 1)[1])

@@ -10,10 +10,20 @@ kind: Secret
 metadata:
   name: {{ last . }}
   {{- include "syncline.metadata" (first .) | nindent 2 }}
-  annotations: { helm.sh/hook: "pre-install,pre-upgrade" }
+  annotations: { helm.sh/hook: "pre-install,pre-upgrade", helm.sh/resource-policy: keep }
 {{- end }}
 
 {{- $name := include "syncline.name" . }}
+{{- /* Earlier charts had them in the manifest, and Helm deletes what leaves it unless the live object is marked. */}}
+{{- if not (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-nodes" $name)) }}
+{{- range $kind := lookup "v1" "ConfigMap" .Release.Namespace $name | empty | ternary list (list "tls" "admin") }}
+{{- $secret := lookup "v1" "Secret" $.Release.Namespace (printf "%s-%s" $name $kind) }}
+{{- if and $secret (ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" $secret) "keep") }}
+{{- $remedy := printf "kubectl annotate secret %s-%s helm.sh/resource-policy=keep" $name $kind }}
+{{- fail (printf "Helm could delete a Secret that was replaced by hand. First run: %s" $remedy) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- if and .Values.tls.enabled (not .Values.tls.existingSecret) }}
 {{- with dig "data" "tls.crt" "" (lookup "v1" "Secret" .Release.Namespace (include "syncline.tlsSecret" .)) }}
 {{- /* A node refuses a certificate without its name, and names stand as plain text in the decoded certificate. */}}
