@@ -147,6 +147,10 @@ struct ZoneTests {
         cluster.silent = ["node-5"]
         cluster.rest()
         #expect(cluster.spreads == ["abc"] && cluster.state(of: "node-5") == .down)
+        var patient = cluster
+        patient.ask(.configure([ClusterSetting(.replaceAfter, 0)]))
+        patient.run(460)
+        #expect(patient.map.removed.isEmpty)
         var alone = cluster
         alone.run(460)
         #expect(alone.map.removed == [cluster.id("node-5")])
@@ -231,6 +235,20 @@ struct ZoneTests {
         #expect(cluster.ask(.finishUpgrade(without: [old])) == nil)
         cluster.rest()
         #expect(cluster.map.level == 4 && cluster.spreads == ["abc"] && cluster.ask(.setZone(old, nil)) == .invalid)
+    }
+
+    @Test("an older node that is down keeps the way back open until it is given up")
+    func wayBack() throws {
+        var cluster = try TestCluster("---")
+        var map = cluster.map
+        (map.level, map.nodes[2].registration.level) = (3, 3)
+        (cluster.state, cluster.silent) = (ClusterState(map: map), ["node-2"])
+        cluster.run(700)
+        #expect(cluster.state(of: "node-2") == .down && cluster.map.level == 3)
+        #expect(cluster.ask(.finishUpgrade(without: [])) == .upgradeFirst)
+        #expect(cluster.ask(.finishUpgrade(without: [map.nodes[2].id])) == nil)
+        cluster.run(1)
+        #expect(cluster.map.level == 4)
     }
 
     @Test("a zone's name is a value of a Kubernetes label")

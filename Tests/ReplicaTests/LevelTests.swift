@@ -42,7 +42,7 @@ struct LevelTests {
 
     @Test("a level begins with the map if all know it, and otherwise when the last node has registered anew")
     func laterLevels() throws {
-        for (version, level) in [(UInt16(7), UInt64(4)), (6, 3), (5, 2)] {
+        for (version, level) in [(UInt16(8), UInt64(4)), (7, 3), (6, 3), (5, 2)] {
             var solo = try leader()
             solo.step(.peerConnected(peer, version: version))
             _ = try solo.answer(.cluster(.finishUpgrade(without: [])))

@@ -39,7 +39,7 @@ struct ZoneFormatTests {
         var (policy, hello, lower) = (HandshakePolicy(own: Samples.hello, knownNodes: []), Samples.hello, map)
         policy.follow(map)
         (hello.maxVersion, lower.level) = (ClusterMap.transactionPeerVersion, ClusterMap.transactionLevel)
-        #expect(throws: HandshakeRefusal.wrongVersion(min: 7, max: HandshakePolicy.maxVersion)) {
+        #expect(throws: HandshakeRefusal.wrongVersion(min: 8, max: HandshakePolicy.maxVersion)) {
             try policy.check(hello)
         }
         #expect(throws: DecodingError.self) { try reread(lower) }

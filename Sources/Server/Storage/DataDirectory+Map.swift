@@ -7,7 +7,7 @@ import SynclinePrimitives
 /// A node that holds no replica of the system shard has no log to read the cluster map from, so every node keeps it in
 /// a file. The map is always written before the identity that needs it, so a crash never leaves such an identity alone.
 extension DataDirectory {
-    private static let mapFormat = ChecksummedFile(magic: "SYNCCMAP", version: 1, name: "a cluster map")
+    private static let mapFormat = ChecksummedFile(magic: "SYNCCMAP", version: 2, name: "a cluster map")
 
     /// The map on disk, or nil at feature level 1.
     package var storedMap: ClusterMap? { currentMap.withLock { $0 } }
@@ -56,7 +56,8 @@ extension DataDirectory {
     }
 
     private static func write(_ map: ClusterMap, in path: String, _ files: FileSystem) throws(StorageError) {
-        let bytes = mapFormat.encode { $0.put(map) }
+        // Programs of level 3 do not look at a map's level, so the file's version keeps them out.
+        let bytes = mapFormat.encode(as: map.level < ClusterMap.zoneLevel ? 1 : nil) { $0.put(map) }
         try io { () throws(FileFailure) in try files.replaceFile(path + "/map", with: bytes) }
     }
 }

@@ -13,7 +13,7 @@ import secrets
 import tarfile
 import time
 
-from harness import Cluster, exclusive, fields, run
+from harness import Cluster, eventually, exclusive, fields, run
 
 from .backups import backup
 from .growth import begun

@@ -19,7 +19,7 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     /// The first version whose nodes understand feature level 3.
     package static let transactionPeerVersion: UInt16 = 6
     /// The first version whose nodes understand feature level 4.
-    package static let zonePeerVersion: UInt16 = 7
+    package static let zonePeerVersion: UInt16 = 8
 
     /// Returns the highest feature level that a node understands if its links have this version.
     package static func level(ofPeerVersion version: UInt16) -> UInt64 {

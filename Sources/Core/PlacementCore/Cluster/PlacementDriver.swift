@@ -94,7 +94,7 @@ package struct PlacementDriver: Sendable {
             else { continue }
             commands.append(.settle(move.shard, version: move.version))
         }
-        if map.commonLevel > map.level { commands.append(.raise(level: map.level + 1)) }
+        if map.commonLevel > map.level, map.awaitedForUpgrade.isEmpty { commands.append(.raise(level: map.level + 1)) }
         guard commands.isEmpty else { return commands }
         let isInformed = map.nodes.allSatisfy { $0.state == .down || contacts[$0.id]?.report != nil }
         return isInformed || now.since(began) >= timing.warmUp ? placements(map, stamp: stamp, now) : []
@@ -151,10 +151,11 @@ package struct PlacementDriver: Sendable {
             if plantedBug == .lostZoneRemoved { return false }
         #endif
         guard node.zone != nil, !node.isLeaving else { return false }
-        return !map.nodes.contains { other in
-            other.zone == node.zone && other.state == .active && answers(other.id, now)
-                && contacts[other.id]?.report?.zone == node.zone && stamp >= other.since + map[.replaceAfter]
-        }
+        return map[.replaceAfter] == 0
+            || !map.nodes.contains { other in
+                other.zone == node.zone && other.state == .active && answers(other.id, now)
+                    && contacts[other.id]?.report?.zone == node.zone && stamp >= other.since + map[.replaceAfter]
+            }
     }
 
     /// Checks what only the reports can tell about a command from outside, and returns the refusal if there is one.
@@ -188,23 +189,25 @@ package struct PlacementDriver: Sendable {
         return nil
     }
 
-    /// The level rises by itself once every node that is not down knows it, so it is only left to give one up.
+    /// The level rises by itself once every node knows it, so it is only left to give one up.
     private func vetUpgrade(_ command: inout ClusterCommand, without: [NodeID], _ map: ClusterMap, _ now: Instant)
         -> ClusterAnswer?
     {
         let older = map.nodes.filter { node in
-            node.state != .down
+            (node.state != .down || map.awaitedForUpgrade.contains(node.id))
                 && (contacts[node.id]?.report?.registration ?? node.registration).level < ClusterMap.newestLevel
         }
         guard let last = older.last else { return nil }
-        if let node = older.first(where: { !without.contains($0.id) || answers($0.id, now) }) {
-            let remedy = answers(node.id, now) ? "" : ", or give it up with --without \(node.name)"
+        // A new leader has not heard from anybody yet.
+        func mayRun(_ node: ClusterNode) -> Bool { answers(node.id, now) || now.since(began) < timing.answering }
+        if let node = older.first(where: { !without.contains($0.id) || mayRun($0) }) {
+            let remedy = mayRun(node) ? "" : ", or give it up with --without \(node.name)"
             return .refused(.upgradeFirst, reason: "\(node.name) has an older program; upgrade it\(remedy)")
         }
         guard older.count == 1 else {
             return .refused(.upgradeFirst, reason: "several nodes are away; give each up with syncline cluster remove")
         }
-        command = .setState(last.id, from: last.state, to: .down)
+        command = .remove(last.id)
         return nil
     }
 
@@ -214,5 +217,14 @@ package struct PlacementDriver: Sendable {
         if now.since(contact.heardAt) >= timing.silence { return "it does not answer" }
         if contact.report?.hasRoom == false { return "its disk or memory is full" }
         return now < contact.avoidedUntil ? "it could not take its last one" : nil
+    }
+}
+
+extension ClusterMap {
+    /// The nodes that are down with a program for just this level. The next one would lock that program out, although
+    /// the operator may be about to put it back on the others.
+    fileprivate var awaitedForUpgrade: [NodeID] {
+        guard level >= Self.transactionLevel else { return [] }
+        return nodes.filter { $0.state == .down && !$0.isLeaving && $0.registration.level == level }.map(\.id)
     }
 }

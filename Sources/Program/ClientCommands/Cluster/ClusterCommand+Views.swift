@@ -90,8 +90,8 @@ extension ClusterCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show which node runs which program, or finish an upgrade.",
             discussion: """
-                The cluster finishes an upgrade by itself when all nodes have run the newer program for 10 minutes. \
-                Until then every node can go back to the older program, and afterwards none can.
+                The cluster finishes an upgrade by itself when all nodes run the newer program, and from level 1 when \
+                they have done so for 10 minutes. Afterwards no node can go back to the older program.
                 """
         )
 

@@ -17,7 +17,9 @@ enum MemberChecks {
             : "Bring the nodes back or add others, because too few are active to take the copies."
         var findings: [Finding] = []
         if !down.isEmpty {
-            findings.append(check.found(.warning, down, "The cluster counts \(down.listed) as down.", remedy: remedy))
+            // The nodes of a lost zone stay members after their copies have been rebuilt.
+            let next = missing > 0 ? remedy : "Bring the nodes back, or give them up with 'syncline cluster remove'."
+            findings.append(check.found(.warning, down, "The cluster counts \(down.listed) as down.", remedy: next))
         }
         if missing > 0 {
             let message = missing == 1 ? "1 copy of a shard is missing." : "\(missing) copies of shards are missing."

@@ -18,7 +18,9 @@ package struct UpgradeState: Sendable {
     init(level: UInt64, _ overview: ClusterOverview) {
         self.level = level
         nodes = overview.nodes.map { Node(name: $0.member.name, version: $0.report?.version, level: $0.member.level) }
-        let members = overview.nodes.map(\.member).filter { $0.membership != .down }
+        let members = overview.nodes.map(\.member).filter {
+            $0.membership != .down || level >= ClusterMap.transactionLevel && $0.level == level
+        }
         let older = members.filter { $0.isConnected && $0.level ?? 0 <= level }
         let away = members.filter { !$0.isConnected }
         let reasons =
@@ -28,7 +30,9 @@ package struct UpgradeState: Sendable {
             if level >= ClusterMap.newestLevel {
                 nil
             } else if reasons.isEmpty {
-                "an operator to finish the upgrade, or all nodes to stay connected for 10 min"
+                level >= ClusterMap.growingLevel
+                    ? "the next reports of the nodes"
+                    : "an operator to finish the upgrade, or all nodes to stay connected for 10 min"
             } else {
                 reasons.joined(separator: "; ")
             }
