@@ -84,7 +84,8 @@ struct ClusterCommandTests {
         #expect(
             try findings("active", "active", "down", missing: 2) == [#"warning ["n2"] Bring "#, "warning [] Bring "]
         )
-        #expect(try findings("active", "active", "active", "down") == [#"warning ["n3"] Follow"#])
+        #expect(try findings("active", "active", "active", "down", missing: 1)[0] == #"warning ["n3"] Follow"#)
+        #expect(try findings("active", "active", "active", "down") == [#"warning ["n3"] Bring "#])
         #expect(try findings("active", "active", "draining") == [#"warning ["n2"] Add a "#])
         for level in 1...3 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
     }

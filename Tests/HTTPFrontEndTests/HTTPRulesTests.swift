@@ -72,7 +72,7 @@ extension HTTPTests {
     @Test("a range is honoured or refused")
     func ranges() async throws {
         try await withCache { call, _ async throws in
-            let tag = try #require(await call.put("/cache/k", "abcdef").field("ETag"))
+            let tag = try #require(await call.put("k", "abcdef").field("ETag"))
             for (range, text, told) in [("1-2", "bc", "1-2"), ("4-", "ef", "4-5"), ("-9", "abcdef", "0-5")] {
                 let reply = try await call("GET", "/cache/k", "Range: bytes=\(range)", "If-Range: \(tag)")
                 #expect((reply.status, reply.body, reply.field("Content-Range")) == (206, text, "bytes \(told)/6"))
@@ -103,8 +103,8 @@ extension HTTPTests {
     @Test("a name may stand in the query, and a path whose slash was decoded leads to no other key")
     func namesInQuery() async throws {
         try await withCache { call, backend async throws in
-            #expect(try await call.put("/cache/_?ttl_ms=5000&key=a%2F..%2F%FF+b", "1").status == 200)
-            #expect(try await call.put("/cache/_", "2").status == 200)
+            #expect(try await call.put("_?ttl_ms=5000&key=a%2F..%2F%FF+b", "1").status == 200)
+            #expect(try await call.put("_", "2").status == 200)
             let keys = try await backend.with { $0.entries.keys.map(\.bytes).sorted { $0.count < $1.count } }
             #expect(keys == [Array("_".utf8), Array("a/../".utf8) + [0xff, 0x20, 0x62]])
             #expect(try await call("GET", "/cache/a%2F..%2F%FF%20b").body == "1")
@@ -117,9 +117,9 @@ extension HTTPTests {
     @Test("a request for one node is not carried out by another")
     func otherNode() async throws {
         try await withCache { call, backend async throws in
-            #expect(try await call.put("/cache/k", "1", "Syncline-Node: node-1").status == 421)
+            #expect(try await call.put("k", "1", "Syncline-Node: node-1").status == 421)
             #expect(try await backend.with { $0.entries.isEmpty })
-            #expect(try await call.put("/cache/k", "1", "Syncline-Node: node-0").status == 200)
+            #expect(try await call.put("k", "1", "Syncline-Node: node-0").status == 200)
         }
     }
 }
