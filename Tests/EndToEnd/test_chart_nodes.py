@@ -165,6 +165,9 @@ def test_clients_get_a_public_certificate_while_the_commands_in_the_pods_still_w
     helm_test(release)
     # The preStop hook asks in the same way.
     release.pods[0].exec("syncline", "cluster", "status")
+    # The pod has no authorities of the system.
+    bare = run(*release.pods[0].command("env", "-u", "SYNCLINE_TLS_CA", "syncline", "health"), status=123)
+    assert "install ca-certificates" in bare.stderr, bare
 
 
 def test_a_second_node_joins_an_unprotected_one_that_is_listed_as_under_earlier_charts(release):

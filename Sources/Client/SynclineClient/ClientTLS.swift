@@ -60,13 +60,16 @@ public struct ClientTLS: Sendable, Hashable {
             let unexpired = roots.filter { $0.notValidAfter >= time(nil) }.sorted {
                 $0.notValidBefore < $1.notValidBefore
             }
-            if addsSystemRoots {
-                configuration.additionalTrustRoots = [.certificates(unexpired)]
-            } else {
-                configuration.trustRoots = .certificates(unexpired.isEmpty ? roots : unexpired)
-            }
+            var both = configuration
+            both.additionalTrustRoots = [.certificates(unexpired)]
+            // A system may have no authorities at all.
+            if addsSystemRoots, let context = try? NIOSSLContext(configuration: both) { return context }
+            configuration.trustRoots = .certificates(unexpired.isEmpty ? roots : unexpired)
         }
-        return try NIOSSLContext(configuration: configuration)
+        do { return try NIOSSLContext(configuration: configuration) } catch {
+            let remedy = bytes == nil ? "; install ca-certificates, or name a file with the authorities" : ""
+            throw SynclineError(code: .tlsFailed, message: "\(source) cannot be loaded\(remedy)")
+        }
     }
 
     private static func read(_ path: String) throws -> [UInt8] {
