@@ -78,7 +78,8 @@ def rolling_upgrade(old: str, shards: int, stage_seconds: float = 0) -> None:
                 assert last.name in str(awaited), awaited
             else:
                 same(awaited, None)
-            same([status(node)["level"] for node in cluster], [old_level] * 3)
+            # The first release tells no level.
+            same([status(node).get("level", 1) for node in cluster], [old_level] * 3)
             install(last, new)
             # Only the first level waits for the operator. Later ones begin when the last node has been upgraded.
             if old_level < GROWING_LEVEL:
