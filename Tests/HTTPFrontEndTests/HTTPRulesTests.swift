@@ -3,6 +3,7 @@ import SynclineCacheCore
 import Testing
 
 @testable import SynclineFrontEndSupport
+@testable import SynclineHTTPFrontEnd
 
 /// The rules of RFC 9110 and RFC 9112 by which a request is honoured or refused, and what proxies make of requests.
 extension HTTPTests {
@@ -112,6 +113,15 @@ extension HTTPTests {
                 #expect(try await call("GET", path).status == 400, "\(path)")
             }
         }
+    }
+
+    @Test("a session's id is rejoined whatever stands beside its slash", arguments: ["a/\u{301}b", "\u{600}/b"])
+    func decodedSession(id: String) throws {
+        guard case .route(_, let parameters) = HTTPRouteTable.find("GET", path: "/v1/sessions/\(id)") else {
+            Issue.record("The path has no route.")
+            return
+        }
+        #expect(parameters == [Array(id.utf8)])
     }
 
     @Test("a request for one node is not carried out by another")

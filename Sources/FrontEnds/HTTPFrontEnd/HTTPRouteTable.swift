@@ -72,7 +72,9 @@ struct HTTPRouteTable: Sendable {
     /// A proxy may have decoded a slash in a name. It also merges slashes and resolves dots, so only the one slash that
     /// the node itself puts into a session's id is taken back. Any other guess could lead to another name.
     private static func findDecoded(_ method: String, _ path: Substring, _ parts: [[UInt8]]) -> Found {
-        let (words, place) = (path.split(separator: "/"), parts.prefix(2).map { String(decoding: $0, as: UTF8.self) })
+        // The path is split by bytes, as `parts` is. A slash and a combining mark would be one character.
+        let words = path.utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self) }
+        let place = parts.prefix(2).map { String(decoding: $0, as: UTF8.self) }
         if place == ["v1", "sessions"], parts.count == 4 || parts.count == 5 && words.last == "renew",
             !parts[2].contains(UInt8(ascii: "/"))
         {
