@@ -178,7 +178,8 @@ extension Login {
     }
 
     fileprivate func stands(for token: TokenRecord, of principal: Principal) -> Bool {
-        name == principal.name && grants.allSatisfy { $0.isWithin(principal.grants) }
+        // Nearly all principals are unchanged, and comparing each grant with each would take long for a full table.
+        name == principal.name && (grants == principal.grants || grants.allSatisfy { $0.isWithin(principal.grants) })
             && bucket?.limits == principal.limits
             && expiresAt == token.expiresAt ?? .max
     }
