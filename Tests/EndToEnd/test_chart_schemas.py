@@ -77,7 +77,7 @@ def test_the_network_policy_admits_a_pod_only_to_its_ports(request, labels, poli
 
 def test_a_changed_setting_restarts_the_nodes_and_reaches_no_pod_that_is_there(usual):
     changed = render({"settings": {"log-level": "debug"}, "cacheKeysSecret": "own-keys"})
-    assert template(changed) != template(usual)
+    assert template(render({"settings": {"log-level": "debug"}})) != template(usual)
     same(*({key: each for key, each in objects.items() if key[0] == "ConfigMap"} for objects in (changed, usual)))
 
 
