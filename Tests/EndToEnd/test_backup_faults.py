@@ -225,3 +225,35 @@ def test_a_restore_takes_back_what_redis_got_after_the_backup(tmp_path):
             restore(cluster, cluster.path("backup"))
             check(cluster[0], "kept")
             eventually("Redis agrees", lambda: {store.get(key)[24:] for key in store.keys("*:k:*")} == {b"kept"})
+
+
+def test_a_backup_without_a_quorum_restores_no_part_of_a_transaction_that_a_shard_lacks():
+    def write_all(value):
+        words = [word for key in KEYS for word in (key, value)]
+        eventually("the keys are written", lambda: survivor.resp()("MSET", *words) == "OK")
+
+    with Cluster(4, flags=FLAGS) as cluster:
+        cluster.start()
+        begun(cluster)
+        survivor, lagging, *lost = cluster
+        # The shard that the survivor lacks cannot commit this without the node that will lag.
+        lost[0].kill()
+        write_all("old")
+        lost[0].start()
+        lagging.kill()
+        write_all("new")
+        for node in lost:
+            node.kill()
+        lagging.start(wait=False)
+        eventually("the second survivor answers", lambda: lagging.http("GET", "/v1/cluster").status == 200)
+        path = cluster.path("salvage")
+        backup(survivor, path, "--without-quorum", "--http", f"{HOST}:{lagging.http_port}")
+        moment = next_time()
+        for node in survivor, lagging:
+            node.kill()
+        for node in cluster:
+            shutil.rmtree(node.data)
+            said = run(*restore_command(node, path, "--time", moment), env=cluster.env).stdout
+            assert "the restore undoes" in said and "in part" not in said
+        cluster.start()
+        check(survivor, "old")

@@ -11,11 +11,19 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
     /// Cluster time goes on while nobody leads, and leases and dedup windows are moved by that pause. Fencing tokens
     /// and receipts move on at the first start after a restore.
     case third = 3
+    /// A shard remembers what its latest transactions replaced.
+    case fourth = 4
 
-    package static let newest: RuleSet = .third
+    package static let newest: RuleSet = .fourth
 
     /// The first version of the peer protocol whose nodes know these rules.
-    package var peerVersion: UInt16 { self == .third ? 7 : UInt16(rawValue) }
+    package var peerVersion: UInt16 {
+        switch self {
+        case .first, .second: UInt16(rawValue)
+        case .third: 7
+        case .fourth: 9
+        }
+    }
 
     package static func < (one: RuleSet, other: RuleSet) -> Bool { one.rawValue < other.rawValue }
 }

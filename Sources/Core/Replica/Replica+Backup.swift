@@ -10,7 +10,7 @@ extension Replica {
     package mutating func hold(until end: Instant, now: Instant, into effects: inout ReplicaEffects) -> SnapshotJob? {
         guard isLeading else { return nil }
         drive(.holdCommit(until: end), now, &effects)
-        return snapshotJob(of: state)
+        return snapshotJob(of: state.withoutHistory)
     }
 
     /// Ends the hold. Returns a ticket for `isConfirmed`, or nil if the copy has been overtaken.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineCacheCore
 package import SynclinePrimitives
+package import SynclineRaftCore
 
 /// A restored cluster's logs begin at this position.
 ///
@@ -23,6 +25,15 @@ package struct RestorePoint: Sendable, Equatable {
         guard time > Self.origin, time - Self.origin < Self.maxSeconds else { return nil }
         index = LogIndex((time - Self.origin) * Self.entriesPerSecond)
         term = Term(time - Self.origin)
+    }
+
+    /// Returns the entries with which a restored log begins. They take the state's own cluster time.
+    package func entries(_ commands: [CacheCommand]) -> [Entry] {
+        commands.enumerated().map { place, command in
+            let envelope = CommandEnvelope(stamp: 0, request: .internal, command: .cache(command))
+            let index = LogIndex(index.rawValue + 1 + UInt64(place))
+            return Entry(term: term, index: index, kind: .command, payload: envelope.encoded())
+        }
     }
 
     /// Returns the position of a date in milliseconds since 1970.

@@ -137,6 +137,9 @@ package struct ShardState: Sendable {
 
     private mutating func raise(to newer: RuleSet) {
         if rules == .first, newer > rules { queues.forgetPlainDeclarations() }
+        if rules < .fourth, newer >= .fourth {
+            cache.beginHistory(after: applied, hasGap: !cache.transactions.isUnused)
+        }
         rules = max(rules, newer)
     }
 
@@ -195,6 +198,13 @@ package struct ShardState: Sendable {
         cluster = ClusterState()
     }
 
+    /// A copy without the values that transactions have replaced, which a backup of one moment does not need.
+    var withoutHistory: ShardState {
+        var copy = self
+        copy.cache.forgetHistory()
+        return copy
+    }
+
     /// The nodes of this view stay in the map.
     var leaseholders: CacheView {
         #if PLANTED_BUGS
@@ -212,7 +222,9 @@ package struct ShardState: Sendable {
 }
 
 extension ShardState {
-    private static let version: UInt8 = 7
+    private static let version: UInt8 = 8
+    /// A shard below rule set 4 writes at most this version.
+    private static let clockVersion: UInt8 = 7
     /// A shard below rule set 3 writes at most this version.
     private static let commitVersion: UInt8 = 6
     /// A shard that has never seen a transaction writes at most this version, which nodes of feature level 2 read.
@@ -228,7 +240,7 @@ extension ShardState {
         var writer = ByteWriter(capacity: 4096)
         let older = !access.isUnused ? Self.accessVersion : rules == .first ? Self.plainVersion : Self.rulesVersion
         let byLevel = !cache.transactions.isUnused ? Self.commitVersion : cluster.map == nil ? older : Self.mapVersion
-        let version = rules >= .third ? Self.version : byLevel
+        let version = rules >= .fourth ? Self.version : rules == .third ? Self.clockVersion : byLevel
         writer.u8(version)
         writer.put(stamp, applied, Fixed(history))
         requests.encode(into: &writer)
@@ -239,10 +251,11 @@ extension ShardState {
         if version >= Self.rulesVersion { writer.put(rules, calendar) }
         if version == Self.accessVersion { writer.put(access) }
         if version >= Self.mapVersion { writer.put(access.isUnused ? nil : access, cluster.map) }
-        if version == Self.version {
+        if version >= Self.clockVersion {
             writer.put(isDateAgreed, isJustRestored, locks.tokenOffset, queues.origins, !cache.transactions.isUnused)
         }
         if !cache.transactions.isUnused { writer.put(cache.transactions) }
+        if version == Self.version { cache.encodeHistory(into: &writer) }
         return writer.bytes
     }
 
@@ -278,14 +291,15 @@ extension ShardState {
             access = try reader.read() as AccessState? ?? AccessState()
             cluster = try ClusterState(map: reader.read())
         }
-        if version == Self.version {
+        if version >= Self.clockVersion {
             (isDateAgreed, isJustRestored) = try (reader.read(), reader.read())
             (locks.tokenOffset, queues.origins) = try (reader.position("token offset"), reader.read())
             guard queues.origins.paused <= stamp else { throw .invalidValue(what: "paused time") }
         }
-        if version == Self.version ? try reader.bool() : version == Self.commitVersion {
+        if version >= Self.clockVersion ? try reader.bool() : version == Self.commitVersion {
             try cache.decodeTransactions(&reader)
         }
+        if version == Self.version { try cache.decodeHistory(&reader) }
         queues.rules = rules
         #if PLANTED_BUGS
             plantedBug = limits.plantedBug

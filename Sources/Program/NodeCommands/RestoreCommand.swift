@@ -53,7 +53,14 @@ struct RestoreCommand: AsyncParsableCommand {
         }
         try await Failure.reporting {
             let restore = try Restore(path: file, settings: settings)
-            Console.out(BackupReport(restore.header, try restore.run(time: time, now: now)).text)
+            let (totals, undone, isCertain) = try restore.run(time: time, now: now)
+            Console.out(BackupReport(restore.header, totals).text)
+            if undone > 0 {
+                Console.out("the restore undoes \(counted(undone, "transaction")) that some shards lack")
+            }
+            if !isCertain {
+                Console.out("the shards do not remember enough, so a transaction over several may be restored in part")
+            }
             // Whoever restores after this command has ended must read a later time from the clock.
             try await waitUntil { WallClock.milliseconds / 1_000 > time }
             Console.out("once this cluster has served, another restore with --time \(time) would repeat its versions")

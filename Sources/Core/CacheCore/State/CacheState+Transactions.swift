@@ -14,6 +14,7 @@ extension CacheState {
         switch command {
         case .commit(let part):
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
+            if run.changes.count > 1, history?.wantsLocalRecords == true { remember(nil, with: [], run.changes) }
             for change in run.changes { self.change(change.effect, change.key, version, &effects) }
         case .prepare(let id, let decider, let part):
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
@@ -26,11 +27,15 @@ extension CacheState {
         case .decide(let id, let others, let part):
             guard !transactions.isBarred(id) || leavesOut(.lateDecision) else { return .commit(.abandoned) }
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
+            remember(id, with: others, run.changes)
             for change in run.changes { self.change(change.effect, change.key, version, &effects) }
             transactions.tables.decided[id] = others
             effects.commit = id
         case .finish(let id, let isCommitted):
             if let prepared = transactions.tables.prepared.removeValue(forKey: id), isCommitted {
+                if prepared.version.index > history?.start ?? 0 {
+                    remember(id, with: [prepared.decider], prepared.changes)
+                }
                 for change in prepared.changes { self.change(change.effect, change.key, prepared.version, &effects) }
             }
             effects.commit = id
@@ -58,6 +63,33 @@ extension CacheState {
             }
         }
         return nil
+    }
+
+    /// Must be called before the changes are made.
+    private mutating func remember(_ id: TransactionID?, with partners: [ShardID], _ changes: [KeyChange]) {
+        guard history != nil else { return }
+        let undo = changes.map { change in
+            guard change.effect != .none else { return change }
+            let before = store.get(change.key, hash: change.key.hash) ?? store.absent
+            return KeyChange(
+                key: change.key,
+                effect: before.value.map { .store($0, expiresAt: before.expiresAt) } ?? .remove
+            )
+        }
+        history?.append(TransactionHistory.Record(id: id, partners: partners, undo: undo))
+    }
+
+    /// Redis may have later values than any replica, so nothing could be undone with it as the backing store.
+    package mutating func beginHistory(after index: LogIndex, hasGap: Bool) {
+        history = store.isWrittenBack ? nil : TransactionHistory(after: index.rawValue, hasGap: hasGap)
+    }
+
+    package mutating func forgetHistory() { history?.forgetAll() }
+
+    package func encodeHistory(into writer: inout ByteWriter) { writer.put(history) }
+
+    package mutating func decodeHistory(_ reader: inout ByteReader) throws(DecodingError) {
+        history = try reader.read()
     }
 
     /// A backup shows all shards at one moment, so its open transactions end as they would after a crash of all nodes.

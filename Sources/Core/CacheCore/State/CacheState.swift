@@ -20,6 +20,8 @@ package struct CacheState: Sendable {
     /// The backing store may still have values of before that.
     package private(set) var isBackingStoreToClear = false
     package internal(set) var transactions = TransactionLedger()
+    /// The history, from rule set 4 on.
+    var history: TransactionHistory?
     #if PLANTED_BUGS
         package var plantedTransactionBug: PlantedTransactionBug?
     #endif
@@ -82,6 +84,7 @@ package struct CacheState: Sendable {
         case .removeAll:
             effects.discarded.append(store)
             store.removeAll(at: version)
+            forgetHistory()
             if store.isWrittenBack {
                 clearedThrough = index.rawValue
                 isBackingStoreToClear = true
@@ -115,6 +118,7 @@ package struct CacheState: Sendable {
     package mutating func restore(at index: LogIndex) {
         view = CacheView()
         restoreTransactions(at: index)
+        beginHistory(after: index, hasGap: false)
         guard store.isWrittenBack else { return }
         let held = store
         held.forEach { entry in

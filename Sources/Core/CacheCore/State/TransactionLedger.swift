@@ -126,7 +126,7 @@ extension KeyChange: ByteCodable {
 }
 
 extension ByteReader {
-    fileprivate mutating func table<Key: ByteCodable & Comparable, Value>(
+    mutating func table<Key: ByteCodable & Comparable, Value>(
         _ value: (inout ByteReader) throws(DecodingError) -> Value
     ) throws(DecodingError) -> OrderedMap<Key, Value> {
         var table = OrderedMap<Key, Value>()

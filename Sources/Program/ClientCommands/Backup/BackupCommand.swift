@@ -87,7 +87,7 @@ package struct BackupReport: Encodable, Sendable {
     package var text: String {
         "the backup holds \(counted(keys, "key")) and \(counted(messages, "message")) in \(counted(bytes, "byte"))"
             + "\nit was taken from cluster \(cluster) at \(taken)"
-            + (consistent ? "" : "\nit had no quorum, so it may lack the last writes and hold a transaction in part")
+            + (consistent ? "" : "\nit had no quorum, so it may lack the last writes")
             + (memory == "redis" ? "\nit lacks the values that only Redis has, so back up Redis too" : "")
     }
 }

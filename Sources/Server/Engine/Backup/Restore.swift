@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
+import SynclineCacheCore
 import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRaftCore
@@ -21,8 +22,8 @@ package final class Restore: Sendable {
         self.settings = settings
     }
 
-    /// Both times are Unix times in seconds.
-    package func run(time: UInt64, now: UInt64) throws -> BackupTotals {
+    /// Both times are Unix times in seconds. The other results are those of `TransactionRepair.Plan`.
+    package func run(time: UInt64, now: UInt64) throws -> (totals: BackupTotals, undone: Int, isCertain: Bool) {
         try checkSettings()
         // A backup that is dated in the future had a wrong clock, which must not block its restore.
         guard time >= header.time || header.time > now, let point = RestorePoint(time: time) else {
@@ -43,19 +44,40 @@ package final class Restore: Sendable {
         // With a reserve a snapshot is written again on a full disk, but a pipe can be read only once.
         snapshotSettings.reserveBytes = 0
         let storage = try NodeStorage.open(directory, settings: logSettings, snapshots: snapshotSettings)
+        var repair = TransactionRepair()
         for (number, voters) in map.placement.enumerated() {
-            guard voters.contains(directory.node) else {
+            let (shard, isHeld) = (ShardID(UInt16(number)), voters.contains(directory.node))
+            guard isHeld || header.isSalvaged else {
                 try reader.withLock { try $0.skipShard() }
                 continue
             }
-            let shard = ShardID(UInt16(number))
-            let snapshot = try write(job(shard, point, voters), shard, to: storage.snapshots)
+            var state = try state(of: shard, before: point)
+            if header.isSalvaged { repair.add(state.cache, stamp: state.stamp) }
+            guard isHeld else {
+                try reader.withLock { try $0.forEachBody { _ in } }
+                continue
+            }
+            state.restore(at: point)
+            let membership = Membership(founders: voters)
+            let job = SnapshotJob(
+                index: point.index,
+                term: point.term,
+                membership: membership,
+                state: state,
+                entries: []
+            )
+            let snapshot = try write(job, shard, to: storage.snapshots)
             try storage.log.append(shard: shard, [.hardState(HardState(term: point.term)), .reset(snapshot)])
         }
         try reader.withLock { try $0.finish() }
+        let plan = repair.plan(after: point.index)
+        for (number, commands) in plan.commands.enumerated()
+        where !commands.isEmpty && map.placement[number].contains(directory.node) {
+            try storage.log.append(shard: ShardID(UInt16(number)), [.entries(point.entries(commands))])
+        }
         try storage.log.close()
         try directory.finishRestore()
-        return reader.withLock { $0.totals }
+        return (reader.withLock { $0.totals }, plan.undone, plan.isCertain)
     }
 
     private static let earlyTime = BackupError(
@@ -80,8 +102,8 @@ package final class Restore: Sendable {
         }
     }
 
-    private func job(_ shard: ShardID, _ point: RestorePoint, _ voters: [NodeID]) throws -> SnapshotJob {
-        var state: ShardState
+    private func state(of shard: ShardID, before point: RestorePoint) throws -> ShardState {
+        let state: ShardState
         do {
             state = try ShardState(
                 decoding: reader.withLock { try $0.state() },
@@ -95,9 +117,7 @@ package final class Restore: Sendable {
             )
         }
         guard state.applied < point.index else { throw Self.earlyTime }
-        state.restore(at: point)
-        let membership = Membership(founders: voters)
-        return SnapshotJob(index: point.index, term: point.term, membership: membership, state: state, entries: [])
+        return state
     }
 
     private func write(_ job: SnapshotJob, _ shard: ShardID, to snapshots: SnapshotDirectory) throws -> SnapshotMetadata

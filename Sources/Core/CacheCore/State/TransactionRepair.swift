@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
+
+/// Makes the transactions of a backup without a quorum whole or absent. One that some shard lacks is undone in the
+/// others, and so is every later one that used its keys. Those keys go back to what they were before it.
+package struct TransactionRepair: Sendable {
+    package struct Plan: Sendable {
+        /// The commands that each shard's new log begins with.
+        package var commands: [[CacheCommand]]
+        package var undone = 0
+        /// False if the shards lie further apart than their histories reach.
+        package var isCertain = true
+    }
+
+    /// One shard's part of a transaction.
+    private struct Part {
+        var shard: Int
+        var record: TransactionHistory.Record
+        var isPrepared: Bool
+        var isUndone = false
+    }
+
+    private var histories: [(history: TransactionHistory, stamp: UInt64)] = []
+    /// The parts, shard after shard and in the order of each log.
+    private var parts: [Part] = []
+    private var partsByID = LookupTable<TransactionID, [Int]>()
+    /// The parts that have each key and are not known to be undone, in ascending order.
+    private var uses = LookupTable<CacheKey, [Int]>()
+    private var (lacksHistory, hasTransactions) = (false, false)
+
+    package init() {}
+
+    /// Takes the shards in their order, each with its cluster time.
+    package mutating func add(_ state: CacheState, stamp: UInt64) {
+        let history = state.history ?? TransactionHistory(after: 0, hasGap: !state.transactions.isUnused)
+        lacksHistory = lacksHistory || state.history == nil
+        hasTransactions = hasTransactions || !state.transactions.isUnused
+        for (_, record) in history.records { add(record, isPrepared: false) }
+        for (id, prepared) in state.transactions.tables.prepared {
+            let keys = prepared.changes.map { KeyChange(key: $0.key, effect: .none) }
+            add(TransactionHistory.Record(id: id, partners: [prepared.decider], undo: keys), isPrepared: true)
+        }
+        histories.append((history, stamp))
+    }
+
+    private mutating func add(_ record: TransactionHistory.Record, isPrepared: Bool) {
+        if let id = record.id { partsByID[id, default: []].append(parts.count) }
+        for change in record.undo { uses[change.key, default: []].append(parts.count) }
+        parts.append(Part(shard: histories.count, record: record, isPrepared: isPrepared))
+    }
+
+    /// - Parameter index: the position of the restored snapshots.
+    package consuming func plan(after index: LogIndex) -> Plan {
+        var plan = Plan(commands: histories.map { _ in [] })
+        undo(parts.indices.filter { absences(parts[$0]).contains(.missing) })
+        var restored = LookupTable<CacheKey, Bool>()
+        var values: [[CacheKeyData]] = histories.map { _ in [] }
+        // The keys that are prepared get the version before this one.
+        let version = CacheVersion(index: index.rawValue, minor: 2)
+        for part in parts {
+            let absent = absences(part)
+            if absent.contains(.unknown) || absent.contains(.forgotten) && (part.isUndone || part.isPrepared) {
+                plan.isCertain = false
+            }
+            if part.isPrepared, let id = part.record.id, part.isUndone || absent.isEmpty {
+                // The decider may have forgotten its decision, which would then count as an abort.
+                plan.commands[part.shard].append(.commit(.finish(id, isCommitted: !part.isUndone)))
+            }
+            guard part.isUndone else { continue }
+            for change in part.record.undo where change.effect != .none && restored[change.key] == nil {
+                restored[change.key] = true
+                values[part.shard].append(data(of: change, version, stamp: histories[part.shard].stamp))
+            }
+        }
+        for (shard, data) in values.enumerated() { plan.commands[shard] += data.map { .persist([$0]) } }
+        plan.undone = parts.indices.count { parts[$0].isUndone && firstDone(of: $0) == $0 }
+        plan.isCertain = plan.isCertain && !(lacksHistory && hasTransactions) && haveAllThatIsForgotten
+        return plan
+    }
+
+    private mutating func undo(_ first: [Int]) {
+        var work = first
+        while let place = work.popLast() {
+            guard !exchange(&parts[place].isUndone, with: true) else { continue }
+            if let id = parts[place].record.id { work += partsByID[id] ?? [] }
+            for change in parts[place].record.undo where change.effect != .none {
+                while let later = uses[change.key]?.last, later > place {
+                    work.append(later)
+                    uses[change.key]?.removeLast()
+                }
+            }
+        }
+    }
+
+    private func firstDone(of place: Int) -> Int? {
+        guard let id = parts[place].record.id else { return place }
+        return partsByID[id]?.first { !parts[$0].isPrepared }
+    }
+
+    /// Returns what those partners say that have no part of the transaction.
+    private func absences(_ part: Part) -> [TransactionHistory.Absence] {
+        guard let id = part.record.id else { return [] }
+        return part.record.partners.compactMap { absence(of: id, in: $0) }
+    }
+
+    private func absence(of id: TransactionID, in shard: ShardID) -> TransactionHistory.Absence? {
+        let shard = Int(shard.rawValue)
+        guard shard < histories.count else { return .unknown }
+        return partsByID[id]?.contains { parts[$0].shard == shard } == true
+            ? nil : histories[shard].history.absence(of: id)
+    }
+
+    private var haveAllThatIsForgotten: Bool {
+        histories.allSatisfy { shard in
+            shard.history.lastForgotten.allSatisfy { [nil, .forgotten].contains(absence(of: $0.value, in: $0.key)) }
+        }
+    }
+
+    private func data(of change: KeyChange, _ version: CacheVersion, stamp: UInt64) -> CacheKeyData {
+        guard case .store(let value, let end) = change.effect, end == 0 || end > stamp else {
+            return CacheKeyData(change.key, LineData(value: nil, version: version))
+        }
+        return CacheKeyData(
+            change.key,
+            LineData(value: value, version: version, remaining: end == 0 ? nil : end - stamp)
+        )
+    }
+}
