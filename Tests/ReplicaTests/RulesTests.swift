@@ -18,10 +18,13 @@ struct RulesTests {
         #expect(pair.replicas[leader].state.rules == .first)
         guard case .refused(.emptyBody) = try pair.ask(leader, Self.empty) else { throw ReplicaPair.Unexpected() }
         let snapshot = pair.replicas[leader].state.encoded()
-        pair.connect(version: RuleSet.newest.peerVersion - 1)
+        pair.connect(version: RuleSet.third.peerVersion - 1)
         // In the same turn: the change stands before it in the log.
         guard case .published = try pair.ask(leader, Self.empty) else { throw ReplicaPair.Unexpected() }
         #expect(pair.replicas[leader].state.rules == .second)
+        pair.connect(version: RuleSet.fourth.peerVersion - 1)
+        for _ in 0..<20 { pair.pass(milliseconds: 50) }
+        for replica in pair.replicas { #expect(replica.state.rules == .third) }
         pair.connect(version: RuleSet.newest.peerVersion)
         for _ in 0..<20 { pair.pass(milliseconds: 50) }
         for replica in pair.replicas { #expect(replica.state.rules == .newest && replica.halted == nil) }
