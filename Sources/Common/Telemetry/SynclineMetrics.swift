@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Every metric of the server, grouped by the part that updates it. Any thread may use it.
-package struct SynclineMetrics: Sendable {
+/// Every metric of the server, grouped by the part that updates it. Any thread may use it. It is a class, because
+/// a struct would be copied whole to reach one of them.
+package final class SynclineMetrics: Sendable {
     private let build = PulledMetric(
         "build_info",
         "The constant 1, with a label that names the version.",
@@ -99,7 +100,7 @@ package struct DamageMetrics: Sendable {
 }
 
 /// The links between the nodes.
-package struct TransportMetrics: Sendable {
+package final class TransportMetrics: Sendable {
     package let bytes = traffic("bytes")
     package let frames = traffic("frames")
     package let messages = traffic("messages")

@@ -8,4 +8,10 @@ extension Array {
         if count > 8 { removeAll(keepingCapacity: true) }
         while !isEmpty { removeLast() }
     }
+
+    /// Empties an array that is used again and again, and keeps its room unless a burst has made that large.
+    @inline(__always)
+    package mutating func clear(keeping bytes: Int) {
+        if capacity * MemoryLayout<Element>.stride > bytes { self = [] } else { clear() }
+    }
 }

@@ -91,7 +91,7 @@ package struct OrderedMap<Key: Comparable, Value> {
     /// What is left moves when it is no more than what is removed, so that each removal pays for one move at most.
     private mutating func closeGap() {
         if head == entries.count {
-            entries.removeAll(keepingCapacity: head <= 1_024)
+            if head <= 1_024 { entries.clear() } else { entries = [] }
         } else if head >= 16, head * 2 >= entries.count {
             entries.removeSubrange(..<head)
         } else {

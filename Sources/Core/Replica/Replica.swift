@@ -194,16 +194,16 @@ package struct Replica: Sendable {
         effects.sendAfterPersist.take(from: &raftEffects.sendAfterPersist)
         effects.snapshotReads.take(from: &raftEffects.snapshotReads)
         effects.snapshotChunks.take(from: &raftEffects.snapshotChunks)
-        let committed = raftEffects.committed
-        let results = raftEffects.reads
+        // They are taken out, because what follows may step Raft again.
+        var committed = exchange(&raftEffects.committed, with: [])
+        let results = exchange(&raftEffects.reads, with: [])
         let change = raftEffects.roleChange
-        // Not emptied while they are held here, which would allocate them anew.
-        raftEffects.committed = []
-        raftEffects.reads = []
         raftEffects.removeAll()
 
         if let change { roleChanged(change, now, &effects) }
         if !committed.isEmpty { apply(committed, now, &effects) }
+        committed.clear(keeping: 16 << 10)
+        if raftEffects.committed.isEmpty { raftEffects.committed = committed }
         if halted == nil && !isLeading && raft.isReadyLeader { beginLeading(now, &effects) }
         for result in results { finishRead(result, now, &effects) }
     }

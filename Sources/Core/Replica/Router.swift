@@ -43,8 +43,8 @@ package struct RouterEffects: Sendable {
     package init() {}
 
     package mutating func removeAll() {
-        send.removeAll(keepingCapacity: true)
-        completed.removeAll(keepingCapacity: true)
+        send.clear(keeping: 256 << 10)
+        completed.clear(keeping: 256 << 10)
     }
 }
 

@@ -49,6 +49,8 @@ package final class LogStatusBoard: Sendable {
 
     package var current: LogStatus { status.withLock { $0 } }
 
+    package var lastSyncNanoseconds: UInt64 { status.withLock { $0.lastSyncNanoseconds } }
+
     func update(_ body: (inout LogStatus) -> Void) {
         status.withLock { value in body(&value) }
     }

@@ -91,7 +91,7 @@ struct LogTracker: Sendable {
     }
 
     private mutating func touch(_ shard: ShardID) {
-        if shards[shard] == nil {
+        if shards.modify(shard, { _ in }) == nil {
             shards[shard] = ShardCheckpoint(shard: shard, hardState: HardState(), snapshot: nil)
         }
     }

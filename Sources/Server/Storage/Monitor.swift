@@ -33,8 +33,9 @@ final class Monitor<State: Sendable>: @unchecked Sendable {
     func update<Result>(_ body: (inout State) -> Result) -> Result {
         pthread_mutex_lock(mutex)
         defer {
-            pthread_cond_broadcast(changed)
+            // In this order, or whoever wakes would at once wait for the mutex.
             pthread_mutex_unlock(mutex)
+            pthread_cond_broadcast(changed)
         }
         return body(&state)
     }

@@ -30,6 +30,8 @@ final class SegmentPreparer: Sendable {
 
     private static let retryNanoseconds: UInt64 = 500_000_000
     private static let chunkBytes = 1 << 20
+    /// The size of one write. Linux caches it as one piece, which each later sync of a part of it has to walk.
+    private static let pieceBytes = 16 << 10
 
     static let readyName = "next"
     var readyPath: String { directory + "/" + Self.readyName }
@@ -192,13 +194,15 @@ final class SegmentPreparer: Sendable {
     /// now, which doubles its time. There is a sync after each step and, when nobody waits, a pause as long as the step
     /// took, so that the log's own syncs do not queue behind megabytes of zeros.
     private func fill(_ file: borrowing File, _ size: Int, urgent: Bool) throws(FileFailure) {
-        let zeros = [UInt8](repeating: 0, count: min(size, Self.chunkBytes))
+        let zeros = [UInt8](repeating: 0, count: Self.pieceBytes)
         var offset = 0
         while offset < size {
             let began = MonotonicClock.nanoseconds()
-            let count = min(size - offset, zeros.count)
-            try file.write(count == zeros.count ? zeros : Array(zeros[..<count]), at: offset)
-            offset += count
+            let end = min(size, offset + Self.chunkBytes)
+            for start in stride(from: offset, to: end, by: zeros.count) {
+                try file.write(zeros, 0..<min(zeros.count, end - start), at: start)
+            }
+            offset = end
             if urgent { continue }
             let isUrgent = state.read { $0.isUrgent }
             if isUrgent || !isBackground { continue }

@@ -61,10 +61,9 @@ final class AcceptedConnection: ChannelInboundHandler {
                 case .asked: throw .unexpectedFrame(frame.header.type)
                 case .handshaking: transport.received(try Handshake.decodeHello(frame.header, body: frame.body), self)
                 case .open:
-                    let messages = try PeerFrame.decode(frame.header, body: frame.body)
+                    try PeerFrame.decode(frame.header, body: frame.body, into: &received)
                     // Pings are not counted, on the sending side neither.
-                    if !messages.isEmpty { transport.metrics.frames.received.increment() }
-                    received.append(contentsOf: messages)
+                    if !frame.body.isEmpty { transport.metrics.frames.received.increment() }
                 case .closed: return
                 }
             }
@@ -75,10 +74,11 @@ final class AcceptedConnection: ChannelInboundHandler {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         guard case .open(let peer) = state, !received.isEmpty else { return }
-        let messages = received
-        received = []
+        var messages = exchange(&received, with: [])
         transport.metrics.messages.received.increment(by: messages.count)
         transport.delegate?.peerMessages(messages, from: peer)
+        messages.clear(keeping: DialledConnection.keptBytes)
+        received = messages
     }
 
     func channelInactive(context: ChannelHandlerContext) { close(.closedByPeer) }

@@ -19,7 +19,15 @@ final class DialledConnection: ChannelInboundHandler {
         case closed
     }
 
+    /// The most that each buffer of a link keeps between two uses.
+    static let keptBytes = 256 << 10
+    /// The size up to which a frame is not counted as pending. The channel's water mark bounds all of those together.
+    private static let smallBytes = 16 << 10
+
     let channel: any Channel
+    private var context: ChannelHandlerContext?
+    private var scratch = ByteWriter()
+    private var smallFrame = ByteBuffer()
     /// The peer's certificate, or nil on a plain connection.
     let certificate: PeerCertificate?
     private let link: PeerLink
@@ -51,6 +59,10 @@ final class DialledConnection: ChannelInboundHandler {
         write(OutboundQueue.Frame(bytes: hello, messages: 0))
         channel.flush()
     }
+
+    func handlerAdded(context: ChannelHandlerContext) { self.context = context }
+
+    func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         if case .closed = state { return }
@@ -94,21 +106,41 @@ final class DialledConnection: ChannelInboundHandler {
     /// False when at least one message was dropped.
     func send(_ messages: [PeerMessage]) -> Bool {
         guard case .up = state else { return false }
+        if queue.isEmpty, channel.isWritable, let isComplete = sendInOrder(messages) { return isComplete }
+        // Heartbeats and votes must not wait behind what fills the socket.
         var isComplete = true
-        let isFree = queue.isEmpty && channel.isWritable
-        let frames = isFree ? encode(messages, &isComplete) : []
-        if isFree, frames.count == 1 || !messages.contains(where: \.isUrgent) {
-            for frame in frames where !enqueue(frame, urgent: false) { isComplete = false }
-        } else {
-            // Heartbeats and votes must not wait behind what fills the socket.
-            isComplete = true
-            for isUrgent in [true, false] {
-                for frame in encode(messages.filter { $0.isUrgent == isUrgent }, &isComplete)
-                where !enqueue(frame, urgent: isUrgent) { isComplete = false }
-            }
+        for isUrgent in [true, false] {
+            for frame in encode(messages.filter { $0.isUrgent == isUrgent }, &isComplete)
+            where !enqueue(frame, urgent: isUrgent) { isComplete = false }
         }
         drain()
         return isComplete
+    }
+
+    /// Returns nil, and sends nothing, if a message is too large or an urgent one would wait behind a whole frame.
+    private func sendInOrder(_ messages: [PeerMessage]) -> Bool? {
+        let (limit, room) = (transport.configuration.maxFrameBytes, transport.configuration.maxOutboundBytes)
+        defer { scratch.bytes.clear(keeping: Self.keptBytes) }
+        do { try PeerFrame.encode(messages, into: &scratch, maxFrameBytes: limit) } catch { return nil }
+        if scratch.count <= min(Self.smallBytes, limit, room - bytesInChannel), let context {
+            smallFrame.clear()
+            smallFrame.writeBytes(scratch.bytes)
+            count(bytes: scratch.count, messages: messages.count)
+            context.writeAndFlush(Self.wrapOutboundOut(smallFrame), promise: nil)
+            return true
+        }
+        guard let frames = try? FrameBatch.cut(scratch.bytes, messages: messages.count, maxFrameBytes: limit),
+            frames.count == 1 || !messages.contains(where: \.isUrgent)
+        else { return nil }
+        defer { drain() }
+        return frames.count { !enqueue($0, urgent: false) } == 0
+    }
+
+    private func count(bytes: Int, messages: Int) {
+        clock.didWrite(.current)
+        transport.metrics.bytes.sent.increment(by: bytes)
+        transport.metrics.messages.sent.increment(by: messages)
+        if messages > 0 { transport.metrics.frames.sent.increment() }
     }
 
     private func enqueue(_ frame: OutboundQueue.Frame, urgent: Bool) -> Bool {
@@ -157,12 +189,9 @@ final class DialledConnection: ChannelInboundHandler {
     private func write(_ frame: OutboundQueue.Frame) {
         let count = frame.bytes.count
         let metrics = transport.metrics
-        clock.didWrite(.current)
+        self.count(bytes: count, messages: frame.messages)
         bytesInChannel += count
         metrics.pendingBytes.add(count)
-        metrics.bytes.sent.increment(by: count)
-        metrics.messages.sent.increment(by: frame.messages)
-        if frame.messages > 0 { metrics.frames.sent.increment() }
         let written = channel.eventLoop.makePromise(of: Void.self)
         written.futureResult.assumeIsolated().whenComplete { _ in
             self.bytesInChannel -= count
@@ -201,17 +230,21 @@ enum FrameBatch {
     static func encode(_ messages: [PeerMessage], maxFrameBytes: Int) throws(WireError) -> [OutboundQueue.Frame] {
         var writer = ByteWriter(capacity: 256)
         try PeerFrame.encode(messages, into: &writer, maxFrameBytes: maxFrameBytes)
-        let first = try PeerFrame.header(writer.bytes, maxFrameBytes: maxFrameBytes)
-        if first.map({ $0.bodyBytes + FrameHeader.byteCount }) == writer.count {
-            return [OutboundQueue.Frame(bytes: writer.bytes, messages: messages.count)]
+        return try cut(writer.bytes, messages: messages.count, maxFrameBytes: maxFrameBytes)
+    }
+
+    static func cut(_ bytes: [UInt8], messages: Int, maxFrameBytes: Int) throws(WireError) -> [OutboundQueue.Frame] {
+        let first = try PeerFrame.header(bytes, maxFrameBytes: maxFrameBytes)
+        if first.map({ $0.bodyBytes + FrameHeader.byteCount }) == bytes.count {
+            return [OutboundQueue.Frame(bytes: bytes, messages: messages)]
         }
         var frames: [OutboundQueue.Frame] = []
         var offset = 0
-        while let header = try PeerFrame.header(writer.bytes, at: offset, maxFrameBytes: maxFrameBytes) {
+        while let header = try PeerFrame.header(bytes, at: offset, maxFrameBytes: maxFrameBytes) {
             let end = offset + FrameHeader.byteCount + header.bodyBytes
             // How many messages each frame holds is not known here; the first is charged with all of them.
-            let count = frames.isEmpty ? messages.count : 0
-            frames.append(OutboundQueue.Frame(bytes: Array(writer.bytes[offset..<end]), messages: count))
+            let count = frames.isEmpty ? messages : 0
+            frames.append(OutboundQueue.Frame(bytes: Array(bytes[offset..<end]), messages: count))
             offset = end
         }
         return frames

@@ -42,8 +42,10 @@ package struct FrameSplitter {
         {
             throw .frameTooLarge(length: UInt64(length), limit: maxFrameBytes)
         }
-        guard let bytes = buffer.getBytes(at: buffer.readerIndex, length: FrameHeader.byteCount) else { return nil }
-        let header = try PeerFrame.header(bytes, maxFrameBytes: maxFrameBytes)
+        guard buffer.readableBytes >= FrameHeader.byteCount else { return nil }
+        let header = try buffer.withUnsafeReadableBytes { bytes in
+            Result { () throws(WireError) in try PeerFrame.header(bytes, maxFrameBytes: maxFrameBytes) }
+        }.get()
         buffer.moveReaderIndex(forwardBy: FrameHeader.byteCount)
         return header
     }

@@ -68,17 +68,17 @@ package enum PeerFrame {
         maxFrameBytes: Int = defaultMaxFrameBytes
     ) throws(WireError) -> FrameHeader? {
         guard offset >= 0, bytes.count >= offset, bytes.count - offset >= FrameHeader.byteCount else { return nil }
-        let length: UInt32
-        let rawType: UInt8
-        let checksum: UInt32
-        do throws(DecodingError) {
-            var reader = ByteReader(bytes, from: offset, to: offset + FrameHeader.byteCount)
-            length = try reader.u32()
-            rawType = try reader.u8()
-            checksum = try reader.u32()
-        } catch {
-            throw .malformed(error)
-        }
+        return try bytes.withUnsafeBytes { bytes in
+            Result { () throws(WireError) in
+                try header(UnsafeRawBufferPointer(rebasing: bytes[offset...]), maxFrameBytes: maxFrameBytes)
+            }
+        }.get()
+    }
+
+    /// - Precondition: There are nine bytes or more.
+    package static func header(_ bytes: UnsafeRawBufferPointer, maxFrameBytes: Int) throws(WireError) -> FrameHeader {
+        let (length, rawType) = (UInt32(littleEndian: bytes.loadUnaligned(as: UInt32.self)), bytes[4])
+        let checksum = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 5, as: UInt32.self))
         guard UInt64(length) <= UInt64(maxFrameBytes) else {
             throw .frameTooLarge(length: UInt64(length), limit: maxFrameBytes)
         }
@@ -88,17 +88,23 @@ package enum PeerFrame {
 
     /// The messages of a body whose header was read before.
     package static func decode(_ header: FrameHeader, body: [UInt8]) throws(WireError) -> [PeerMessage] {
+        var messages: [PeerMessage] = []
+        try decode(header, body: body, into: &messages)
+        return messages
+    }
+
+    /// Appends the messages. After an error, some of the frame's may have been appended.
+    package static func decode(_ header: FrameHeader, body: [UInt8], into messages: inout [PeerMessage])
+        throws(WireError)
+    {
         guard header.type == .messages else { throw .unexpectedFrame(header.type) }
         try check(header, body: body)
         var reader = ByteReader(body)
-        var messages: [PeerMessage] = []
-        messages.reserveCapacity(Swift.min(16, body.count / 16))
         do throws(DecodingError) {
             while !reader.isAtEnd { messages.append(try PeerMessage(decoding: &reader)) }
         } catch {
             throw .malformed(error)
         }
-        return messages
     }
 
     /// Starts a frame: leaves room for its header and returns where it begins.
@@ -136,5 +142,9 @@ package enum PeerFrame {
         }
     }
 
-    private static func seed(_ type: FrameType) -> UInt32 { Checksum.crc32c([type.rawValue]) }
+    private static func seed(_ type: FrameType) -> UInt32 {
+        type == .messages ? messagesSeed : Checksum.crc32c([type.rawValue])
+    }
+
+    private static let messagesSeed = Checksum.crc32c([FrameType.messages.rawValue])
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-import NIOCore
 import Synchronization
+import SynclinePrimitives
 import SynclineRaftCore
 import SynclineStorage
 import SynclineTelemetry
@@ -57,7 +57,7 @@ package final class LogWriter: Sendable {
     }
 
     /// Whether the last sync was so short that waiting for one costs less than working round it.
-    var isFast: Bool { board.current.lastSyncNanoseconds < SyncPlan.slowNanoseconds }
+    var isFast: Bool { board.lastSyncNanoseconds < SyncPlan.slowNanoseconds }
 
     /// Writes what is left and closes the log. Nothing may be written afterwards.
     package func close() { thread.shutdown() }
@@ -75,15 +75,17 @@ enum SyncPlan {
 
     static func isSmall(_ operations: [ShardPersist]) -> Bool {
         var (entries, bytes) = (0, 0)
-        for operation in operations.lazy.flatMap(\.operations) {
-            switch operation {
-            case .entries(let added):
-                entries += added.count
-                bytes += added.reduce(0) { $0 + $1.cost }
-            case .hardState: entries += 1
-            case .snapshot, .reset, .replica: return false
+        for write in operations {
+            for operation in write.operations {
+                switch operation {
+                case .entries(let added):
+                    entries += added.count
+                    bytes += added.reduce(0) { $0 + $1.cost }
+                case .hardState: entries += 1
+                case .snapshot, .reset, .replica: return false
+                }
+                if entries > maxEntries || bytes > maxBytes { return false }
             }
-            if entries > maxEntries || bytes > maxBytes { return false }
         }
         return true
     }
@@ -91,16 +93,15 @@ enum SyncPlan {
 
 /// Remembers who waits for each number that a writer's thread has given out.
 final class Outstanding<Item: Sendable>: Sendable {
-    private let items = Mutex(CircularBuffer<(number: UInt64, item: Item)>())
+    private let items = Mutex(OrderedMap<UInt64, Item>())
 
     /// `submit` runs under the lock, so the number is in the list before the thread can report it.
-    func add(_ item: Item, submit: () -> UInt64) { items.withLock { list in list.append((submit(), item)) } }
+    func add(_ item: Item, submit: () -> UInt64) { items.withLock { list in list[submit()] = item } }
 
     func take(through number: UInt64) -> [Item] {
         items.withLock { list in
-            var done: [Item] = []
-            while let first = list.first, first.number <= number { done.append(list.removeFirst().item) }
-            return done
+            defer { list.removePrefix(below: number + 1) }
+            return list.prefix { $0.key <= number }.map(\.value)
         }
     }
 }

@@ -35,7 +35,7 @@ extension ShardLoop {
     /// Runs on each tick.
     func watchHealth(_ now: Instant) {
         // A write that waits for room is no sign of a broken disk, and a restart would not help it.
-        let oldest = shortage == .space ? nil : inFlight.first?.began
+        let oldest = shortage == .space ? nil : inFlight.first?.value.began
         context.vitals.note(loop: index, doneUpTo: min(now, oldest ?? now), now: now)
         guard index == 0 else { return }
         let before = health.hindrance

@@ -9,6 +9,8 @@ package import SynclineReplica
 extension ShardLoop {
     package func peerMessages(_ messages: [PeerMessage], from node: NodeID) {
         var elsewhere: [ObjectIdentifier: (ShardLoop, [PeerMessage])] = [:]
+        arrival = leaseTime()
+        defer { arrival = nil }
         for message in messages {
             guard let owner = context.loop(for: message) else { continue }
             if owner === self {
@@ -33,7 +35,14 @@ extension ShardLoop {
         case .sealing(let claims): context.noteSeals(claims, of: node)
         case .request(let request): accept(request, from: node)
         case .reply(let shard, let id, let reply):
-            router.receive(reply, shard: shard, id: id, from: node, now: NodeClock.now(), into: &routerEffects)
+            router.receive(
+                reply,
+                shard: shard,
+                id: id,
+                from: node,
+                now: arrival ?? NodeClock.now(),
+                into: &routerEffects
+            )
             scheduleTurn()
         case .ownerWaits(let shard, let term, let waits):
             guard Int(shard.rawValue) < hosted.count else { return }

@@ -83,15 +83,17 @@ extension ShardLoop: RequestPort {
                 }
             }
             guard !routerEffects.send.isEmpty || !routerEffects.completed.isEmpty else { return }
-            let effects = routerEffects
-            routerEffects = RouterEffects()
+            var effects = exchange(&routerEffects, with: exchange(&spare.routerEffects, with: RouterEffects()))
             for (node, request) in effects.send { route(request, to: node) }
             for (caller, response) in effects.completed {
-                if let wait = routes.removeValue(forKey: RequestHandle(caller.rawValue)), !wait.isQueue {
+                if !routes.isEmpty, let wait = routes.removeValue(forKey: RequestHandle(caller.rawValue)), !wait.isQueue
+                {
                     context.metrics.locks.count(response, ofWaitSince: wait.began)
                 }
                 callers.remove(caller.rawValue)?(response)
             }
+            effects.removeAll()
+            spare.routerEffects = effects
         }
     }
 

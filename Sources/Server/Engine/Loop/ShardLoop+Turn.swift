@@ -32,7 +32,7 @@ extension ShardLoop {
             let batch = collect(until: end)
             drainRouter(until: end)
             transmit()
-            if let batch { write(batch) }
+            if let (operations, batch) = consume batch { write(operations, batch) }
             rounds += 1
         } while !dirty.isEmpty && rounds < Self.maxRounds && NodeClock.now() < end
         drainRouter(until: end)
@@ -45,14 +45,16 @@ extension ShardLoop {
     /// Flushes every replica that has something to say and sorts its effects: messages to outboxes, replies to their
     /// callers, records to one batch. It flushes at least one, however late it is.
     private func collect(until end: Instant) -> (operations: [ShardPersist], batch: LogBatch)? {
+        guard !dirty.isEmpty else { return nil }
         let now = NodeClock.now()
-        let work = dirty
-        dirty.removeAll(keepingCapacity: true)
+        swap(&dirty, &spare.dirty)
+        defer { spare.dirty.clear() }
         var operations: [ShardPersist] = []
-        var batch = LogBatch(number: 0, began: now, marks: [], messages: [], snapshots: [])
-        for (place, hosted) in work.enumerated() {
+        var batch = exchange(&spare.batch, with: LogBatch())
+        batch.began = now
+        for (place, hosted) in spare.dirty.enumerated() {
             guard place == 0 || NodeClock.now() < end else {
-                dirty.insert(contentsOf: work[place...], at: 0)
+                dirty.insert(contentsOf: spare.dirty[place...], at: 0)
                 break
             }
             hosted.isDirty = false
@@ -69,12 +71,19 @@ extension ShardLoop {
         if inFlight.isEmpty {
             for (node, message) in batch.messages { enqueue(message, to: node) }
         } else {
-            let last = inFlight.index(before: inFlight.endIndex)
             // On a paused disk, these are the same few answers over and over, and Raft repeats what is lost.
-            let room = max(0, Self.maxHeldMessages - inFlight[last].messages.count)
-            inFlight[last].messages.append(contentsOf: batch.messages.prefix(room))
+            inFlight.modify(nextBatch - 1) {
+                $0.messages.append(contentsOf: batch.messages.prefix(max(0, Self.maxHeldMessages - $0.messages.count)))
+            }
         }
+        keep(batch)
         return nil
+    }
+
+    private func keep(_ batch: consuming LogBatch) {
+        batch.marks.clear()
+        batch.messages.clear(keeping: 64 << 10)
+        spare.batch = LogBatch(marks: batch.marks, messages: batch.messages)
     }
 
     private func gather(_ hosted: HostedReplica, _ operations: inout [ShardPersist], _ batch: inout LogBatch) {
@@ -139,23 +148,21 @@ extension ShardLoop {
         }
     }
 
-    private func write(_ pass: (operations: [ShardPersist], batch: LogBatch)) {
-        var batch = pass.batch
-        batch.number = nextBatch
+    private func write(_ operations: [ShardPersist], _ batch: consuming LogBatch) {
+        inFlight[nextBatch] = consume batch
         nextBatch += 1
-        inFlight.append(batch)
-        context.writer.write(pass.operations, batch: batch.number, for: self)
+        context.writer.write(operations, batch: nextBatch - 1, for: self)
         isGathering = !inFlight.isEmpty && context.writer.isFast
     }
 
     /// The log holds everything up to and including this batch.
     func batchIsDurable(_ number: UInt64) {
-        while let batch = inFlight.first, batch.number <= number {
-            inFlight.removeFirst()
+        while let oldest = inFlight.first?.key, oldest <= number, let batch = inFlight.removeValue(forKey: oldest) {
             for (node, message) in batch.messages { enqueue(message, to: node) }
             for (shard, mark) in batch.marks { step(shard, .persisted(mark: mark)) }
             for (shard, metadata) in batch.snapshots { context.snapshotIsRecorded(shard, metadata) }
             for shard in batch.deletions { deletionIsRecorded(shard) }
+            keep(batch)
         }
         isGathering = isGathering && !inFlight.isEmpty
         scheduleTurn()
@@ -189,14 +196,14 @@ extension ShardLoop {
 
     // MARK: Messages
 
-    func enqueue(_ message: PeerMessage, to node: NodeID) {
-        outboxes[node, default: []].append(message)
-    }
+    func enqueue(_ message: consuming PeerMessage, to node: NodeID) { outboxes.append(message, to: node) }
 
     private func transmit() {
-        guard !outboxes.isEmpty else { return }
-        for (node, messages) in outboxes where !messages.isEmpty { context.send(messages, to: node, from: self) }
-        outboxes.removeAll(keepingCapacity: true)
+        swap(&outboxes, &spare.outboxes)
+        for (node, messages) in spare.outboxes.boxes where !messages.isEmpty {
+            context.send(messages, to: node, from: self)
+        }
+        spare.outboxes.removeMessages()
     }
 
     func deliver(_ envelope: ReplyEnvelope, _ shard: ShardID, _ now: Instant) {

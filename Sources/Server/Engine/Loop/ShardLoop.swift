@@ -46,9 +46,11 @@ package final class ShardLoop: @unchecked Sendable {
     var routes: [RequestHandle: WaitRoute] = [:]
     var watches = WatchTable()
     var questions = OpenQuestions()
-    var outboxes: [NodeID: [PeerMessage]] = [:]
-    /// Batches handed to the log and not yet durable, oldest first.
-    var inFlight = CircularBuffer<LogBatch>()
+    var outboxes = Outboxes()
+    /// What is being carried out changes places with these, so that a turn allocates nothing and may add more meanwhile.
+    var spare = (outboxes: Outboxes(), routerEffects: RouterEffects(), dirty: [HostedReplica](), batch: LogBatch())
+    /// Batches handed to the log and not yet durable, by their numbers.
+    var inFlight = OrderedMap<UInt64, LogBatch>()
     var nextBatch: UInt64 = 1
     var turnIsScheduled = false
     var isInTurn = false
@@ -64,6 +66,8 @@ package final class ShardLoop: @unchecked Sendable {
     var nextTrim = Instant.zero
     /// Only then is memory looked at on every tick, which is a sixth of what an idle node does.
     var isMemoryNear = false
+    /// The time for all steps of the messages that have just been read together.
+    var arrival: Instant?
     private var pauses = PauseWatch(NodeClock.reading)
     var ticks: RepeatedTask?
     var pace: TurnPace
@@ -112,7 +116,7 @@ package final class ShardLoop: @unchecked Sendable {
     /// Feeds one input to a shard of this loop and makes sure that a turn will carry out what follows.
     func step(_ shard: ShardID, _ input: ReplicaInput) {
         guard Int(shard.rawValue) < hosted.count, let replica = hosted[Int(shard.rawValue)] else { return }
-        let now = leaseTime()
+        let now = arrival ?? leaseTime()
         replica.replica.step(input, now: now, into: &replica.gathered)
         replica.restsUntil = .zero
         markDirty(replica)
@@ -314,14 +318,13 @@ struct WaitRoute {
 
 /// What one write to the log carried for this loop.
 struct LogBatch {
-    var number: UInt64
-    var began: Instant
+    var began = Instant.zero
     /// The marks to report back once the batch is durable.
-    var marks: [(ShardID, UInt64)]
+    var marks: [(ShardID, UInt64)] = []
     /// Messages that must not leave before that.
-    var messages: [(to: NodeID, message: PeerMessage)]
+    var messages: [(to: NodeID, message: PeerMessage)] = []
     /// Snapshots recorded by it; older ones may then go.
-    var snapshots: [(ShardID, SnapshotMetadata)]
+    var snapshots: [(ShardID, SnapshotMetadata)] = []
     /// The shards whose replicas the batch deletes. Their files may then go.
     var deletions: [ShardID] = []
 }
