@@ -4,6 +4,8 @@
 import json
 import os
 import re
+import select
+import signal
 import socket
 import struct
 import subprocess
@@ -26,12 +28,12 @@ def generator(tmp_path_factory):
     return measure.Generator(tmp_path_factory.mktemp("generator"), warmup=0, seconds=2e-9)
 
 
-def generate(generator, protocol, answers, depth=1, request=b"?"):
+def generate(generator, protocol, answers, depth=1, request=b"?", kind="publish"):
     """Returns the operations counted and the bytes sent. Each answer arrives a byte at a time, and after the end."""
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     for byte in answers:
         ours.send(bytes([byte]))
-    load = loads.Load("test", "queues", "publish", "Test", 1, depth)
+    load = loads.Load("test", "queues", kind, "Test", 1, depth)
     counts = generator.run(protocol, load, [types.SimpleNamespace(socket=theirs, requests=[request])])
     theirs.close()
     return counts["all_operations"], b"".join(iter(lambda: ours.recv(1000), b""))
@@ -49,7 +51,10 @@ def confirm(tag, multiple, number=80):
     ("nats", b'PING\r\nMSG i 1 9\r\n{"seq":1}\r\n', {}, 1, b"?PONG\r\n"),
     ("amqp", DELIVERY + confirm(1, False) + confirm(4, True), {"depth": 4}, 4, b"????" + confirm(7, False)),
     ("grpc", CALL + TRAILERS, {"request": CALL}, 1, etcd.frame(etcd.DATA, 0, 3)),
-], ids=["resp", "resp-push", "nats", "amqp", "grpc"])
+    ("grpc", CALL + CALL + TRAILERS + TRAILERS, {"request": CALL, "depth": 2}, 2,
+     etcd.frame(etcd.DATA, 0, 3) + etcd.frame(etcd.DATA, 0, 5)),
+    ("resp", b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:1\r\n" * 2, {"kind": "multi", "depth": 2}, 2, b"??"),
+], ids=["resp", "resp-push", "nats", "amqp", "grpc", "grpc-pipelined", "resp-multi"])
 def test_successes_are_counted_and_answered(generator, protocol, answers, options, counted, sent):
     same(generate(generator, protocol, answers, **options), (counted, sent))
 
@@ -65,14 +70,55 @@ def test_a_refusal_is_not_counted(generator, protocol, answer):
         generate(generator, protocol, answer, request=CALL)
 
 
-def test_doubts_are_marked():
-    def series(*rates, busy=0.5):
-        return results.Series("server", "", [measure.Sample(rate, 1, 1, 1, busy) for rate in rates])
+def series(*rates, busy=0.5):
+    return results.Series("server", "", [measure.Sample(rate, 1, 2, 3, busy) for rate in rates])
 
+
+def test_doubts_are_marked():
     same(report.ratio(series(900, 200, 300), series(100, 150, 120)), "2.5 ×")
-    same(report.ratio(series(100, 150, 120), series(140, 200, 300)), "≈ 0.6 ×")
+    same(report.ratio(series(100, 150, 120), series(140, 200, 300)), "≈ 0.71 ×")
     same(report.ratio(series(100), series(200, busy=0.9)), "0.5 × ?")
     same(series(12_345, busy=0.9).rate_text, "≥ 12,300")
+
+
+def test_the_table_divides_within_each_round():
+    rows = {"Syncline": series(100, 400, 300), "Floor": series(200, 500, 1000), "Redis": series(0, 0, 0)}
+    lines = report.text_table(results.Results("", 3, 1, 0, loads={"set": rows})).splitlines()
+    same([" ".join(line.split()) for line in lines[1:]],
+         ["set Syncline 300 3 1 2", "set Floor 500 3 1 2 0.5 (0.3 to 0.8)", "set Redis 0 3 1 2"])
+
+
+@pytest.fixture
+def floor(tmp_path):
+    server = resp.Floor(resp.Floor.find(), tmp_path / "floor")
+    try:
+        server.start()
+        yield server
+    finally:
+        server.stop()
+
+
+@pytest.mark.needs("c-compiler")
+def test_the_floor_answers_only_what_two_nodes_hold(floor):
+    writer, reader = resp.RESPConnection(floor.ports[0]), resp.RESPConnection(floor.ports[0])
+    same(writer.call("SET", "key", "first"), b"OK")
+    followers = set(floor.process_ids()) - {floor.processes[0].pid}
+    for follower in followers:
+        os.kill(follower, signal.SIGSTOP)
+    writer.socket.sendall(command := resp.encode("SET", "key", "second"))
+    # Each read takes a turn of the leader, so it has synced the write by the last one.
+    same([reader.call("GET", "key") for _ in range(3)], [loads.BODY] * 3)
+    same(select.select([writer.socket], [], [], 0)[0], [])
+    os.kill(followers.pop(), signal.SIGCONT)
+    same(writer.answer(), b"OK")
+    same(sum(command in log.read_bytes() for log in floor.folder.glob("node-*.log")), 2)
+
+
+@pytest.mark.needs("c-compiler")
+def test_a_server_that_holds_another_count_fails(floor, generator):
+    floor.keeps_data, floor.remove_counter = True, lambda name: 49
+    with pytest.raises(base.BenchError, match="counted 50 confirmed operations, but the server held 49"):
+        generator.measure(floor, next(load for load in loads.LOADS if load.name == "hot-multi"), "key")
 
 
 def test_percentiles_weigh_their_buckets():
@@ -90,11 +136,12 @@ def compare(output, *words, status=0, **env):
 
 @pytest.mark.needs("c-compiler", "redis-server")
 def test_every_load_gets_a_chart(tmp_path):
-    _, markdown, html = compare(tmp_path, "--rounds", "1", "--peers", "redis")
+    _, markdown, html = compare(tmp_path, "--rounds", "1", "--peers", "redis", "floor")
     measured = json.loads((tmp_path / "results.json").read_text())["loads"]
     same(re.findall(r"\]\((.*)\.svg\)", markdown), [load.name for load in loads.LOADS])
     for load in loads.LOADS:
-        same(list(measured[load.name]), ["Syncline", "Redis"] if load.kind in resp.Redis.kinds else ["Syncline"])
+        same(list(measured[load.name]), [kind.name for kind in (resp.Syncline, resp.Floor, resp.Redis)
+                                         if load.kind in kind.kinds])
         svg = (tmp_path / f"{load.name}.svg").read_text()
         for row in measured[load.name].values():
             rate = results.figure(row["samples"][0]["rate"])
@@ -111,6 +158,13 @@ def test_servers_take_turns_and_a_broken_peer_is_named(tmp_path):
                                       status=1, PATH=f"{tmp_path}:{os.environ['PATH']}")
     same(re.findall(r"^  (\w+)", printed, re.M), ["Syncline", "Redis", "Redis", "Syncline"])
     assert "etcd did not start" in markdown and "&lt;is broken&gt;" in html
+
+
+@pytest.mark.needs("c-compiler")
+def test_an_older_program_is_a_peer(tmp_path, old_program):
+    printed, markdown, _ = compare(tmp_path, "--rounds", "1", "--loads", "get", "--peers", "--old", old_program)
+    same(re.findall(r"^get +([A-Za-z ]+?)  ", printed, re.M), ["Syncline", "Old Syncline"])
+    assert f"Ratio to Old Syncline {re.search(r'[0-9.]{5,}', run(old_program, '--version').stdout)[0]} " in markdown
 
 
 @pytest.mark.needs("make")

@@ -14,15 +14,15 @@ from pathlib import Path
 
 from .loads import LOADS, Load
 from .measure import Generator, wait_until_idle
-from .report import report
+from .report import report, text_table
 from .results import Results, Series, describe_machine, figure
 from .servers.base import BenchError, Server
 from .servers.etcd import Etcd
 from .servers.nats import NATS
 from .servers.rabbitmq import RabbitMQ
-from .servers.resp import Redis, Syncline
+from .servers.resp import Floor, OldSyncline, Redis, Syncline
 
-PEERS = {peer.name.lower(): peer for peer in (Etcd, NATS, RabbitMQ, Redis)}
+PEERS = {peer.name.lower(): peer for peer in (Floor, Etcd, NATS, RabbitMQ, Redis)}
 FAILURES = (BenchError, OSError, subprocess.SubprocessError)
 LONGEST_SECONDS = 600
 
@@ -38,6 +38,7 @@ def parse_options() -> argparse.Namespace:
         ("output", Path(".build-bench"), "The folder for the report, whose disk the servers also use"),
     ]:
         parser.add_argument(f"--{name}", type=type(default), default=default, help=f"{meaning} (default: %(default)s).")
+    parser.add_argument("--old", type=Path, metavar="PROGRAM", help="An older Syncline to compare with.")
     names = list(dict.fromkeys([load.bench for load in LOADS] + [load.name for load in LOADS]))
     parser.add_argument("--loads", nargs="+", choices=names, default=names, metavar="NAME",
                         help="The benches or loads to run, out of: %(choices)s.")
@@ -50,6 +51,8 @@ def parse_options() -> argparse.Namespace:
         parser.error(f"--seconds must be from 0.01 to {LONGEST_SECONDS}, and --warmup from 0 to {LONGEST_SECONDS}.")
     if not options.syncline.is_file():
         parser.error(f"{options.syncline} does not exist; run: make build")
+    if options.old and not options.old.is_file():
+        parser.error(f"{options.old} does not exist.")
     if os.environ.get("PROTECTED"):
         parser.error("The comparison runs without TLS. With PROTECTED, choose BENCH=locks, queues or cache.")
     options.loads = [load for load in LOADS if load.name in options.loads or load.bench in options.loads]
@@ -61,8 +64,9 @@ def start_servers(options: argparse.Namespace, data: Path, stack: contextlib.Exi
     """Returns the servers that run. A peer that does not start is noted, and the others are still measured."""
     wanted = [peer for name, peer in PEERS.items()
               if name in options.peers and any(load.kind in peer.kinds for load in options.loads)]
+    old = [(OldSyncline, options.old)] if options.old else []
     servers = []
-    for kind, program in [(Syncline, options.syncline), *((peer, peer.find()) for peer in wanted)]:
+    for kind, program in [(Syncline, options.syncline), *old, *((peer, peer.find()) for peer in wanted)]:
         print(f"{kind.name} is starting." if program else f"{kind.name} is not installed.", flush=True)
         if not program:
             results.missing.append(kind.name)
@@ -78,14 +82,14 @@ def start_servers(options: argparse.Namespace, data: Path, stack: contextlib.Exi
             results.failures.append(f"{server.name} did not start. {error}")
             continue
         servers.append(server)
-        results.setups[f"{server.name} {server.version}"] = server.setup
+        results.setups[server.title] = server.setup
     return servers
 
 
 def run_rounds(loads: list[Load], servers: list[Server], generator: Generator, results: Results) -> None:
     """Lets the servers take turns, so that a slow spell of the machine hits all of them alike."""
     for load in loads:
-        results.loads[load.name] = {server.name: Series(f"{server.name} {server.version}", server.weaker)
+        results.loads[load.name] = {server.name: Series(server.title, server.weaker)
                                     for server in servers if load.kind in server.kinds}
     for number in range(results.rounds):
         for load in loads:
@@ -104,7 +108,7 @@ def run_rounds(loads: list[Load], servers: list[Server], generator: Generator, r
                     results.failures.append(f"{server.name} failed under the load {load.name}. {error}")
                     continue
                 rows[server.name].samples.append(sample)
-                print(f"  {server.name:10}{figure(sample.rate):>10} per second", flush=True)
+                print(f"  {server.name:14}{figure(sample.rate):>10} per second", flush=True)
 
 
 def main() -> None:
@@ -122,6 +126,7 @@ def main() -> None:
         run_rounds(options.loads, start_servers(options, data, stack, results), generator, results)
     (options.output / "results.json").write_text(json.dumps(dataclasses.asdict(results), indent=1) + "\n")
     report(results).save(options.output)
+    print(f"\n{text_table(results)}")
     print(f"The report is in {options.output / 'report.html'} and {options.output / 'report.md'}.")
     if results.failures:
         raise BenchError("\n".join(results.failures))

@@ -2,13 +2,16 @@
 """These are the loads, which every server gets in the same shape."""
 
 import random
-from collections.abc import Sequence
 from dataclasses import dataclass
 
 BODY = b"x" * 100
-KEYS = 2000
+READ_KEYS = 2000
+# These are so many that the writes in flight seldom meet at a key.
+WRITTEN_KEYS = 100_000
 PREFETCH = 32
 LEASE_SECONDS = 3600
+# The script reads before it writes, as a rate limiter does.
+SCRIPT = "local n = tonumber(redis.call('GET', KEYS[1]) or '0') + 1 redis.call('SET', KEYS[1], n) return n"
 
 
 @dataclass(frozen=True)
@@ -22,11 +25,26 @@ class Load:
     clients: int
     depth: int = 1
     consumers: int = 0
+    queues: int = 1
 
     @property
     def steps(self) -> int:
         """One operation consists of this many requests."""
         return 2 if self.bench == "locks" else 1
+
+    @property
+    def replies(self) -> int:
+        """A transaction is sent as one request, and each of its commands has a reply."""
+        return 4 if self.kind == "multi" else 1
+
+    def queue_names(self, prefix: str) -> list[str]:
+        """Returns the queues to which each client publishes in turn."""
+        return [prefix] if self.queues == 1 else [f"{prefix}-{number}" for number in range(self.queues)]
+
+    def keys(self, client: int) -> list[str]:
+        """Returns the keys that a client reads or writes. They are random, but the same for every server."""
+        keys, count = (READ_KEYS, READ_KEYS // 4) if self.kind == "get" else (WRITTEN_KEYS, WRITTEN_KEYS // 50)
+        return [f"{self.kind}:{number}" for number in random.Random(client).sample(range(keys), count)]
 
     def lock_name(self, prefix: str, client: int) -> str:
         """Returns the lock that a client takes."""
@@ -39,13 +57,14 @@ LOADS = [
     Load("locks-contended", "locks", "contend", "Acquire and release, 8 clients that wait for one lock", 8),
     Load("publish", "queues", "publish", "Publish, 64 connections", 64),
     Load("publish-pipelined", "queues", "publish", "Publish, 16 connections with 32 in flight", 16, depth=32),
+    Load("publish-scattered", "queues", "scatter", "Publish to 8 queues, 1 connection with 32 in flight", 1, depth=32,
+         queues=8),
     Load("deliver", "queues", "deliver", "Publish, deliver and ack, 64 producers and 16 consumers", 64, consumers=16),
     Load("get", "cache", "get", "Cached GET, 50 connections", 50),
     Load("get-pipelined", "cache", "get", "Cached GET, 50 connections with 16 in flight", 50, depth=16),
     Load("set", "cache", "set", "Durable SET, 50 connections", 50),
+    Load("set-pipelined", "cache", "set", "Durable SET, 50 connections with 16 in flight", 50, depth=16),
+    Load("hot-counter", "hot-keys", "incr", "INCR of one key, 50 connections", 50),
+    Load("hot-script", "hot-keys", "script", "Script that reads and writes one key, 50 connections", 50),
+    Load("hot-multi", "hot-keys", "multi", "MULTI with INCR and EXPIRE of one key, 50 connections", 50),
 ]
-
-
-def choose(requests: Sequence[bytes], client: int) -> list[bytes]:
-    """Returns one client's part of the requests for all keys. It is random, but the same for every server."""
-    return random.Random(client).sample(requests, KEYS // 4)

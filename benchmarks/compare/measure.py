@@ -3,7 +3,6 @@
 
 import json
 import os
-import shutil
 import struct
 import subprocess
 import time
@@ -14,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from .loads import Load
-from .servers.base import BenchError, Connection, Server
+from .servers.base import BenchError, Connection, Server, compile_c
 
 CORES = len(os.sched_getaffinity(0))
 GENERATORS = max(1, CORES // 2)
@@ -58,10 +57,7 @@ class Generator:
 
     def __init__(self, folder: Path, warmup: float, seconds: float) -> None:
         self.program, self.warmup, self.seconds = folder / "generator", warmup, seconds
-        if not (compiler := shutil.which("cc") or shutil.which("clang")):
-            raise BenchError("The load generator needs a C compiler, but neither cc nor clang is on the path.")
-        sources = Path(__file__).with_name("generator").glob("*.c")
-        subprocess.run([compiler, "-O2", "-Wall", "-Wextra", "-o", self.program, *sources], check=True)
+        compile_c(Path(__file__).with_name("generator"), self.program)
 
     def run(self, protocol: str, load: Load, connections: Sequence[Connection]) -> dict[str, Any]:
         """Hands connections to one process, and returns its counts."""
@@ -70,7 +66,7 @@ class Generator:
             plan.append(struct.pack("II", connection.socket.fileno(), len(connection.requests)))
             plan += (struct.pack("I", len(request)) + request for request in connection.requests)
         done = subprocess.run(
-            list(map(str, [self.program, protocol, load.depth, load.steps, self.warmup, self.seconds])),
+            list(map(str, [self.program, protocol, load.depth, load.steps, load.replies, self.warmup, self.seconds])),
             input=b"".join(plan), pass_fds=[connection.socket.fileno() for connection in connections],
             capture_output=True, timeout=self.warmup + self.seconds + FINISH_SECONDS)
         if done.returncode:
@@ -78,7 +74,7 @@ class Generator:
         return json.loads(done.stdout)
 
     def measure(self, server: Server, load: Load, name: str) -> Sample:
-        """Puts a load on a server, with locks or a queue of this name."""
+        """Puts a load on a server, with locks, queues or a hot key of this name."""
         connections, count = server.prepare(load, name), min(GENERATORS, load.clients)
         before = server.processor_seconds()
         try:
@@ -88,11 +84,11 @@ class Generator:
         finally:
             for connection in connections:
                 connection.socket.close()
-            stored = server.remove_queue(name) if load.bench == "queues" else None
+            stored = server.clean_up(load, name)
         unit = "deliveries" if load.consumers else "operations"
         measured, total = (sum(part[key] for part in parts) for key in (unit, f"all_{unit}"))
-        if load.kind == "publish" and stored != total:
-            raise BenchError(f"The generator counted {total} confirmed messages, but the queue held {stored}.")
+        if stored not in (None, total):
+            raise BenchError(f"The generator counted {total} confirmed operations, but the server held {stored}.")
         latencies = [pair for part in parts for pair in part["latencies"]]
         return Sample(measured / self.seconds, percentile(latencies, 0.5), percentile(latencies, 0.99),
                       used / max(1, total) * 1e6, max(part["busy"] for part in parts))

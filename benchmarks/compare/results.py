@@ -38,6 +38,10 @@ class Series:
         """The rates of the rounds are in rising order."""
         return sorted(sample.rate for sample in self.samples)
 
+    def ratios(self, peer: "Series") -> list[float]:
+        """Divides the rates within each round, so that a slow spell of the machine cancels out."""
+        return sorted(own.rate / other.rate for own, other in zip(self.samples, peer.samples) if other.rate)
+
     @property
     def rate_text(self) -> str:
         """A rate that the generator may have limited is a lower bound."""

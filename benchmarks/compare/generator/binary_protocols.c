@@ -31,10 +31,10 @@ size_t read_grpc(Connection *connection, const char *input, size_t length) {
     if (type == RST_STREAM || type == GOAWAY) refused(input, frame);
     if (type == PING && !(flags & ACK)) append(connection, input, frame)[H2_FLAGS] = ACK;
     if (type == SETTINGS && !(flags & ACK)) append(connection, (char[H2_HEADER]){0, 0, 0, SETTINGS, ACK}, H2_HEADER);
-    if (type == DATA) connection->has_message = true;
+    if (type == DATA) connection->messages++;
     if (type == HEADERS && (flags & END_STREAM)) {
-        if (!connection->has_message) refused(input, frame);
-        connection->has_message = false;
+        if (connection->messages == 0) refused(input, frame);
+        connection->messages--;
         count_answer(connection);
     }
     return frame;

@@ -25,8 +25,10 @@ typedef struct {
     uint64_t sent, answered;
     uint64_t began[MAX_DEPTH];
     Bytes input, output;
-    // A gRPC call that ends without a message has failed.
-    bool has_message;
+    // The replies that have arrived to the oldest request in flight.
+    uint64_t replies;
+    // The gRPC calls that have a message and have not ended. One that ends without a message has failed.
+    uint64_t messages;
 } Connection;
 
 // A reader handles the first frame of the input and returns its length, or 0 if it is incomplete.

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Usage: generator PROTOCOL DEPTH STEPS WARMUP SECONDS
+// Usage: generator PROTOCOL DEPTH STEPS REPLIES WARMUP SECONDS
 //
-// An operation consists of STEPS requests, and each connection keeps DEPTH requests in flight. Standard input has the
-// number of connections and, for each, an inherited socket, the number of its requests, and each request after its
-// length. These numbers have 32 bits in the machine's byte order. The result is printed as JSON.
+// An operation consists of STEPS requests, each of which is answered by REPLIES replies, and each connection keeps
+// DEPTH requests in flight. Standard input has the number of connections and, for each, an inherited socket, the number
+// of its requests, and each request after its length. These numbers have 32 bits in the machine's byte order. The
+// result is printed as JSON.
 #include "generator.h"
 
 #include <err.h>
@@ -17,7 +18,7 @@
 enum { SUB_BUCKETS = 64, BUCKETS = 64 * SUB_BUCKETS, MAX_EVENTS = 256, SILENCE_SECONDS = 30 };
 
 static Reader *reader;
-static uint64_t depth, steps, now, start, end;
+static uint64_t depth, steps, replies, now, start, end;
 static uint64_t in_flight, all_operations, all_deliveries, operations, deliveries, latencies[BUCKETS];
 
 static uint64_t nanoseconds(clockid_t clock) {
@@ -53,6 +54,8 @@ char *append(Connection *connection, const void *bytes, size_t length) {
 
 void count_answer(Connection *connection) {
     if (connection->answered == connection->sent) errx(1, "The server answered a request that was not sent.");
+    if (++connection->replies < replies) return;
+    connection->replies = 0;
     in_flight--;
     if (++connection->answered % steps != 0) return;
     all_operations++;
@@ -140,10 +143,11 @@ static Reader *reader_of(const char *protocol) {
 }
 
 int main(int count, char **arguments) {
-    if (count != 6) errx(2, "Usage: generator PROTOCOL DEPTH STEPS WARMUP SECONDS");
+    if (count != 7) errx(2, "Usage: generator PROTOCOL DEPTH STEPS REPLIES WARMUP SECONDS");
     reader = reader_of(arguments[1]);
     depth = atoi(arguments[2]);
     steps = atoi(arguments[3]);
+    replies = atoi(arguments[4]);
     if (depth < 1 || steps < 1 || depth + steps > MAX_DEPTH) errx(2, "DEPTH or STEPS is out of range.");
 
     size_t connection_count = read_number();
@@ -156,8 +160,8 @@ int main(int count, char **arguments) {
     }
 
     uint64_t began = now = nanoseconds(CLOCK_MONOTONIC), used_before = nanoseconds(CLOCK_PROCESS_CPUTIME_ID);
-    start = began + (uint64_t)(atof(arguments[4]) * 1e9);
-    end = start + (uint64_t)(atof(arguments[5]) * 1e9);
+    start = began + (uint64_t)(atof(arguments[5]) * 1e9);
+    end = start + (uint64_t)(atof(arguments[6]) * 1e9);
     for (size_t index = 0; index < connection_count; index++) send_requests(&connections[index]);
     while (in_flight > 0) {
         struct epoll_event events[MAX_EVENTS];

@@ -40,6 +40,13 @@ def free_ports(count: int) -> list[int]:
     return found
 
 
+def compile_c(sources: Path, program: Path) -> None:
+    """Builds a program from the C files of a folder."""
+    if not (compiler := shutil.which("cc") or shutil.which("clang")):
+        raise BenchError("The comparison needs a C compiler, but neither cc nor clang is on the path.")
+    subprocess.run([compiler, "-O2", "-Wall", "-Wextra", "-o", program, *sources.glob("*.c")], check=True)
+
+
 class Connection:
     """It reads no byte ahead, so that the generator can take it over and send its `requests`."""
 
@@ -77,6 +84,8 @@ class Server(ABC):
     # This says in a few words what the server does less than three nodes that sync, if anything.
     weaker = ""
     nodes = 3
+    # What a server keeps can be compared with what the generator counted.
+    keeps_data = True
 
     def __init__(self, program: str, folder: Path) -> None:
         self.program, self.folder = program, folder
@@ -88,6 +97,11 @@ class Server(ABC):
         self.environment = {name: os.environ[name] for name in ("PATH", "LD_LIBRARY_PATH") if name in os.environ}
         self.environment |= {"HOME": str(folder), "LANG": "C.UTF-8"}
         folder.mkdir()
+
+    @property
+    def title(self) -> str:
+        """The name is followed by the version, if there is one."""
+        return f"{self.name} {self.version}".strip()
 
     @classmethod
     def find(cls) -> str | None:
@@ -105,6 +119,19 @@ class Server(ABC):
     def remove_queue(self, name: str) -> int:
         """Deletes a queue and returns how many messages it held."""
         raise NotImplementedError
+
+    def remove_counter(self, name: str) -> int:
+        """Deletes a key and returns the number that it held."""
+        raise NotImplementedError
+
+    def clean_up(self, load: Load, name: str) -> int | None:
+        """Removes what a load has left, and returns how many operations that shows, if it shows them."""
+        if not self.keeps_data:
+            return None
+        if load.bench == "queues":
+            messages = sum(map(self.remove_queue, load.queue_names(name)))
+            return None if load.consumers else messages
+        return self.remove_counter(name) if load.bench == "hot-keys" else None
 
     def spread(self, load: Load) -> list[int]:
         """Returns a port for each connection of a load, taking the nodes in turn."""
@@ -139,15 +166,23 @@ class Server(ABC):
                     raise BenchError(f"The server does not serve ({error}). Its log ends with: {log}") from None
                 time.sleep(0.1)
 
-    def processor_seconds(self) -> float:
-        """Returns the processor time that all nodes have used so far."""
-        groups, ticks = {process.pid for process in self.processes}, 0
+    def process_ids(self) -> list[int]:
+        """Returns the nodes' processes and their children."""
+        groups, found = {process.pid for process in self.processes}, []
         for pid in map(int, filter(str.isdecimal, os.listdir("/proc"))):
             with contextlib.suppress(OSError):
                 if os.getpgid(pid) in groups:
-                    user, system = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
-                    ticks += int(user) + int(system)
-        return ticks / os.sysconf("SC_CLK_TCK")
+                    found.append(pid)
+        return found
+
+    def processor_seconds(self) -> float:
+        """Returns the processor time that all nodes have used so far."""
+        seconds = 0.0
+        for pid in self.process_ids():
+            with contextlib.suppress(OSError):
+                # This is the clock that clock_getcpuclockid(3) returns. /proc counts only in steps of 10 ms.
+                seconds += time.clock_gettime(~pid << 3 | 2)
+        return seconds
 
     def stop(self) -> None:
         """Kills the nodes, whose data is of no further use."""

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """etcd is measured over gRPC, because its JSON gateway is slower."""
 
+import functools
 import itertools
 import struct
 
-from ..loads import BODY, KEYS, LEASE_SECONDS, Load, choose
+from ..loads import BODY, LEASE_SECONDS, Load
 from .base import HOST, BenchError, Connection, Server, free_ports
 
 DATA, HEADERS, SETTINGS, PING, WINDOW_UPDATE = 0, 1, 4, 6, 8
@@ -39,6 +40,12 @@ def call(path: str, *fields: int | str | bytes, headers: bytes = INDEXED_HEADERS
                        else varint(tag << 3 | 2) + sized(value) for tag, value in enumerate(fields, 1))
     return (frame(HEADERS, END_HEADERS, 1, PATH_HEADER + sized(path) + headers)
             + frame(DATA, END_STREAM, 1, struct.pack(">BI", 0, len(message)) + message))
+
+
+@functools.cache
+def puts(load: Load, client: int) -> list[bytes]:
+    """Returns the calls that write one client's keys."""
+    return [call("/etcdserverpb.KV/Put", key, BODY) for key in load.keys(client)]
 
 
 class GRPCConnection(Connection):
@@ -93,11 +100,10 @@ class Etcd(Server):
     def prepare(self, load: Load, name: str) -> list[GRPCConnection]:
         """Gives each connection its calls."""
         connections = [GRPCConnection(port) for port in self.spread(load)]
-        puts = [call("/etcdserverpb.KV/Put", f"set:{number}", BODY) for number in range(KEYS) if load.kind == "set"]
         for index, connection in enumerate(connections):
             lock = load.lock_name(name, index)
             # The key that a grant returns is always made of the lock's name and the lease.
-            connection.requests = choose(puts, index) if puts else [
+            connection.requests = puts(load, index) if load.kind == "set" else [
                 call("/v3lockpb.Lock/Lock", lock, connection.lease),
                 call("/v3lockpb.Lock/Unlock", f"{lock}/{connection.lease:x}")]
         return connections

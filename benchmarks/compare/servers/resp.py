@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Syncline and Redis both speak the Redis protocol."""
+"""Syncline, the floor and Redis all speak the Redis protocol."""
 
+import functools
+import hashlib
+import json
 from abc import abstractmethod
+from pathlib import Path
 from typing import Any
 
-from ..loads import BODY, KEYS, LEASE_SECONDS, PREFETCH, Load, choose
-from .base import HOST, BenchError, Connection, Server, free_ports
+from ..loads import BODY, LEASE_SECONDS, PREFETCH, READ_KEYS, SCRIPT, Load
+from .base import HOST, BenchError, Connection, Server, compile_c, free_ports
 
 BATCH = 200
 
@@ -14,6 +18,30 @@ def encode(*words: object) -> bytes:
     """Returns the bytes of a command."""
     parts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
     return b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
+
+
+@functools.cache
+def cache_requests(load: Load, client: int) -> list[bytes]:
+    """Returns a command for each of one client's keys."""
+    return [encode("SET", key, BODY) if load.kind == "set" else encode("GET", key) for key in load.keys(client)]
+
+
+def hot_request(load: Load, key: str) -> bytes:
+    """Returns the request that adds one to a key."""
+    if load.kind == "script":
+        return encode("EVALSHA", hashlib.sha1(SCRIPT.encode()).hexdigest(), 1, key)
+    if load.kind == "multi":
+        return encode("MULTI") + encode("INCR", key) + encode("EXPIRE", key, LEASE_SECONDS) + encode("EXEC")
+    return encode("INCR", key)
+
+
+def check_leaders(http: Connection) -> None:
+    """Fails until each shard has its preferred leader, so that two clusters divide their work in the same way."""
+    http.socket.sendall(f"GET /v1/cluster/shards HTTP/1.1\r\nHost: {HOST}\r\n\r\n".encode())
+    headers = dict(line.lower().partition(b": ")[::2] for line in iter(http.read_line, b""))
+    shards = json.loads(http.read(int(headers[b"content-length"]))).get("shards")
+    if not shards or any([shard["leader"]] != shard["holders"][:1] for shard in shards):
+        raise BenchError("Some shards do not have their preferred leaders.")
 
 
 class RESPConnection(Connection):
@@ -38,7 +66,7 @@ class RESPConnection(Connection):
 
 
 class RESPServer(Server):
-    """Both servers get the very same bytes for the cache."""
+    """These servers get the very same bytes for the cache."""
 
     protocol = "resp"
     is_filled = False
@@ -46,51 +74,69 @@ class RESPServer(Server):
     def prepare(self, load: Load, name: str) -> list[RESPConnection]:
         """Gives each connection its commands."""
         connections = [RESPConnection(port) for port in self.spread(load)]
-        for_keys = self.cache_requests(load) if load.bench == "cache" else None
+        if load.kind == "get" and not self.is_filled:
+            self.fill()
+        if load.kind == "script":
+            for connection in connections[:self.nodes]:
+                connection.call("SCRIPT", "LOAD", SCRIPT)
         for index, connection in enumerate(connections):
-            connection.requests = choose(for_keys, index) if for_keys else self.requests(load, name, connection, index)
+            if load.bench == "cache":
+                connection.requests = cache_requests(load, index)
+            elif load.bench == "hot-keys":
+                connection.requests = [hot_request(load, name)]
+            else:
+                connection.requests = self.requests(load, name, connection, index)
         return connections
 
     @abstractmethod
     def requests(self, load: Load, name: str, connection: RESPConnection, index: int) -> list[bytes]:
         """Prepares one connection for locks or a queue, and returns its commands."""
 
-    def cache_requests(self, load: Load) -> list[bytes]:
-        """Returns a command for each key. Keys that will be read are written, and read once at every node."""
-        keys = [f"{load.kind}:{number}" for number in range(KEYS)]
-        if load.kind == "set":
-            return [encode("SET", key, BODY) for key in keys]
-        if not self.is_filled:
-            nodes = [RESPConnection(port) for port in self.ports]
-            for batch in (keys[start:start + BATCH] for start in range(0, KEYS, BATCH)):
-                nodes[0].call("MSET", *(word for key in batch for word in (key, BODY)))
-                for node in nodes:
-                    node.call("MGET", *batch)
-            self.is_filled = True
-        return [encode("GET", key) for key in keys]
+    def fill(self) -> None:
+        """Writes the keys that will be read, and reads them once at every node."""
+        keys = [f"get:{number}" for number in range(READ_KEYS)]
+        nodes = [RESPConnection(port) for port in self.ports]
+        for batch in (keys[start:start + BATCH] for start in range(0, READ_KEYS, BATCH)):
+            nodes[0].call("MSET", *(word for key in batch for word in (key, BODY)))
+            for node in nodes:
+                node.call("MGET", *batch)
+        self.is_filled = True
+
+    def remove_counter(self, name: str) -> int:
+        """Deletes the key."""
+        connection = RESPConnection(self.ports[0])
+        count = int(connection.call("GET", name) or 0)
+        connection.call("DEL", name)
+        return count
 
 
 class Syncline(RESPServer):
     """This is the server under test."""
 
     name = "Syncline"
-    kinds = {"lock", "contend", "publish", "deliver", "get", "set"}
+    kinds = {"lock", "contend", "publish", "scatter", "deliver", "get", "set", "incr", "script", "multi"}
     setup = ("Three nodes run with the default settings, and a majority syncs each change before it is answered. "
-             "All locks are in one Raft group, and so is the queue, but keys are spread over all shards. "
+             "All locks are in one Raft group, and so is each queue, but keys are spread over all shards. "
              "Each node answers reads from its own memory. Deliveries are logged, and each ack is answered.")
 
     def start(self) -> None:
         """Starts three nodes."""
         self.read_version()
-        peer_ports, http_ports = free_ports(self.nodes), free_ports(self.nodes)
-        peers = ",".join(f"node-{index}={HOST}:{port}" for index, port in enumerate(peer_ports))
-        for index, port in enumerate(self.ports):
-            self.spawn(self.program, "node", "--node-id", f"node-{index}", "--data-dir", f"node-{index}",
-                       "--client-port", port, "--http-port", http_ports[index], "--peer-port", peer_ports[index],
-                       "--peers", peers)
+        http_ports = self.spawn_nodes([self.program, "node"])
+        self.retry(lambda: check_leaders(Connection(http_ports[0])))
         for port in self.ports:
             # The count needs an answer from the leader of every shard.
             self.retry(lambda: RESPConnection(port).call("DBSIZE"))
+
+    def spawn_nodes(self, command: list[object], **variables: object) -> list[int]:
+        """Runs the command for each node, and returns the HTTP ports."""
+        peer_ports, http_ports = free_ports(self.nodes), free_ports(self.nodes)
+        peers = ",".join(f"node-{index}={HOST}:{port}" for index, port in enumerate(peer_ports))
+        for index, port in enumerate(self.ports):
+            self.spawn(*command, "--node-id", f"node-{index}", "--data-dir", f"node-{index}", "--client-port", port,
+                       "--http-port", http_ports[index], "--peer-port", peer_ports[index], "--peers", peers,
+                       **variables)
+        return http_ports
 
     def requests(self, load: Load, name: str, connection: RESPConnection, index: int) -> list[bytes]:
         """Opens a session for locks, or subscribes a consumer."""
@@ -99,9 +145,10 @@ class Syncline(RESPServer):
             lock = (load.lock_name(name, index), "SESSION", session)
             return [encode("LOCK.ACQUIRE", *lock, "WAIT", "FOREVER"), encode("LOCK.RELEASE", *lock)]
         if index == 0:
-            connection.call("QUEUE.DECLARE", name)
+            for queue in load.queue_names(name):
+                connection.call("QUEUE.DECLARE", queue)
         if index < load.clients:
-            return [encode("QUEUE.PUBLISH", name, BODY)]
+            return [encode("QUEUE.PUBLISH", queue, BODY) for queue in load.queue_names(name)]
         connection.call("HELLO", 3)
         connection.call("QUEUE.SUBSCRIBE", name, "CREDIT", PREFETCH)
         return []
@@ -111,12 +158,44 @@ class Syncline(RESPServer):
         return int(RESPConnection(self.ports[0]).call("QUEUE.DELETE", name))
 
 
+class OldSyncline(Syncline):
+    """Another program of Syncline shows what a change has gained."""
+
+    name = "Old Syncline"
+    setup = "The program that the option --old names runs in the same way as Syncline."
+
+
+class Floor(Syncline):
+    """The floor gets Syncline's commands, and shows what the machine allows."""
+
+    name = "Floor"
+    # Nobody would wait for a lock.
+    kinds = Syncline.kinds - {"contend"}
+    keeps_data = False
+    weaker = "keeps nothing"
+    setup = ("Three processes in C forward the bytes of Syncline's commands to one leader, replicate them, and answer "
+             "when two have synced them. They apply nothing and elect nobody. A GET is answered at once. A message "
+             "is pushed to a consumer at its producer's node without a further log entry, and its ack is logged.")
+
+    @classmethod
+    def find(cls) -> str:
+        """Returns the folder of the sources."""
+        return str(Path(__file__).parent.with_name("floor"))
+
+    def start(self) -> None:
+        """Builds and starts the program, which forks into three nodes."""
+        compile_c(Path(self.program), self.folder / "floor")
+        self.spawn(self.folder / "floor", *self.ports)
+        for port in self.ports:
+            self.retry(lambda: RESPConnection(port).call("PING"))
+
+
 class Redis(RESPServer):
     """Redis has no replication by consensus, so it shows what one node can do."""
 
     name = "Redis"
     command = "redis-server"
-    kinds = {"lock", "publish", "get", "set"}
+    kinds = {"lock", "publish", "scatter", "get", "set", "incr", "script", "multi"}
     nodes = 1
     weaker = "one node"
     setup = ("One node runs with appendfsync always, so it syncs each change but replicates nothing. "
@@ -134,7 +213,7 @@ class Redis(RESPServer):
     def requests(self, load: Load, name: str, connection: RESPConnection, index: int) -> list[bytes]:
         """Loads the script for locks."""
         if load.bench == "queues":
-            return [encode("XADD", name, "*", "body", BODY)]
+            return [encode("XADD", queue, "*", "body", BODY) for queue in load.queue_names(name)]
         lock, script = load.lock_name(name, index), connection.call("SCRIPT", "LOAD", self.RELEASE)
         return [encode("SET", lock, index, "NX", "PX", LEASE_SECONDS * 1000), encode("EVALSHA", script, 1, lock, index)]
 
