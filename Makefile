@@ -157,10 +157,10 @@ else
 	@scripts/cluster.sh .build/release/syncline bench $(BENCH) $(ARGS)
 endif
 
-bench-stages: ## Count the instructions, retains and mallocs of an operation (ARGS=--write updates docs/PERFORMANCE.md).
+bench-stages: $(BUILT) ## Count the instructions, retains and mallocs of an operation (ARGS=--write updates docs/PERFORMANCE.md).
 	@scripts/setup.sh test
 	@scripts/swift.sh release build --product stage-bench
-	@scripts/bench-stages.py .build/release/stage-bench $(ARGS)
+	@python3 -B -m benchmarks.stages --cores .build/release/stage-bench --nodes "$(BINARY)" $(ARGS)
 
 stall-figures: $(BUILT) ## Measure how long the largest requests keep a loop from its sockets, and fail above 50 ms.
 	@scripts/setup.sh python

@@ -22,6 +22,7 @@ case ${1:-} in
         mypy --strict --cache-dir .build-venv/mypy-cache "${typed[@]}"
         # These use the tests' harness, which has no annotations.
         mypy --strict --cache-dir .build-venv/mypy-cache --ignore-missing-imports benchmarks/runs/{soak,stall}_run.py
+        mypy --strict --cache-dir .build-venv/mypy-cache --follow-imports=silent --package benchmarks.stages
         ;;
     shellcheck)
         need shellcheck

@@ -84,8 +84,11 @@ def slow(run: Run) -> None:
         return is_built
 
     def costs() -> None:
+        check = ("python3", "-B", "-m", "benchmarks.stages", "--check")
         if run.command("build of stage-bench", "scripts/swift.sh", "release", "build", "--product", "stage-bench"):
-            run.command("costs by stage", "scripts/bench-stages.py", RELEASE / "stage-bench", "--check")
+            run.command("costs by stage of the cores", *check, "--cores", RELEASE / "stage-bench")
+        if is_released:
+            run.command("costs by stage of whole nodes", *check, "--nodes", RELEASE / "syncline")
 
     def set_up() -> None:
         run.command("set-up of the slow tier", "scripts/setup.sh", "test")

@@ -2,7 +2,7 @@
 import SynclineCStageCounts
 
 /// `stage-bench set|publish|lock TOGETHER COUNT [counts]`: carries out so many replicated operations for a profiler of
-/// instructions, or counts references and allocations itself; `scripts/bench-stages.py` makes a table of both.
+/// instructions, or counts references and allocations itself; `benchmarks/stages` makes a table of both.
 @main
 struct StageBench {
     static func main() throws {

@@ -11,7 +11,7 @@ import socket
 import subprocess
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import TypeVar
 
@@ -30,21 +30,26 @@ class BenchError(Exception):
     """A server could not be started or measured."""
 
 
-def free_ports(count: int) -> list[int]:
+def free_ports(count: int, among: Iterator[int] = _ports) -> list[int]:
     """Returns ports on which nothing listens."""
     found: list[int] = []
     while len(found) < count:
         with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind((HOST, port := next(_ports)))
+            probe.bind((HOST, port := next(among)))
             found.append(port)
     return found
 
 
-def compile_c(sources: Path, program: Path) -> None:
+def processor_clock(pid: int) -> int:
+    """Returns what clock_getcpuclockid(3) does. /proc counts processor time only in steps of 10 ms."""
+    return ~pid << 3 | 2
+
+
+def compile_c(sources: Path, program: Path, *options: str) -> None:
     """Builds a program from the C files of a folder."""
     if not (compiler := shutil.which("cc") or shutil.which("clang")):
-        raise BenchError("The comparison needs a C compiler, but neither cc nor clang is on the path.")
-    subprocess.run([compiler, "-O2", "-Wall", "-Wextra", "-o", program, *sources.glob("*.c")], check=True)
+        raise BenchError("The benchmark needs a C compiler, but neither cc nor clang is on the path.")
+    subprocess.run([compiler, "-O2", "-Wall", "-Wextra", *options, "-o", program, *sources.glob("*.c")], check=True)
 
 
 class Connection:
@@ -86,10 +91,11 @@ class Server(ABC):
     nodes = 3
     # What a server keeps can be compared with what the generator counted.
     keeps_data = True
+    unused_ports = _ports
 
     def __init__(self, program: str, folder: Path) -> None:
         self.program, self.folder = program, folder
-        self.ports = free_ports(self.nodes)
+        self.ports = free_ports(self.nodes, self.unused_ports)
         self.processes: list[subprocess.Popen] = []
         self.version = ""
         self.first_node = 0
@@ -154,6 +160,10 @@ class Server(ABC):
                 list(map(str, words)), env=self.environment | {name: str(value) for name, value in variables.items()},
                 cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=os.setpgrp))
 
+    def log_end(self) -> str:
+        """Returns the last that the nodes have printed."""
+        return (self.folder / "log").read_text(errors="replace")[-500:]
+
     def retry(self, action: Callable[[], Value]) -> Value:
         """Repeats an action that fails until the nodes have found each other."""
         deadline = time.monotonic() + START_SECONDS
@@ -162,7 +172,7 @@ class Server(ABC):
                 return action()
             except (OSError, BenchError) as error:
                 if time.monotonic() > deadline or any(process.poll() is not None for process in self.processes):
-                    log = (self.folder / "log").read_text(errors="replace")[-500:]
+                    log = self.log_end()
                     raise BenchError(f"The server does not serve ({error}). Its log ends with: {log}") from None
                 time.sleep(0.1)
 
@@ -180,8 +190,7 @@ class Server(ABC):
         seconds = 0.0
         for pid in self.process_ids():
             with contextlib.suppress(OSError):
-                # This is the clock that clock_getcpuclockid(3) returns. /proc counts only in steps of 10 ms.
-                seconds += time.clock_gettime(~pid << 3 | 2)
+                seconds += time.clock_gettime(processor_clock(pid))
         return seconds
 
     def stop(self) -> None:

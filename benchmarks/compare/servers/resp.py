@@ -12,6 +12,7 @@ from ..loads import BODY, LEASE_SECONDS, PREFETCH, READ_KEYS, SCRIPT, Load
 from .base import HOST, BenchError, Connection, Server, compile_c, free_ports
 
 BATCH = 200
+SCRIPT_DIGEST = hashlib.sha1(SCRIPT.encode()).hexdigest()
 
 
 def encode(*words: object) -> bytes:
@@ -29,7 +30,7 @@ def cache_requests(load: Load, client: int) -> list[bytes]:
 def hot_request(load: Load, key: str) -> bytes:
     """Returns the request that adds one to a key."""
     if load.kind == "script":
-        return encode("EVALSHA", hashlib.sha1(SCRIPT.encode()).hexdigest(), 1, key)
+        return encode("EVALSHA", SCRIPT_DIGEST, 1, key)
     if load.kind == "multi":
         return encode("MULTI") + encode("INCR", key) + encode("EXPIRE", key, LEASE_SECONDS) + encode("EXEC")
     return encode("INCR", key)
@@ -130,7 +131,7 @@ class Syncline(RESPServer):
 
     def spawn_nodes(self, command: list[object], **variables: object) -> list[int]:
         """Runs the command for each node, and returns the HTTP ports."""
-        peer_ports, http_ports = free_ports(self.nodes), free_ports(self.nodes)
+        peer_ports, http_ports = (free_ports(self.nodes, self.unused_ports) for _ in range(2))
         peers = ",".join(f"node-{index}={HOST}:{port}" for index, port in enumerate(peer_ports))
         for index, port in enumerate(self.ports):
             self.spawn(*command, "--node-id", f"node-{index}", "--data-dir", f"node-{index}", "--client-port", port,
