@@ -8,6 +8,7 @@ import pytest
 
 from harness import HOST, Cluster, eventually, same
 from support.bank import Bank, transaction
+from support.crowd import by_multi, by_script, check_count, crowd, together
 from support.growth import begun
 from support.redis_answers import CONVERSATIONS, check_conversation
 from support.redis_server import redis_server
@@ -111,6 +112,12 @@ def test_a_conversation_about_sealed_keys_gets_the_answers_of_redis(cluster, mod
 def test_transfers_stay_whole_between_plain_sealed_volatile_and_through_keys(cluster):
     with Bank(cluster, ["bank:", "sealed:", "volatile:", "through:"]) as bank:
         bank.advance(10)
+
+
+@pytest.mark.parametrize("key", ["sealed:crowded", "through:crowded"])
+def test_a_crowd_counts_on_a_sealed_key_and_on_one_that_is_written_through(cluster, key):
+    with crowd(cluster, 30) as clients:
+        check_count(together(clients, [by_script(key), by_multi(key)] * 15, times=10))
 
 
 def test_without_redis_a_transaction_with_an_unseen_key_is_refused_whole(tmp_path):

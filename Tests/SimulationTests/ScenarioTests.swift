@@ -151,6 +151,12 @@ struct ScenarioTests {
         #expect(probes[.commitCrowded] > 0 && probes[.commitKeysHeld] > 0 && probes[.commitUnknown] == 0)
     }
 
+    @Test("scripts that share a commit are whole and have one order", .slow)
+    func convoys() throws {
+        let probes = try run("convoys", seeds: 1..<5)
+        #expect(probes[.convoyShared] > 0 && probes[.convoyJoinedLate] > 0 && probes[.commitConflict] > 0)
+    }
+
     @Test("a node that lets go late reads nothing old", .slow)
     func commitsLag() throws {
         let probes = try run("commits-lag", seeds: 1..<5)

@@ -20,9 +20,12 @@ extension RESPConnectionHandler {
     var scriptHost: ScriptHost? {
         guard let loop = scriptLoop ?? context.map({ services.scripts.loop($0.eventLoop, budget) }) else { return nil }
         scriptLoop = loop
-        return ScriptHost(services.scripts, loop: loop, accessContext: caller.accessContext) {
+        let host = ScriptHost(services.scripts, loop: loop, accessContext: caller.accessContext) {
             ScriptRunner($0, $1, $2, self.services)
         }
+        // NOLOOP tells the connection's own changes by their versions.
+        host.needsVersions = tracker?.terms.isNoLoop == true
+        return host
     }
 
     /// What ends or removes the scripts of others is administration.

@@ -39,6 +39,8 @@ final class ScriptRunner: ScriptRun {
 
     var usedMemory: Int { machine.usedMemory }
 
+    func takeUsedSteps() -> Int { machine.takeUsedSteps() }
+
     func advance(on overlay: inout TransactionOverlay) -> ScriptProgress {
         if let command = pending { return perform(command, on: &overlay) }
         switch machine.run(steps: ScriptLimits.stepsPerSlice) {

@@ -51,6 +51,9 @@ package protocol CachePort: AnyObject {
 
     func release(_ hold: TransactionHold)
 
+    /// Whether a write of this key alone goes through the log.
+    func isLogged(_ key: CacheKey) -> Bool
+
     /// What every node holds of the key (`LINE`).
     func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void)
 

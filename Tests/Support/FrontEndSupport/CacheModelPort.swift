@@ -213,6 +213,8 @@ final class CacheModelPort: CachePort {
 
     func release(_ hold: TransactionHold) { openHolds.remove(hold) }
 
+    func isLogged(_ key: CacheKey) -> Bool { !isOwner }
+
     private static func text(_ call: String, _ keys: [CacheKey]) -> String {
         ([call] + keys.prefix(8).map(\.description)).joined(separator: " ")
     }

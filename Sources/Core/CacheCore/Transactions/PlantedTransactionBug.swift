@@ -9,6 +9,16 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     /// The first collect of several keys is taken for a consistent read.
     case collectOnce
 
+    // The convoys.
+    /// The members are given their results although the commit has met a conflict.
+    case answeredAfterConflict
+    /// The members run again although the commit may have taken effect.
+    case repeatedAfterUnknown
+    /// A convoy that changes nothing answers its late members from what was read before they came.
+    case lateMembersUnconfirmed
+    /// A convoy on a contended key has to lose before the homes hold the key for it.
+    case neverHeldEarly
+
     // The home.
     /// A prepare is answered before the other holders have released their lines.
     case preparedBeforeAcks

@@ -13,6 +13,7 @@ package final class ScriptMachine {
     let memoryLimit: Int
     /// The steps that are left until the next pause. Work that cannot pause overdraws it.
     var fuel = 0
+    private var usedSteps = 0
 
     var strings = StringTable()
     var tables = Pool<Table>()
@@ -95,11 +96,16 @@ package final class ScriptMachine {
         } catch {
             pending = .failure(error)
         }
+        usedSteps = ScriptLimits.stepsPerSlice - fuel
     }
+
+    /// Returns the steps that the run has taken since the last call.
+    package func takeUsedSteps() -> Int { exchange(&usedSteps, with: 0) }
 
     /// Goes on for about this many steps. After `finished` and `failed` the machine has freed all of the run.
     package func run(steps: Int = ScriptLimits.stepsPerSlice) -> ScriptEvent {
         fuel = max(steps, 1)
+        defer { usedSteps += max(steps, 1) - fuel }
         if let outcome = outcome.take() { return conclude(with: outcome) }
         while true {
             do {

@@ -10,6 +10,8 @@ final class SimCoordinator {
     static let tokens: Range<UInt64> = (1 << 60)..<(1 << 61)
 
     var machine: TransactionCoordinator
+    var convoys = ConvoyTable()
+    var members = LookupTable<UInt64, ConvoyMember>()
     var tasks = LookupTable<UInt64, (TransactionResult) -> Void>()
     var calls = LookupTable<UInt64, (CacheCallResult) -> Void>()
     var requests = LookupTable<UInt64, (Response) -> Void>()
@@ -42,6 +44,9 @@ extension Simulation {
             configuration.plantedTransactionBug = options.plantedTransactionBug
         #endif
         node.cache?.coordinator = SimCoordinator(configuration)
+        #if PLANTED_BUGS
+            node.cache?.coordinator?.convoys.plantedTransactionBug = options.plantedTransactionBug
+        #endif
     }
 
     func submit(_ task: TransactionTask, _ node: SimNode, then: @escaping (TransactionResult) -> Void) {

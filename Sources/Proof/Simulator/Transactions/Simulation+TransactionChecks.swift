@@ -62,6 +62,7 @@ extension Simulation {
         }
         for node in nodes where node.condition == .running {
             if node.cache?.coordinator?.machine.isIdle == false { missing.append("node \(node.index) coordinates") }
+            if node.cache?.coordinator?.convoys.isIdle == false { missing.append("node \(node.index) has a convoy") }
             for host in node.hosted where host.replica.leadership.home.hasGroups {
                 missing.append("node \(node.index) holds keys of shard \(host.shard)")
             }

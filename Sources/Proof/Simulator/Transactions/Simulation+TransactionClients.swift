@@ -34,6 +34,7 @@ extension Simulation {
         case .read, .append: useLine(job, key, transactions)
         case .transaction:
             commit(job, transactions, having: nil, through: nil) { [unowned self] in end(job, transactions, $0) }
+        case .script where transactions.swarm.hasConvoys: beginMember(job, transactions)
         case .script: runScript(job, transactions, attempt: transactions.draw([1, 1, 1, 2, 3]))
         case .consistentRead:
             read(job, transactions, .consistentRead(job.steps.map { transactions.keys[$0.key].key })) {
@@ -53,7 +54,7 @@ extension Simulation {
         }
     }
 
-    private func end(_ job: ClientJob, _ transactions: SimTransactions, _ result: TransactionResult?) {
+    func end(_ job: ClientJob, _ transactions: SimTransactions, _ result: TransactionResult?) {
         transactions.clients[job.client].job = nil
         transactions.clients[job.client].ended += 1
         readAllLines(transactions)
@@ -120,7 +121,7 @@ extension Simulation {
     }
 
     /// The attempts grow stricter as those of a real node do.
-    private func runScript(_ job: ClientJob, _ transactions: SimTransactions, attempt: Int) {
+    func runScript(_ job: ClientJob, _ transactions: SimTransactions, attempt: Int) {
         let keys = job.steps.map { transactions.keys[$0.key].key }
         read(job, transactions, attempt == 1 ? .consistentRead(keys) : .hold(keys, isClusterWide: attempt > 2)) {
             [unowned self] in

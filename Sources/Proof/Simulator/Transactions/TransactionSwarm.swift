@@ -18,6 +18,8 @@ struct TransactionSwarm: Sendable {
     var lag: Interval?
     /// Redis is the backing store.
     var hasRedis = false
+    /// Scripts run in convoys. No key may be mortal or volatile then.
+    var hasConvoys = false
     /// The longest time between two faults that are aimed at a transaction. Zero means that there are none.
     var ambushGap = Interval.zero
     /// If this is set, no time limit helps, and yet every job must succeed within it.
@@ -75,6 +77,13 @@ extension Scenario {
             transactions,
             _ in
             transactions.hasRedis = true
+        },
+        transactions("convoys", "many scripts on few keys share commits, which meet faults") { swarm, transactions, _ in
+            (transactions.hasConvoys, transactions.mortal, transactions.volatile) = (true, 0, 0)
+            (transactions.clients, transactions.keys) = (12, min(transactions.keys, 3))
+            (transactions.thinkMax, transactions.timeout) = (.milliseconds(60), .milliseconds(600))
+            transactions.weights = [10, 5, 5, 75, 5, 1, 0]
+            (swarm.nodes, swarm.chaos) = (3, .milliseconds(5_000))
         },
         growth("commits-moving", "shards move while commits are prepared in them") { swarm, growth, random in
             var transactions = TransactionSwarm.mixed(&random)

@@ -108,6 +108,8 @@ package struct PlantedBug: Sendable {
             others: [.exactlyOnce, .commitOrder]
         ),
         PlantedBug(name: "holders-forgotten", scenario: "commits-lag", checker: .commitOrder, seeds: 30),
+        PlantedBug(name: "answered-after-conflict", scenario: "convoys", checker: .commitAtomicity, seeds: 10),
+        PlantedBug(name: "repeated-after-unknown", scenario: "convoys", checker: .commitAtomicity, seeds: 100),
         PlantedBug(name: "prepares-wait", scenario: "commits-calm", checker: .liveness, seeds: 6),
     ]
 

@@ -25,7 +25,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
-    case commitNeedsUpgrade, redisFetched
+    case commitNeedsUpgrade, redisFetched, convoyShared, convoyJoinedLate
     case principalChanged, principalsRead
 
     case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung

@@ -49,12 +49,12 @@ extension LoopCache {
     ) {
         if let refusal = loop.context.seals.refusal(of: keys) { return completion(.failed(refusal)) }
         countReads(keys)
-        begin(.hold(keys, isClusterWide: isClusterWide), deadline(after: timeout)) {
-            completion(ConsistentReadResult($0))
-        }
+        begin(.hold(keys, isClusterWide: isClusterWide), deadline(after: timeout)) { completion(.init($0)) }
     }
 
     func release(_ hold: TransactionHold) { coordinate { $0.release(hold, now: $1, into: &$2) } }
+
+    func isLogged(_ key: CacheKey) -> Bool { cache.durability(nil, of: key.bytes).isLogged }
 
     /// Runs on each tick of the loop.
     func tickTransactions() {

@@ -211,6 +211,8 @@ package final class EncryptingCachePort: CachePort {
 
     package func release(_ hold: TransactionHold) { inner.release(hold) }
 
+    package func isLogged(_ key: CacheKey) -> Bool { inner.isLogged(key) }
+
     package var statistics: CacheStatistics { inner.statistics }
 
     package func hitTime() -> Instant { inner.hitTime() }

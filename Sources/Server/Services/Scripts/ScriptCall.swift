@@ -24,11 +24,13 @@ package struct ScriptCall: Sendable, Equatable {
     var declaredKeys: [CacheKey] { keys.compactMap { $0.count <= CacheLimits.keyBytes ? CacheKey($0) : nil } }
 }
 
-/// What a connection lends to the scripts that it runs. It is a class, because each step passes it on.
+/// What a connection lends to its scripts and its EXEC. It is a class, because each step passes it on.
 package final class ScriptHost {
     package let store: ScriptStore
     package let loop: ScriptLoop
     package let accessContext: AccessContext
+    /// Whether the connection needs a version for each of its changes, which the members of a convoy do not get.
+    package var needsVersions = false
     let start: Start
 
     package typealias Start = (ScriptProgram, ScriptCall, ScriptHost) -> any ScriptRun

@@ -2,10 +2,11 @@
 import SynclineLoopSupport
 package import SynclineScriptCore
 
-/// The machines that the scripts of one event loop share, because they are costly to make.
+/// What the scripts of one event loop share: their convoys, and the machines, which are costly to make.
 package final class ScriptLoop {
     static let idleMachines = 8
 
+    let convoys = Convoys()
     private let turns: LoopTurns
     private var machines: [ScriptMachine] = []
     private var seed = UInt64.random(in: 0 ... .max)

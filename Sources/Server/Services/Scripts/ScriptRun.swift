@@ -8,6 +8,8 @@ package protocol ScriptRun: AnyObject {
     var calls: Int { get }
 
     func advance(on overlay: inout TransactionOverlay) -> ScriptProgress
+    /// Returns the steps that the interpreter has taken since the last call.
+    func takeUsedSteps() -> Int
     func answer(_ result: CacheResult)
     /// Ends the script with an error that it cannot catch.
     func abort(_ message: String, on overlay: inout TransactionOverlay) -> ScriptReply

@@ -91,6 +91,7 @@ extension Problem {
         .tooLarge,
         "a transaction may read and change \(TransactionRun.maxBytes) bytes of values, so split it; nothing was done"
     ).asPlainError
+    static let lateTransaction = Problem(CacheFailure.unavailable(reason: "the keys could not be held in time"))
     static func tooManyReadValues(_ budget: RequestBudget) -> Problem {
         let limit = min(TransactionLimits.consistentReadBytes, budget.limit)
         let text = "a transaction may read \(limit) bytes of values at once, so split it; nothing was done"

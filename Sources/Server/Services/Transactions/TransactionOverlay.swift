@@ -74,8 +74,10 @@ package struct TransactionOverlay {
         }.distinct
     }
 
+    /// A key that an earlier member of a convoy has changed is no longer as it was watched.
     mutating func meets(_ check: CacheCheck, isFirst: Bool) -> Bool {
         let place = place(check.key)
+        guard !lines[place].draft.isChanged else { return false }
         lines[place].isSeen = true
         return lines[place].base.map { check.holds(of: $0, isFirst: isFirst) } ?? false
     }
@@ -114,6 +116,20 @@ package struct TransactionOverlay {
     }
 
     private static func weight(_ draft: KeyDraft) -> Int { draft.isChanged ? draft.current.value?.count ?? 0 : 0 }
+
+    // MARK: Convoys
+
+    /// The next member is told only of the keys that are returned to it.
+    mutating func forgetShown() {
+        for place in lines.indices where lines[place].isShown { lines[place].isShown = false }
+    }
+
+    /// Whether a key that the earlier members have created is gone again, which would hide it from those who watch it.
+    func undoesCreation(of earlier: TransactionOverlay) -> Bool {
+        zip(lines, earlier.lines).contains {
+            $0.draft.current.value == nil && $1.draft.current.value != nil && $1.base?.value == nil
+        }
+    }
 
     // MARK: Requests
 
@@ -239,7 +255,8 @@ package struct TransactionOverlay {
         for line in lines {
             if let outcome = line.outcome { summary.versions[line.key] = outcome.version }
             guard line.isShown else { continue }
-            summary.shown.append(.init(key: line.key, version: line.outcome == nil ? line.base?.version : nil))
+            let isWritten = line.outcome != nil || !line.operations.isEmpty
+            summary.shown.append(.init(key: line.key, version: isWritten ? nil : line.base?.version))
         }
         return summary
     }

@@ -28,6 +28,25 @@ struct TransactionPlan {
         read = (transaction.checks.map(\.key) + consulted.filter { !written.contains($0) }).distinct
     }
 
+    /// Whether a convoy may carry the transaction out, for which it reads all keys and writes them whole.
+    ///
+    /// What the homes can answer meets no conflict, so it gains only on counters, which are short. A single operation
+    /// shares a log entry anyway, and a key that needs no log has none to share.
+    func suitsConvoy(_ requests: [CacheRequest], isLogged: (CacheKey) -> Bool) -> Bool {
+        guard requests.count <= ConvoyLimits.memberRequests, named.count <= ConvoyLimits.memberKeys else {
+            return false
+        }
+        guard !forwarded.isEmpty else {
+            return requests.contains {
+                if case .script(let call) = $0 { !call.isReadOnly } else { !$0.writtenKeys.isEmpty }
+            }
+        }
+        return requests.count > 1
+            && forwarded.allSatisfy { key in
+                requests.contains { if case .write(key, .add, _) = $0 { true } else { false } } && isLogged(key)
+            }
+    }
+
     /// The keys of a transaction, gathered request by request so that a long one can pause.
     struct Survey {
         private let encryption: EncryptingCachePort?

@@ -13,7 +13,8 @@ import SynclineTelemetry
 /// condition that what was read still holds.
 ///
 /// After a conflict it begins anew. The second attempt takes its turn among this loop's transactions, and from the
-/// third on the homes hold the keys for it, first come first served, so that none is overtaken for ever.
+/// third on the homes hold the keys for it, first come first served, so that none is overtaken for ever. A short one
+/// makes these attempts in a convoy, and so does a first attempt on a crowded key.
 final class TransactionRun {
     /// The most bytes that the values that were read and changed, and the results, may have together.
     static let maxBytes = 2 * CacheService.readBytes
@@ -23,7 +24,7 @@ final class TransactionRun {
         case beginning, performing, waiting
     }
 
-    private let service: CacheService
+    let service: CacheService
     private let transaction: RequestTransaction
     private var plan = TransactionPlan()
     private let host: ScriptHost?
@@ -41,6 +42,12 @@ final class TransactionRun {
     /// The number of times that the node's scripts had been killed when this one first paused.
     private var kills: Int?
     private var reservation = Reservation()
+    /// The loop's convoys, or nil once the transaction has to run alone.
+    private var convoys: Convoys?
+    /// The keys that a convoy has to hold for it, and the one at which it was last overtaken.
+    private var wanted: [CacheKey] = []
+    private var lost: CacheKey?
+    private var hasMetChecks = false
 
     // The state of one attempt.
     private var overlay: TransactionOverlay
@@ -75,6 +82,10 @@ final class TransactionRun {
         }
         plan = TransactionPlan(found, transaction)
         guard plan.named.count <= TransactionLimits.keys else { return end(.failed(.tooLargeTransaction)) }
+        if let host, !host.needsVersions, plan.suitsConvoy(transaction.requests, isLogged: service.port.isLogged) {
+            convoys = host.loop.convoys
+        }
+        wanted = plan.named
         if first > 0 { service.turns.take(findPrograms) } else { findPrograms() }
     }
 
@@ -82,6 +93,7 @@ final class TransactionRun {
         guard let store = host?.store else { return go(.beginning) }
         store.programs(for: transaction.requests, on: service.loop) {
             self.programs = $0
+            if $0.allSatisfy({ (try? $0?.get())?.isReadOnly == true }) { self.convoys = nil }
             self.go(.beginning)
         }
     }
@@ -109,12 +121,13 @@ final class TransactionRun {
         if attempts > 1, programs.contains(where: { $0 != nil }) { host?.store.metrics.conflicts.increment() }
         endScript()
         (overlay, results, resultBytes) = (TransactionOverlay(encryption: service.encryption), [], 0)
-        overlay.forward(plan.forwarded)
         results.reserveCapacity(transaction.requests.count)
-        isOneMoment = attempts < 3
+        if joinConvoy(having: used) { return }
+        overlay.forward(plan.forwarded)
+        isOneMoment = attempts < ConvoyTable.heldAttempt
         guard attempts > 1 else { return read(plan.read, then: check) }
         let keys = Array((plan.named + used).distinct.prefix(TransactionLimits.keys))
-        service.port.hold(keys, isClusterWide: attempts > 2, timeout: stepTime) {
+        service.port.hold(keys, isClusterWide: !isOneMoment, timeout: stepTime) {
             self.learn(keys, $0, then: self.check)
         }
     }
@@ -138,11 +151,14 @@ final class TransactionRun {
         }
     }
 
-    private func check() {
-        for check in transaction.checks where !overlay.meets(check, isFirst: attempts == 1) {
-            return end(.checkFailed(check.key))
+    private func check() { if let failed = failedCheck() { end(failed) } else { go(.performing) } }
+
+    private func failedCheck() -> CacheResult? {
+        for check in transaction.checks where !overlay.meets(check, isFirst: !hasMetChecks) {
+            return .checkFailed(check.key)
         }
-        go(.performing)
+        hasMetChecks = true
+        return nil
     }
 
     // MARK: Performing
@@ -153,18 +169,33 @@ final class TransactionRun {
         guard results.count < transaction.requests.count else { return commit() }
         work += overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep
         if work >= ScriptLimits.stepsPerSlice, let host { return pause(host) }
-        if let runner, let host { return follow(runner.advance(on: &overlay), of: runner, host) }
+        switch (step(), runner, host) {
+        case (.needs(let keys)?, _, let host?): fetch(keys, host)
+        case (.asks(let request)?, let runner?, let host?): ask(request, for: runner, host)
+        default: go(.performing)
+        }
+    }
+
+    /// Takes the next step of the requests. Returns what a script waits for, if anything.
+    private func step() -> ScriptProgress? {
         let request = transaction.requests[results.count]
-        guard case .script(let call) = request, let host, let program = programs[results.count] else {
-            return add(overlay.perform(request))
+        if let runner {
+            switch runner.advance(on: &overlay) {
+            case .ended(let reply): add(.scripted(reply))
+            case .worked(let steps): work += steps
+            case let wait: return wait
+            }
+        } else if case .script(let call) = request, let host, let program = programs[results.count] {
+            switch program {
+            case .failure(let mistake): add(.scripted(.error(mistake.line)))
+            case .success(let program):
+                overlay.save()
+                runner = host.start(program, call, host)
+            }
+        } else {
+            add(overlay.perform(request))
         }
-        switch program {
-        case .failure(let mistake): add(.scripted(.error(mistake.line)))
-        case .success(let program):
-            overlay.save()
-            runner = host.start(program, call, host)
-            go(.performing)
-        }
+        return nil
     }
 
     private func add(_ result: CacheResult) {
@@ -172,33 +203,26 @@ final class TransactionRun {
         results.append(result)
         resultBytes += result.weight
         work += ScriptProgress.stepsPerCall / 10
-        go(.performing)
     }
 
-    private func follow(_ progress: ScriptProgress, of runner: any ScriptRun, _ host: ScriptHost) {
-        switch progress {
-        case .ended(let reply): add(.scripted(reply))
-        case .worked(let steps):
-            work += steps
-            go(.performing)
-        case .needs(let keys):
-            guard mayWait(host) else { return }
-            guard overlay.lines.count + keys.count <= TransactionLimits.keys else {
-                return end(.failed(.tooLargeTransaction))
-            }
-            // Whoever holds these keys may be waiting for ours. The next attempt holds them all, in their order.
-            release()
-            isOneMoment = overlay.lines.isEmpty
-            read(keys) { self.go(.performing) }
-        case .asks(let request):
-            guard mayWait(host) else { return }
-            service.perform(request, showing: { host.accessContext.login.may(.cache(.read, $0)) }) { result in
-                self.work += ScriptLimits.stepsPerSlice
-                runner.answer(
-                    self.overlay.amend(result, to: request) { host.accessContext.login.may(.cache(.read, $0)) }
-                )
-                self.go(.performing)
-            }
+    private func fetch(_ keys: [CacheKey], _ host: ScriptHost) {
+        guard mayWait(host) else { return }
+        guard overlay.lines.count + keys.count <= TransactionLimits.keys else {
+            return end(.failed(.tooLargeTransaction))
+        }
+        // Whoever holds these keys may be waiting for ours. The next attempt holds them all, in their order.
+        release()
+        isOneMoment = overlay.lines.isEmpty
+        read(keys) { self.go(.performing) }
+    }
+
+    private func ask(_ request: CacheRequest, for runner: any ScriptRun, _ host: ScriptHost) {
+        guard mayWait(host) else { return }
+        let isShown = { (key: CacheKey) in host.accessContext.login.may(.cache(.read, key)) }
+        service.perform(request, showing: isShown) { result in
+            self.work += ScriptLimits.stepsPerSlice
+            runner.answer(self.overlay.amend(result, to: request, showing: isShown))
+            self.go(.performing)
         }
     }
 
@@ -224,14 +248,15 @@ final class TransactionRun {
 
     private func pause(_ host: ScriptHost) {
         guard mayWait(host) else { return }
-        work = 0
+        (work, convoys) = (0, nil)
         if runner != nil, kills == nil {
             kills = host.store.kills.load(ordering: .relaxed)
             host.store.longRuns.wrappingAdd(1, ordering: .relaxed)
         }
         service.turns.take { [self] in
             if let runner, kills != host.store.kills.load(ordering: .relaxed) {
-                return add(.scripted(runner.abort("ERR Script killed by user with SCRIPT KILL...", on: &overlay)))
+                add(.scripted(runner.abort("ERR Script killed by user with SCRIPT KILL...", on: &overlay)))
+                return go(.performing)
             }
             // A script that has seen keys of different moments may be in a loop that it would never enter otherwise.
             guard !isOneMoment, hold == nil else { return go(.performing) }
@@ -255,7 +280,10 @@ final class TransactionRun {
     private func commit() {
         guard overlay.hasWrites || !isOneMoment else { return succeed() }
         let steps = overlay.steps
-        commit(steps) { [self] outcomes in
+        let written = convoys != nil && steps.count <= ConvoyLimits.memberKeys ? steps.filter(\.isWrite).map(\.key) : []
+        lost = convoys?.table.occupy(written, until: Instant(deadline))
+        guard lost == nil else { return go(.beginning) }
+        commit(steps, occupying: written) { [self] outcomes in
             overlay.take(outcomes, of: steps)
             if plan.forwarded.isEmpty { succeed() } else { replay(from: 0) }
         }
@@ -268,14 +296,19 @@ final class TransactionRun {
         if end == results.count { service.finish(end, succeed) } else { service.turns.take { self.replay(from: end) } }
     }
 
-    private func commit(_ steps: [TransactionStep], then next: @escaping ([StepOutcome]) -> Void) {
+    private func commit(
+        _ steps: [TransactionStep],
+        occupying keys: [CacheKey] = [],
+        then next: @escaping ([StepOutcome]) -> Void
+    ) {
         guard !steps.isEmpty else { return next([]) }
         let hold = hold
         self.hold = nil
         service.port.commit(CacheTransaction(steps), through: hold, CacheWriteOptions(timeout: stepTime)) { result in
+            for key in keys { self.convoys?.depart(key, self.service) }
             switch result {
             case .committed(let outcomes): next(outcomes)
-            case .conflict: self.go(.beginning)
+            case .conflict(let key): self.tryAgain(after: key)
             case .refused(.needsUpgrade) where !steps.contains(where: \.isWrite): self.go(.beginning)
             case .refused(let refusal): self.end(.failed(Problem(refusal)))
             case .failed(.unknown(let reason)): self.end(.failed(.unknownTransaction(reason)))
@@ -292,10 +325,74 @@ final class TransactionRun {
 
     private func succeed() { end(.transacted(overlay.summary(transaction.requests, results, calls: calls))) }
 
-    private func end(_ result: CacheResult) {
+    func end(_ result: CacheResult) {
         endScript()
         release()
         completion(result)
+    }
+
+    // MARK: Convoys
+
+    /// Returns whether a convoy makes this attempt.
+    private func joinConvoy(having used: [CacheKey]) -> Bool {
+        // Beside older nodes no home holds keys, and what the homes can answer need not lose for ever.
+        if attempts > ConvoyTable.heldAttempt, !plan.forwarded.isEmpty { convoys = nil }
+        guard let convoys else { return false }
+        if !used.isEmpty { wanted = (wanted + used).distinct }
+        let admission = convoys.admit(self, lost: lost) {
+            ConvoyTicket(
+                member: $0,
+                keys: wanted,
+                deadline: Instant(deadline),
+                timeout: service.timeout,
+                attempt: attempts
+            )
+        }
+        if admission == .outside { self.convoys = nil }
+        if case .departs(let key) = admission { convoys.depart(key, service) }
+        return admission != .outside && admission != .uncontended
+    }
+
+    /// Performs the requests behind those of the earlier members, and returns the answer to give after the commit. A
+    /// member that cannot do so at once and within the bounds changes nothing there, and goes on without the convoy.
+    func run(in convoy: inout Convoy, on shared: inout TransactionOverlay) -> CacheResult? {
+        (overlay, work) = (shared, 0)
+        let failed = failedCheck()
+        var fate = convoy.dismissal(for: load)
+        while failed == nil, fate == nil, results.count < transaction.requests.count {
+            let (running, wait) = (runner, step())
+            work += (running?.takeUsedSteps() ?? 0) + overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep
+            if case .needs(let keys) = wait { (wanted, fate) = ((wanted + keys).distinct, .again) }
+            fate = fate ?? (wait == nil ? convoy.dismissal(for: load) : .alone)
+        }
+        endScript()
+        if fate == nil, overlay.undoesCreation(of: shared) { fate = .again }
+        convoy.count(load, hasLeft: fate != nil)
+        var own = exchange(&overlay, with: TransactionOverlay(encryption: service.encryption))
+        guard fate == nil else {
+            if fate == .again { tryAgain(after: convoy.key) } else { goAlone() }
+            return nil
+        }
+        let answer = failed ?? .transacted(own.summary(transaction.requests, results, calls: calls))
+        own.forgetShown()
+        shared = own
+        return answer
+    }
+
+    private var load: Convoy.Load {
+        Convoy.Load(steps: work, resultBytes: resultBytes, valueBytes: overlay.bytes, keys: overlay.lines.count)
+    }
+
+    func tryAgain(after key: CacheKey) {
+        lost = key
+        go(.beginning)
+    }
+
+    /// The attempt that the convoy was to make does not count.
+    func goAlone() {
+        guard service.loop.now < deadline else { return end(.failed(.lateTransaction)) }
+        (convoys, attempts, work) = (nil, attempts - 1, 0)
+        go(.beginning)
     }
 
     /// A transaction that left with only a moment to live would end as unknown on a healthy cluster.

@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks that transactions on a crowded key share commits at three nodes, and that each keeps its own outcome."""
+
+import pytest
+
+from harness import Cluster, same
+from support.crowd import LIMITER, by_multi, by_script, check_count, crowd, together
+from support.growth import begun
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(3, flags=["--shards", 4, "--cache-namespaces", "local:=local,volatile:=volatile"]) as cluster:
+        cluster.use_admin_token()
+        cluster.start()
+        begun(cluster)
+        yield cluster
+
+
+def entries(cluster):
+    """Every node applies all entries, and the one that is furthest has those of all answered requests but a few."""
+    def applied(node):
+        lines = node.http("GET", "/metrics").text.splitlines()
+        return sum(float(line.split()[-1]) for line in lines if line.startswith("syncline_raft_committed_entries"))
+
+    return max(map(applied, cluster))
+
+
+@pytest.mark.parametrize("way", [by_script, by_multi])
+def test_300_clients_count_on_one_limiter_without_a_refusal_and_share_log_entries(cluster, way):
+    key, before = way.__name__, entries(cluster)
+    with crowd(cluster, 300) as clients:
+        check_count(together(clients, [way(key)] * 300, times=10))
+        same(clients[0]("GET", key), "3000")
+        assert clients[0]("TTL", key) > 0
+    assert 0 < entries(cluster) - before < 3000 / 4
+
+
+@pytest.mark.parametrize("key", ["local:mixed", "volatile:mixed", "mixed"])
+def test_scripts_transactions_and_plain_writes_count_together(cluster, key):
+    with crowd(cluster, 48) as clients:
+        check_count(together(clients, [by_script(key), by_multi(key), by_script(key), [("INCR", key)]] * 12, times=10))
+
+
+def test_a_limiter_with_a_key_for_each_user_and_one_for_all_shares_log_entries(cluster):
+    script, before = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])", entries(cluster)
+    users = [f"user:{number}" for number in range(90)]
+    with crowd(cluster, 90) as clients:
+        check_count(together(clients, [[("EVAL", script, 2, user, "all")] for user in users], times=10))
+        same(clients[0]("MGET", *users), ["10"] * 90)
+    assert entries(cluster) - before < 900
+
+
+def test_members_keep_their_own_errors_and_grants(cluster):
+    token = cluster[0].create_token("reader", "read cache:own")
+    failing = [("EVAL", "redis.call('INCRBY', KEYS[1], 1000) redis.call('SET', 'trace', 1) error('no')", 1, "own")]
+    with crowd(cluster, 30) as counters, crowd(cluster, 15) as failers, crowd(cluster, 15, token=token) as readers:
+        requests = [by_script("own")] * 30 + [failing] * 15 + [[("EVAL", LIMITER, 1, "own")]] * 15
+        answers = together(counters + failers + readers, requests, times=10)
+        check_count(answers[:30])
+        same({answer.split()[0] for own in answers[30:45] for answer in own}, {"ERR"})
+        same({answer.split()[0] for own in answers[45:] for answer in own}, {"NOPERM"})
+        same(counters[0]("MGET", "own", "trace"), ["300", None])
+
+
+def test_of_all_that_watch_one_version_exactly_one_commits(cluster):
+    with crowd(cluster, 60) as clients:
+        clients[0].must("SET", "watched", 0)
+        for number in range(1, 11):
+            together(clients, [[("WATCH", "watched")]] * 60)
+            answers = together(clients, [by_multi("watched")] * 60)
+            same([answer for [answer] in answers if answer is not None], [[number, 1]])

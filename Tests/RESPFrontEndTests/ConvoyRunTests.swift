@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import NIOEmbedded
+import SynclineAccessCore
+import SynclineCacheCore
+import SynclinePrimitives
+import Testing
+
+@testable import SynclineFrontEndSupport
+@testable import SynclineLoopSupport
+@testable import SynclinePorts
+@testable import SynclineRESPFrontEnd
+@testable import SynclineServices
+
+/// Each test begins with a commit of `a` under way, which makes it 1. What follows has to wait for it.
+@Suite("Runs of convoys")
+struct ConvoyRunTests {
+    private let increment = "return redis.call('incr', KEYS[1])"
+    private let limiter = "MULTI|INCR a|EXPIRE a 9|EXEC"
+    private let a = CacheKey("a")
+
+    private func occupy(_ talk: CacheTalk) throws -> CacheTalk {
+        talk.cache.holds = true
+        try talk.say(limiter)
+        #expect(talk.cache.held.map(\.text) == ["commit a"])
+        return talk
+    }
+
+    private func eval(_ script: String, _ world: CacheWorld) throws -> CacheTalk {
+        let talk = try CacheTalk(world)
+        let answer = try talk.say(words: "EVAL", script, "1", "a")
+        #expect(answer == "")
+        return talk
+    }
+
+    private func heard(_ talks: [CacheTalk]) throws -> [String] { try talks.map { try $0.heard() } }
+
+    @Test("scripts and EXEC share a commit, also with one that comes during the hold, and none is answered before")
+    func shared() throws {
+        let first = try occupy(CacheTalk())
+        let (world, cache) = (first.world, first.cache)
+        var talks = try [eval(increment, world), CacheTalk(world)]
+        try talks[1].say(limiter)
+        cache.complete()
+        talks.append(try eval("return redis.call('incr', KEYS[1]) * redis.call('ttl', KEYS[1])", world))
+        cache.complete()
+        #expect(cache.calls == ["commit a", "turn a", "commit a"])
+        #expect(try heard([first] + talks) == ["*2/:1/:1/", "", "", ""])
+        cache.complete()
+        #expect(try heard(talks) == [":2/", "*2/:3/:1/", ":36/"])
+        #expect(cache.entries[a]?.value == [0x34] && cache.openHolds.isEmpty)
+    }
+
+    @Test("a script that fails, or lacks a grant, changes nothing and costs the others nothing")
+    func ownErrors() throws {
+        let world = try CacheWorld(
+            principals: Principal("ada", ["read,write cache:a*"]),
+            Principal("bob", ["read cache:a*"])
+        )
+        let first = try occupy(world.talk(as: "ada"))
+        let talks = try ["ada", "bob", "ada"].map { try world.talk(as: $0) }
+        for (talk, script) in zip(talks, ["redis.call('incr', 'a') error('no')", increment, increment]) {
+            try talk.say(words: "EVAL", script, "1", "a")
+        }
+        first.cache.completeAll()
+        let answers = try heard(talks)
+        #expect(answers[0].hasPrefix("-ERR") && answers[1].hasPrefix("-NOPERM") && answers[2] == ":2/")
+        #expect(first.cache.calls == ["commit a", "turn a", "commit a"])
+    }
+
+    @Test("a watched key that an earlier member has changed gives nil")
+    func watched() throws {
+        let first = try occupy(CacheTalk())
+        let talks = try [CacheTalk(first.world), CacheTalk(first.world)]
+        for talk in talks {
+            try talk.say("WATCH a")
+            first.cache.complete(1)
+            try talk.say(limiter)
+        }
+        first.cache.completeAll()
+        #expect(try heard(talks) == ["*2/:2/:1/", "*-1/"])
+        #expect(first.cache.calls.suffix(2) == ["turn a", "commit a"])
+    }
+
+    @Test("a key is not created and removed in one commit, which its watchers would miss")
+    func createdAndRemoved() throws {
+        let first = try occupy(CacheTalk())
+        first.cache.remove(a)
+        let talks = try [increment, "return redis.call('del', KEYS[1])"].map { try eval($0, first.world) }
+        first.cache.completeAll()
+        #expect(try heard(talks) == [":1/", ":1/"])
+        #expect(first.cache.commits.count == 3 && first.cache.entries.isEmpty)
+    }
+
+    @Test("an unknown outcome is told to all, and nobody runs again")
+    func unknown() throws {
+        let first = try occupy(CacheTalk())
+        let talks = try [increment, increment].map { try eval($0, first.world) }
+        first.cache.commitFailure = .unknown(reason: "no answer")
+        first.cache.completeAll()
+        let answers = try heard(talks)
+        #expect(answers.allSatisfy { $0.hasPrefix("-UNKNOWN") } && first.cache.commits.count == 2)
+    }
+
+    @Test("after a refusal each member runs alone, and gets its own answer")
+    func refused() throws {
+        let first = try occupy(CacheTalk())
+        let talks = try [increment, "return redis.call('get', KEYS[1])"].map { try eval($0, first.world) }
+        first.cache.commitRefusal = .outOfMemory
+        first.cache.completeAll()
+        let answers = try heard(talks)
+        #expect(answers[0].hasPrefix("-OOM") && answers[1] == "$1/1/" && first.cache.openHolds.isEmpty)
+    }
+
+    @Test("after a conflict the members run again under a hold, and the next transaction has its key held at once")
+    func conflict() throws {
+        let first = try occupy(CacheTalk())
+        let cache = first.cache
+        let talks = try [increment, increment].map { try eval($0, first.world) }
+        cache.complete()
+        cache.store(a, [0x35])
+        cache.completeAll()
+        #expect(try heard(talks) == [":6/", ":7/"])
+        cache.holds = false
+        #expect(try talks[0].say(words: "EVAL", increment, "1", "a") == ":8/")
+        #expect(cache.calls == ["commit a", "turn a", "commit a", "hold a", "commit a", "hold a", "commit a"])
+    }
+
+    @Test("a script that needs a further key takes the next convoy, which holds that too")
+    func undeclared() throws {
+        let first = try occupy(CacheTalk())
+        let scripts = ["redis.call('incr', 'a') return redis.call('incr', 'b')", increment]
+        let talks = try scripts.map { try eval($0, first.world) }
+        first.cache.completeAll()
+        #expect(try heard(talks) == [":1/", ":2/"])
+        #expect(first.cache.calls == ["commit a", "turn a", "commit a", "turn a b", "commit a b"])
+        #expect(first.cache.entries[a]?.value == [0x33])
+    }
+
+    @Test(
+        "a script that is long or lists keys leaves the convoy without a trace",
+        arguments: ["for i = 1, 50000 do end", "redis.call('dbsize')"]
+    )
+    func leaves(rest: String) throws {
+        let first = try occupy(CacheTalk())
+        let scripts = ["local n = redis.call('incr', 'a') \(rest) return n", increment]
+        let talks = try scripts.map { try eval($0, first.world) }
+        for _ in 0..<4 {
+            first.cache.completeAll()
+            first.world.loop.advanceTime(by: .milliseconds(10))
+        }
+        #expect(try heard(talks) == [":3/", ":2/"])
+    }
+
+    @Test("a member whose time is up while it waits has done nothing")
+    func late() throws {
+        let first = try occupy(CacheTalk())
+        let talk = try eval(increment, first.world)
+        let timeout = first.world.services.configuration.requestTimeout
+        first.world.loop.advanceTime(by: .nanoseconds(Int64(timeout.nanoseconds)))
+        first.cache.completeAll()
+        #expect(try talk.heard().hasPrefix("-UNAVAILABLE"))
+        #expect(first.cache.calls == ["commit a"])
+    }
+
+    @Test(
+        "reads, what needs versions, and what the homes do better wait for no convoy",
+        arguments: [
+            "EVAL_RO return(redis.call('get',KEYS[1])) 1 a", "MULTI|GET a|TTL a|EXEC", "CACHE.COMMIT INCREMENT a GET a",
+            "CLIENT TRACKING ON NOLOOP|MULTI|INCR a|EXPIRE a 9|EXEC", "MULTI|APPEND a 1|EXPIRE a 9|EXEC",
+            "MULTI|INCR a|EXEC",
+        ]
+    )
+    func outside(commands: String) throws {
+        let first = try occupy(CacheTalk())
+        let talk = try CacheTalk(first.world, protocol: 3)
+        try talk.say(commands)
+        #expect(first.cache.held.count == 2)
+    }
+
+    @Test("EXEC on a counter that needs no log waits for no convoy")
+    func unlogged() throws {
+        let first = try occupy(CacheTalk())
+        first.cache.isOwner = true
+        let talk = try CacheTalk(first.world)
+        try talk.say(limiter)
+        #expect(first.cache.held.map(\.text) == ["commit a", "commit a"])
+    }
+
+    @Test("a client that keeps copies is told if a later member has changed what it read")
+    func tracking() throws {
+        let first = try occupy(CacheTalk())
+        let reader = try CacheTalk(first.world, protocol: 3)
+        try reader.say("CLIENT TRACKING ON")
+        try reader.say(words: "EVAL", "return redis.call('get', KEYS[1])", "1", "a")
+        let writer = try eval(increment, first.world)
+        first.cache.completeAll()
+        #expect(try heard([reader, writer]) == ["$1/1/>2/$10/invalidate/*1/$1/a/", ":2/"])
+    }
+}
