@@ -15,7 +15,7 @@ from .symbols import costs_by_stage
 
 TABLE = Table("Whole nodes", decimals=1, slack=0.5)
 CONNECTIONS = 16
-# Each of these rerounds a request, given its connection's name, its place there, and the round's number.
+# Each of these returns a request, given its connection's name, its place there, and the round's number.
 REQUESTS: dict[str, Callable[[str, int, int], bytes]] = {
     "SET": lambda client, place, number: encode("SET", f"set:{client}:{place}:{number}", BODY),
     "publish": lambda client, place, number: encode("QUEUE.PUBLISH", "queue", BODY),
@@ -65,7 +65,7 @@ class Driver:
                                      for name in list(clients)[:together]})
 
     def measure(self, operation: str, together: int, rounds: int) -> dict[str, Cost]:
-        """Rerounds the cost of each stage."""
+        """Returns the cost of each stage."""
         self.run(operation, together, WARM_UP_ROUNDS)
         with self.cluster.profile() as files:
             self.run(operation, together, rounds)
