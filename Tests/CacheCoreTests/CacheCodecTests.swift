@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineCacheCore
 import SynclinePrimitives
 import SynclineScriptTesting
 import SynclineTestSupport
 import Testing
+
+@testable import SynclineCacheCore
 
 @Suite("Codecs of the cache")
 struct CacheCodecTests {
@@ -66,6 +67,31 @@ struct CacheCodecTests {
                 decode: { reader throws(DecodingError) in try CacheResponse(decoding: &reader) }
             )
         }
+    }
+
+    @Test("the short forms of SETs come back, and a negative lifetime is refused")
+    func shortForms() throws {
+        var samples = CacheSamples(seed: 12)
+        func comesBack<Value: ByteCodable & Equatable>(_ value: Value) throws {
+            try check(value, &samples, encode: { $0.encode(into: &$1) }, decode: Value.init(decoding:))
+        }
+        func set(_ lifetime: Int64) -> PlainSet {
+            PlainSet(
+                id: RequestID(origin: .max, number: 9),
+                floor: 7,
+                key: CacheKey("k"),
+                value: [1],
+                lifetime: lifetime
+            )
+        }
+        try comesBack(HomeRequest.sets([set(0), set(.max)]))
+        try comesBack(CacheCommand.sets([set(0), set(1)]))
+        try comesBack(CacheNotice.setsDone([1, .max], CacheVersion(index: 5)))
+        try comesBack(CacheResponse.setsDone(skipped: [0, 3]))
+        var writer = ByteWriter()
+        set(-1).encode(into: &writer)
+        var reader = ByteReader(writer.bytes)
+        #expect(throws: DecodingError.invalidValue(what: "lifetime")) { try PlainSet(decoding: &reader) }
     }
 
     @Test("a lock's token stands for one operation: several under one are refused, in a command and in a request")

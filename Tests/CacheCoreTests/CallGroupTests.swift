@@ -86,12 +86,8 @@ struct CallGroupTests {
     @Test("what a home keeps of answers is counted by answers, and let go of when their sender has them")
     func verdicts() {
         var verdicts = WriteVerdicts(limit: 4)
-        func write(_ number: UInt64, floor: UInt64) -> CacheWrite {
-            let id = RequestID(origin: 1, number: number)
-            return CacheWrite(id: id, floor: floor, operation: .add(1), durability: .replicated, held: .nothing)
-        }
         let two = WriteVerdict.unchanged(.notDone, .zero, earlier: [CacheOutcome(.notDone, .zero)])
-        #expect(verdicts.lookup(write(1, floor: 1), from: LinePair.member) == .new)
+        #expect(verdicts.lookup(RequestID(origin: 1, number: 1), floor: 1, from: LinePair.member) == .new)
         verdicts.note(RequestID(origin: 1, number: 1), two)
         verdicts.note(RequestID(origin: 1, number: 2), .refused(.busy(reason: "")))
         #expect(verdicts.count == 3 && !verdicts.isFull)
@@ -99,9 +95,9 @@ struct CallGroupTests {
         #expect(verdicts.count == 3)
         verdicts.note(RequestID(origin: 1, number: 3), two)
         #expect(verdicts.count == 5 && verdicts.isFull)
-        #expect(verdicts.lookup(write(3, floor: 2), from: LinePair.member) == .given(two))
+        #expect(verdicts.lookup(RequestID(origin: 1, number: 3), floor: 2, from: LinePair.member) == .given(two))
         #expect(verdicts.count == 3)
-        #expect(verdicts.lookup(write(1, floor: 2), from: LinePair.member) == .forgotten)
+        #expect(verdicts.lookup(RequestID(origin: 1, number: 1), floor: 2, from: LinePair.member) == .forgotten)
         verdicts.forget { _ in false }
         #expect(verdicts.count == 0)
     }

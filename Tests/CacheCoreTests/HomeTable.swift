@@ -13,7 +13,9 @@ struct HomeTable {
         case owned = "owned by 2"
         case ownedUnlogged = "2 owns, unlogged"
         case ownedBySender = "owned by 1"
+        /// A write is pipelined, or is a line operation because it has a holder to wait for.
         case busy = "busy"
+        case recalling = "recalling"
         /// Another commit has the key.
         case held, prepared
         /// The key is held under the id of the commit that asks.
@@ -81,6 +83,9 @@ struct HomeTable {
             unloggedOwner = Self.members[1]
         case .ownedBySender: own(1, .replicated)
         case .busy: write(2, .replicated)
+        case .recalling:
+            own(3, .replicated)
+            write(2, .replicated)
         case .held, .heldBySender:
             let id = wanted == .held ? Self.otherCommit : Self.ownCommit
             commit(.hold(id, [HeldKey(Self.key, isWritten: true)], waits: true, reads: false))
@@ -216,6 +221,7 @@ struct HomeTable {
             asked.append((member, gid, toShared))
             text = toShared ? "recall to shared" : "recall"
         case .putDone(_, _, _, let isStored): text = isStored ? "put done" : "put too late"
+        case .setsDone: text = "sets done"
         case .synchronise: text = "synchronise"
         case .refused: text = "refused"
         }
@@ -260,6 +266,7 @@ struct HomeTable {
             if case .group(let id) = kind, home.transactions.groups[id]?.isHeld == true { word = "held" }
             return line.queue.isEmpty ? word : "\(word), \(line.queue.count) wait"
         }
+        if !line.pipelined.isEmpty { return line.queue.isEmpty ? "busy" : "busy, \(line.queue.count) wait" }
         let holders = line.holders.map { "\($0.member.node.rawValue)" }.sorted().joined(separator: ", ")
         return holders.isEmpty ? "nobody" : "\(line.isExclusive ? "owned" : "shared") by \(holders)"
     }

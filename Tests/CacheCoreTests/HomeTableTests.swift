@@ -64,7 +64,7 @@ struct HomeTableTests {
         owned by 1 | otherEpochsAck | owned by 1 |  | owned by 1 |
 
         busy | read | busy, 1 wait |  | owned by 1 | done as I → 2; 2 as E → 1
-        busy | write | busy, 1 wait |  | nobody | done as I → 2; log write; done as I → 1
+        busy | write | busy | log write | nobody | done as I → 2, 1
         busy | failedWrite | busy, 1 wait |  | nobody | done as I → 2; same as I → 1
         busy | hint | busy |  | nobody | done as I → 2
         busy | oldHint | busy |  | nobody | done as I → 2
@@ -72,6 +72,12 @@ struct HomeTableTests {
         busy | oldPut | busy, 1 wait |  | nobody | done as I → 2; put too late → 1
         busy | expire | busy, 1 wait |  | owned by 1 | done as I → 2; 2 as E → 1
         busy | otherEpochsAck | busy |  | nobody | done as I → 2
+
+        recalling | read | busy, 1 wait |  | owned by 1 | done as I → 2; 2 as E → 1
+        recalling | write | busy, 1 wait |  | nobody | done as I → 2; log write; done as I → 1
+        recalling | failedWrite | busy, 1 wait |  | nobody | done as I → 2; same as I → 1
+        recalling | put | busy, 1 wait |  | nobody | done as I → 2; put too late → 1
+        recalling | prepare | busy, 1 wait |  | prepared | done as I → 2; log prepare; done
 
         nobody | hold | held | held 3 | held |
         nobody | holdToWrite | held | held | held |

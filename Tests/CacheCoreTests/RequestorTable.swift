@@ -184,6 +184,7 @@ final class RequestorTable {
             switch request {
             case .read: "read"
             case .write(_, let write): "write from \(["I", "S", "M"][Int(write.held.rawValue)])"
+            case .sets: "sets"
             case .hints: "hint"
             case .put(_, _, let reason, _): "put to \(["evict", "flush", "restore"][Int(reason.rawValue)])"
             case .ack(_, _, let data, let isKept): "ack\(data == nil ? "" : " with data")\(isKept ? ", kept" : "")"

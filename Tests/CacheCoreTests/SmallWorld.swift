@@ -30,6 +30,8 @@ struct SmallWorldPlan {
     var maxVerdicts = 64
     /// Clients whose calls never give up.
     var patient: [Int] = []
+    /// Whether plain SETs take their short form. What the home gathers then waits for the end of its turn.
+    var sharesEntries = false
 
     init(_ name: String, _ clients: [Client], _ change: (inout SmallWorldPlan) -> Void = { _ in }) {
         self.name = name
@@ -105,6 +107,7 @@ enum SmallWorldEvent: Equatable {
     case loseOld(from: Int, to: Int)
     case reconnect(from: Int, to: Int)
     case apply(home: Int)
+    case endTurn(home: Int)
     case ask(home: Int)
     case confirm(home: Int)
     case tickHome(Int)
@@ -162,6 +165,13 @@ struct WorldReplica {
     var answers: [RequestID: CacheResponse] = [:]
     var floors: [UInt64: UInt64] = [:]
     var applied = 0
+
+    func isNew(_ id: RequestID) -> Bool { answers[id] == nil && id.number >= floors[id.origin] ?? 0 }
+
+    mutating func acknowledge(_ id: RequestID, below floor: UInt64) {
+        floors[id.origin] = max(floors[id.origin] ?? 0, floor)
+        for known in answers.keys where known.origin == id.origin && known.number < floor { answers[known] = nil }
+    }
 }
 
 final class HomeBox {

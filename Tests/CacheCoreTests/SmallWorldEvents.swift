@@ -45,6 +45,7 @@ extension SmallWorld {
         let limit = here.kept ?? log.count - 1
         if here.replica.applied < limit, !here.isStopped { events.append(.apply(home: home)) }
         guard !here.isStopped else { return }
+        if here.box.home.hasGathered { events.append(.endTurn(home: home)) }
         if here.ticket != nil {
             events.append(.confirm(home: home))
         } else if isLeader(home), here.box.home.wantsConfirmation(now: homeNow) {
@@ -95,6 +96,7 @@ extension SmallWorld {
     var isQuiet: Bool {
         for row in channels { for channel in row where !channel.isEmpty { return false } }
         for home in homes.indices where !homes[home].isStopped {
+            if homes[home].box.home.hasGathered { return false }
             if homes[home].ticket != nil || homes[home].replica.applied < homes[home].kept ?? (log.count - 1) {
                 return false
             }
@@ -156,7 +158,7 @@ extension SmallWorld {
         for _ in 0..<10_000 {
             let next = events().first { event in
                 switch event {
-                case .deliver, .apply, .ask, .confirm: true
+                case .deliver, .apply, .endTurn, .ask, .confirm: true
                 case .start: isEnding
                 default: false
                 }
@@ -170,6 +172,7 @@ extension SmallWorld {
     private var isAtRest: Bool {
         isQuiet && clients.allSatisfy { !$0.isWaiting } && homes[leader].box.home.phase == .active
             && homes[leader].box.home.directory[Self.key]?.lineOperation == nil
+            && homes[leader].box.home.directory[Self.key]?.pipelined.isEmpty != false
             && nodes.allSatisfy {
                 $0.box.requestor.open.isEmpty && $0.box.requestor.epoch == homes[leader].box.home.epoch
             }

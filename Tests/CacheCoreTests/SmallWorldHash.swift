@@ -146,6 +146,8 @@ extension CacheHome {
             hash.add(writer.bytes)
         }
         hash.add(stalled.count)
+        for set in gatheredSets { hash.add(set.id.origin << 32 | set.id.number << 16 | set.floor) }
+        hash.add(gatheredSets.count << 16 | gathered.count << 8 | gatheredRemovals.count)
         if let line = directory[SmallWorld.key] { hash.add(line) }
         return hash
     }
@@ -172,6 +174,11 @@ extension WorldHash {
         for holder in line.holders {
             add(holder.member)
             add(holder.gid)
+        }
+        add(line.pipelined.count)
+        for writer in line.pipelined {
+            add(writer.from)
+            add(writer.id.origin << 32 | writer.id.number << 1 | (writer.isShort ? 1 : 0))
         }
         add(line.queue.count)
         for work in line.queue { add(work) }

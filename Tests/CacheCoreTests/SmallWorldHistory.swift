@@ -189,6 +189,7 @@ extension SmallWorld {
             let base = entry.proposal.command == .removeAll ? history.latest : old.version
             if let wrong = history.create(new.version, new.value, after: base) { fail(wrong) }
             if entry.proposal.command == .removeAll { history.clearing = new.version }
+        case .sets: fail("SETs are checked one by one")
         case .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join, .remove,
             .commit:
             fail("a home does not propose \(entry.proposal.command)")

@@ -16,6 +16,7 @@ extension SmallWorld {
             budget.breaks -= 1
             channels[from][to].connections.append([])
         case .apply(let home): apply(home)
+        case .endTurn(let home): onHome(home) { machine, _, effects in machine.proposeGathered(into: &effects) }
         case .ask(let home): homes[home].ticket = homes[home].box.home.ticket
         case .confirm(let home):
             guard let ticket = homes[home].ticket else { break }
@@ -188,6 +189,7 @@ extension SmallWorld {
         var effects = RequestorEffects()
         body(&box.requestor, now(node), &effects)
         noteRequests(node)
+        if plan.sharesEntries { effects.joinSets() }
         for request in effects.send {
             guard let home = box.requestor.home, let member = box.requestor.member else {
                 fail("node \(node) asks a home that it does not know")
@@ -301,8 +303,12 @@ extension SmallWorld {
     /// As the replica does: what the request table knows does not reach the home as a request.
     private mutating func receive(_ home: Int, _ envelope: Envelope, _ request: HomeRequest) {
         guard envelope.epoch == homes[home].box.home.epoch else { return }
+        let replica = homes[home].replica
+        if case .sets(let sets) = request, sets.contains(where: { !replica.isNew($0.id) }) {
+            for set in sets { receive(home, envelope, set.request) }
+            return
+        }
         if case .write(let key, let write) = request {
-            let replica = homes[home].replica
             if let response = replica.answers[write.id] {
                 return onHome(home) { machine, context, effects in
                     machine.replay(envelope.member, key, write, response, now: context.now, into: &effects)
@@ -318,7 +324,12 @@ extension SmallWorld {
     // MARK: Homes
 
     func context(_ home: Int) -> HomeContext {
-        HomeContext(store: homes[home].replica.state.store, now: homeNow, stamp: stamp)
+        HomeContext(
+            store: homes[home].replica.state.store,
+            now: homeNow,
+            stamp: stamp,
+            sharesEntries: plan.sharesEntries
+        )
     }
 
     mutating func onHome(_ home: Int, _ body: (inout CacheHome, HomeContext, inout HomeEffects) -> Void) {
@@ -327,7 +338,7 @@ extension SmallWorld {
         homes[home].box = box
         var effects = HomeEffects()
         body(&machine, context(home), &effects)
-        machine.proposeGathered(into: &effects)
+        if !plan.sharesEntries { machine.proposeGathered(into: &effects) }
         while !effects.isEmpty {
             let wanted = effects
             effects.removeAll()
@@ -339,7 +350,7 @@ extension SmallWorld {
                 let index = place(proposal, home)
                 machine.placed(proposal, at: index, refusal: refusal, context(home), into: &effects)
             }
-            machine.proposeGathered(into: &effects)
+            if !plan.sharesEntries { machine.proposeGathered(into: &effects) }
         }
         box.home = machine
         box.hash = machine.worldHash()
@@ -389,14 +400,11 @@ extension SmallWorld {
         isNew: Bool
     ) -> CacheResponse {
         replica.applied = index
+        if case .sets(let sets) = entry.proposal.command { return carryOut(sets, entry, index, &replica, isNew: isNew) }
         if let id = entry.proposal.id {
-            let floor = max(replica.floors[id.origin] ?? 0, entry.proposal.floor)
-            replica.floors[id.origin] = floor
-            for known in replica.answers.keys where known.origin == id.origin && known.number < floor {
-                replica.answers[known] = nil
-            }
+            replica.acknowledge(id, below: entry.proposal.floor)
             if let answer = replica.answers[id] { return answer }
-            if id.number < floor { return .done }
+            if !replica.isNew(id) { return .done }
         }
         let old = replica.state.current(Self.key)
         var effects = CacheEffects()
@@ -408,6 +416,33 @@ extension SmallWorld {
         )
         if let id = entry.proposal.id { replica.answers[id] = response }
         if isNew, let old, let new = replica.state.current(Self.key) { changed(entry, index, from: old, to: new) }
+        return response
+    }
+
+    private mutating func carryOut(
+        _ sets: [PlainSet],
+        _ entry: LogEntry,
+        _ index: Int,
+        _ replica: inout WorldReplica,
+        isNew: Bool
+    ) -> CacheResponse {
+        var (state, effects, admitted) = (replica.state, CacheEffects(), [PlainSet]())
+        let response = state.apply(sets, index: LogIndex(UInt64(index)), stamp: entry.stamp, into: &effects) { set in
+            replica.acknowledge(set.id, below: set.floor)
+            guard replica.isNew(set.id) else { return false }
+            replica.answers[set.id] = .written(.done, CacheVersion(index: UInt64(index)))
+            admitted.append(set)
+            return true
+        }
+        if isNew, let old = replica.state.current(Self.key), let new = state.current(Self.key) {
+            for set in admitted {
+                var alone = entry
+                alone.proposal.id = set.id
+                alone.proposal.command = .write(set.key, WritePayload(set.operation))
+                changed(alone, index, from: old, to: new)
+            }
+        }
+        replica.state = state
         return response
     }
 

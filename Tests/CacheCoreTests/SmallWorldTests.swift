@@ -24,7 +24,7 @@ struct SmallWorldTests {
 }
 
 extension SmallWorldPlan: CustomTestStringConvertible {
-    static let usual = calm + opened + tokens + faulty + silent + journalled + grouped
+    static let usual = calm + opened + tokens + faulty + silent + journalled + grouped + pipelined
 
     var testDescription: String { name }
 }

@@ -32,6 +32,7 @@ struct SmallWorldWalk {
         var random = SeededRandom(seed: seed)
         var plan = SmallWorldPlan("walk \(seed)", [])
         plan.bug = bug
+        plan.sharesEntries = seed % 3 != 0
         let isSilent = random.below(2) == 0
         let unlogged = seed % 4 == 3 ? CacheDurability.local : .volatile
         for _ in 0..<(2 + random.below(4)) {

@@ -33,14 +33,17 @@ struct SoloReplica {
 
     /// Takes the effects of one input through the disk until nothing more follows.
     @discardableResult
-    mutating func step(_ input: ReplicaInput) -> ReplicaEffects {
+    mutating func step(_ input: ReplicaInput) -> ReplicaEffects { turn([input]) }
+
+    /// Does the same for several inputs that arrive in one turn.
+    mutating func turn(_ inputs: [ReplicaInput]) -> ReplicaEffects {
         var all = ReplicaEffects()
-        var next: ReplicaInput? = input
-        while let current = next {
+        var next = inputs
+        while !next.isEmpty {
             var effects = ReplicaEffects()
-            replica.step(current, now: now, into: &effects)
+            for input in next { replica.step(input, now: now, into: &effects) }
             replica.flush(now: now, into: &effects)
-            next = effects.persistMark.map { .persisted(mark: $0) }
+            next = effects.persistMark.map { [.persisted(mark: $0)] } ?? []
             all.replies += effects.replies
             all.bodyReads += effects.bodyReads
             all.queueEvents += effects.queueEvents

@@ -134,6 +134,12 @@ struct ScenarioTests {
         #expect(probes[.cacheTogether] > 0 && probes[.cacheWritten] > 0 && probes[.cacheConditionFailed] > 0)
     }
 
+    @Test("SETs of different keys that share an entry keep their own outcomes", .slow)
+    func cacheSets() throws {
+        let probes = try run("cache-sets", seeds: 1..<11)
+        #expect(probes[.cacheSetsShared] > 0 && probes[.cacheWritten] > 0)
+    }
+
     @Test("commits are whole and have one order, whatever befalls them between their steps", .slow)
     func transactions() throws {
         let probes = try run("commits", seeds: 1..<21)
@@ -251,8 +257,8 @@ struct ScenarioTests {
             "mix", "calm", "partitions", "bridge", "load", "datagrams", "crashes", "power-cut", "pause-leader",
             "slow-disk", "full-disk", "clock-drift", "transfers", "leases", "stale-read", "figure-8", "deposed-expiry",
             "sessions", "old-disk", "damage", "snapshots", "owner-deadlock", "queues", "queue-snapshots",
-            "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together", "tokens",
-            "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
+            "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together", "cache-sets",
+            "tokens", "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
             "commits-lag", "commits-redis", "commits-moving", "commits-upgrade", "copied-disks", "forgotten-log",
             "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones",
         ]

@@ -12,7 +12,8 @@ extension Replica {
             now: now,
             stamp: clock.stamp(at: now),
             maxBytes: configuration.maxCacheBytes,
-            maxDirtyBytes: configuration.maxDirtyCacheBytes
+            maxDirtyBytes: configuration.maxDirtyCacheBytes,
+            sharesEntries: nextRules >= .fourth
         )
     }
 
@@ -22,6 +23,10 @@ extension Replica {
             leadership.home.membership(view, own: own, leaseEnd: leaseEnd, now: now, into: &leadership.homeEffects)
         case .request(let from, let epoch, let request):
             guard epoch == leadership.home.epoch else { return }
+            if case .sets(let sets) = request, sets.contains(where: { state.requests.lookup($0.id) != .new }) {
+                for set in sets { cache(.request(from: from, epoch, set.request), now, &effects) }
+                return
+            }
             if case .write(let key, let write) = request {
                 switch state.requests.lookup(write.id) {
                 case .new: break
@@ -106,6 +111,8 @@ extension Replica {
             place(leadership.homeEffects.proposals[placed - 1], now, &effects)
         }
         for (member, notice) in leadership.homeEffects.send {
+            // The node may have come back as an older program since it asked.
+            if case .setsDone = notice, peerVersions[member.node] ?? .max < RuleSet.fourth.peerVersion { continue }
             effects.cacheNotices.append(CacheNoticeEnvelope(to: member, epoch: leadership.home.epoch, notice: notice))
         }
         for member in leadership.homeEffects.suspects { effects.suspects.append(member) }
@@ -140,7 +147,12 @@ extension Replica {
                 acknowledged: proposal.acknowledged,
                 command: .cache(proposal.command)
             )
-            switch append(envelope.encoded(), now, &effects) {
+            // Only SETs are applied as they were proposed: the values of other commands may have spare room.
+            let result =
+                if case .sets = proposal.command { append(envelope, now, &effects) } else {
+                    append(envelope.encoded(), now, &effects)
+                }
+            switch result {
             case .appended(let place, _): index = place
             case .notLeader: break
             case .busy: refusal = Self.crowded

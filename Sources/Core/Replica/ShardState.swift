@@ -119,6 +119,7 @@ package struct ShardState: Sendable {
         case .cache(.join(let member)) where !cluster.admits(member.node):
             // The node was removed while it asked for a lease.
             effects.cache.responses.append((entry.index.rawValue, .done))
+        case .cache(.sets(let sets)): apply(sets, envelope, entry.index, &effects.cache)
         case .cache(let command):
             let response = cache.apply(command, index: entry.index, stamp: stamp, into: &effects.cache)
             effects.cache.responses.append((entry.index.rawValue, response))
@@ -133,6 +134,27 @@ package struct ShardState: Sendable {
         case .date(let milliseconds): note(ClockEntry(date: milliseconds, isAgreed: false), after: before)
         case .clock(let entry): note(entry, after: before)
         }
+    }
+
+    /// Each SET goes through the request table as if it had an entry of its own.
+    private mutating func apply(
+        _ sets: [PlainSet],
+        _ envelope: CommandEnvelope,
+        _ index: LogIndex,
+        _ effects: inout CacheEffects
+    ) {
+        let answer = ShardAnswer.cache(.written(.done, CacheVersion(index: index.rawValue)))
+        var single = envelope
+        let response = cache.apply(sets, index: index, stamp: stamp, into: &effects) { set in
+            if set.id.origin != single.request.origin || set.floor != single.acknowledgedBelow {
+                (single.request, single.acknowledgedBelow) = (set.id, set.floor)
+                requests.acknowledge(single)
+            }
+            guard case .new = requests.lookup(set.id) else { return false }
+            requests.noteDone(set.id, answer)
+            return true
+        }
+        effects.responses.append((index.rawValue, response))
     }
 
     private mutating func raise(to newer: RuleSet) {

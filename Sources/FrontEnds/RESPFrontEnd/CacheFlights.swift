@@ -2,15 +2,23 @@
 import SynclineCacheCore
 import SynclineServices
 
+private struct Flight {
+    var reads: Int32 = 0
+    var writes: Int32 = 0
+}
+
+extension Flight? {
+    /// Changes a table's entry in place, so that its key is hashed once.
+    fileprivate mutating func add(reads: Int32, writes: Int32) {
+        let flight = Flight(reads: (self?.reads ?? 0) + reads, writes: (self?.writes ?? 0) + writes)
+        self = flight.reads == 0 && flight.writes == 0 ? nil : flight
+    }
+}
+
 /// Which keys the commands of a connection in flight are about. A command sees what those before it did, so a read
 /// waits for writes of its key, and a write for reads of its key; writes of one key may be in flight together, because
 /// the port carries them out in their order.
 struct CacheFlights {
-    private struct Flight {
-        var reads: Int32 = 0
-        var writes: Int32 = 0
-    }
-
     /// Keys in flight together.
     static let maxKeys = 1_024
     /// What the answer to a read is taken to weigh until it is there.
@@ -19,6 +27,7 @@ struct CacheFlights {
     /// By the key's hash: two keys that share one only wait for each other.
     private var keys: [UInt64: Flight] = [:]
     private var count = 0
+    private var readCount = 0
 
     static func promisedBytes(_ request: CacheRequest) -> Int {
         switch request {
@@ -32,7 +41,7 @@ struct CacheFlights {
         guard count > 0 else { return true }
         switch request {
         case .read(let key): return count < Self.maxKeys && keys[key.hash]?.writes ?? 0 == 0
-        case .write(let key, _, _): return count < Self.maxKeys && keys[key.hash]?.reads ?? 0 == 0
+        case .write(let key, _, _): return count < Self.maxKeys && (readCount == 0 || keys[key.hash]?.reads ?? 0 == 0)
         case .readMany(let keys), .watch(let keys):
             return count + keys.count <= Self.maxKeys && keys.allSatisfy { self.keys[$0.hash]?.writes ?? 0 == 0 }
         case .writeMany(let writes):
@@ -64,11 +73,8 @@ struct CacheFlights {
 
     private mutating func change(_ key: CacheKey, reads: Int32, writes: Int32) {
         count += Int(reads + writes)
-        let hash = key.hash
-        var flight = keys[hash] ?? Flight()
-        flight.reads += reads
-        flight.writes += writes
-        keys[hash] = flight.reads == 0 && flight.writes == 0 ? nil : flight
+        readCount += Int(reads)
+        keys[key.hash].add(reads: reads, writes: writes)
     }
 }
 

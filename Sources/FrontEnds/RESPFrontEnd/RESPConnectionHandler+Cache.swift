@@ -78,6 +78,24 @@ extension RESPConnectionHandler {
         return true
     }
 
+    /// Accepts the next command without the parser if it is a whole SET without options, and returns whether it was.
+    func takePlainSet() -> Bool {
+        guard cache != nil, !isClosing, !isConfined, transaction == nil, !gate.isScreening else { return false }
+        let found = input.parser.freshInput?.withUnsafeReadableBytes { bytes -> (CacheKey, [UInt8], Int)? in
+            guard let command = RESPPlainCommand(bytes, at: 0, services.configuration.limits), command.option == nil,
+                let value = command.value, command.key.count <= CacheLimits.keyBytes,
+                value.count <= CacheLimits.valueBytes
+            else { return nil }
+            return (CacheKey([UInt8](command.key)), [UInt8](value), command.end)
+        }
+        guard let (key, value, end) = found ?? nil else { return false }
+        input.parser.drop(end)
+        input.stopClock()
+        let set = CacheOperation.set(value: value, expiry: .never, condition: .always, wantsOld: false)
+        accept(.set, ParsedCacheCommand(.write(key, set, CacheWriteOptions()), .okOrNull))
+        return true
+    }
+
     // MARK: Through the queue
 
     func mayStart(_ next: Ordering, _ call: ParsedCacheCommand) -> Bool {
@@ -91,6 +109,7 @@ extension RESPConnectionHandler {
         let request = call.request
         let shape = call.shape
         flights.begin(request)
+        if startUnchecked(request, shape, slot: number) { return }
         perform(request, as: id, slot: number, askedAt: number, keepsValues: shape.showsValues) { result in
             self.flights.end(request)
             let reply =
@@ -100,6 +119,21 @@ extension RESPConnectionHandler {
                     SlotReply.cache(shape.showsValues ? result : shape.withoutValues(result), shape)
                 }
             self.answer(number, reply, to: .cache(request))
+        }
+    }
+
+    /// Begins a single write with one closure instead of three, or returns false if anything has to watch over it.
+    private func startUnchecked(_ request: CacheRequest, _ shape: CacheShape, slot: UInt64) -> Bool {
+        guard case .write(let key, let operation, let options) = request, tracker == nil, !lacksDatabase,
+            !gate.isScreening, let cache
+        else { return false }
+        return cache.writeUnchecked(key, operation, options) { result in
+            self.flights.end(request)
+            let reply =
+                if case .answered(.done, _) = result, case .okOrNull = shape { self.storedReply } else {
+                    SlotReply.cache(CacheResult(result), shape)
+                }
+            self.answer(slot, reply, to: .cache(request))
         }
     }
 

@@ -16,6 +16,7 @@ extension RESPConnectionHandler {
                 while hasMore, !isClosing, !isPushingBack {
                     takePlainCommands()
                     guard writer.buffer.readableBytes <= Self.flushBytes else { break }
+                    if takePlainSet() { continue }
                     guard let command = try input.parser.next() else {
                         hasMore = false
                         break

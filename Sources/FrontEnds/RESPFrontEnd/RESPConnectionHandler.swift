@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 package import NIOCore
+import SynclineCacheCore
 import SynclineCatalogue
 import SynclineLoopSupport
 import SynclinePorts
@@ -47,6 +48,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     // MARK: The cache
 
     var flights = CacheFlights()
+    /// The reply to every SET that is done, made once because it allocates.
+    let storedReply = SlotReply.cache(.written(.done, version: .zero), .okOrNull)
     /// Whether plain commands may be answered straight from the input, if nothing is ahead of them.
     var isPlainRead: Bool
     /// Whether the last SELECT was refused. A client that overlooks that must not work on the keys of database 0.

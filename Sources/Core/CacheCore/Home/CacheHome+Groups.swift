@@ -10,10 +10,9 @@ extension CacheHome {
         let (id, key) = (group.call.id, group.keys[group.taken].key)
         let work = HomeWork(from: own, kind: .group(id))
         transactions.groups.modify(id) { $0.stage = .queued }
-        guard let place = directory.find(key), let present = directory[place].lineOperation else {
-            return accept(work, key, context, &effects)
-        }
-        if case .group(let holder) = present.work.kind, holder != id,
+        guard let place = directory.find(key) else { return accept(work, key, context, &effects) }
+        let present = directory[place].lineOperation
+        if let present, case .group(let holder) = present.work.kind, holder != id,
             transactions.holds[group.call.request.id] == holder,
             transactions.groups[holder]?.isHeld == true
         {
@@ -27,7 +26,9 @@ extension CacheHome {
                 home.goOn(key, &line, context, &effects)
             }
         }
-        let isCrowded = mayLast(present.work, for: id) || directory[place].queue.contains { mayLast($0, for: id) }
+        let isCrowded =
+            present.map { mayLast($0.work, for: id) } == true
+            || directory[place].queue.contains { mayLast($0, for: id) }
         guard !isCrowded || group.waits || leavesOut(.preparesWait) else {
             return setStage(id, .failed(.answer(.crowded)))
         }

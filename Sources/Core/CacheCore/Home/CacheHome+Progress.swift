@@ -142,7 +142,7 @@ extension CacheHome {
                 return
             }
             let outcome = WriteOutcome(answer: answer, version: version, earlier: earlier, isFirst: isFirst)
-            answerWrite(write, work, outcome, key, &line, context, &effects)
+            answerWrite(HomeWriter(write, from: work.from), outcome, key, &line, context, &effects)
         case .put(let gid, let reason, let data):
             switch reason {
             case .evict: line.drop(work.from)
@@ -154,55 +154,6 @@ extension CacheHome {
         case .group: line.queue.insert(work, at: 0)
         case .prepared: break
         }
-    }
-
-    private struct WriteOutcome {
-        var answer: CacheAnswer
-        var version: CacheVersion
-        var earlier: [CacheOutcome]
-        var isFirst: Bool
-    }
-
-    private mutating func answerWrite(
-        _ write: CacheWrite,
-        _ work: HomeWork,
-        _ outcome: WriteOutcome,
-        _ key: CacheKey,
-        _ line: inout DirectoryLine,
-        _ context: HomeContext,
-        _ effects: inout HomeEffects
-    ) {
-        guard hasLease(context.now), view.contains(work.from) else { return }
-        // The second write in a row by one node makes it the owner; so does a write by who holds the line.
-        let held = line.gid(of: work.from) != nil
-        let isOwner =
-            held || (history.lastWriter(key.hash) == work.from.node && directory.count < configuration.maxLines)
-        history.noteWrite(key.hash, by: work.from.node)
-        // A repetition may have met its first answer in the log, and others may have written since. Whoever holds a
-        // line stays a holder then, until it says otherwise.
-        let current = isOwner ? context.store.current(key) : nil
-        let isLatest = outcome.isFirst || current?.version == outcome.version
-        let isKnown = write.isPlainSet && outcome.answer == .done
-        var grant = LineGrant(gid: takeGid(), state: .invalid)
-        var data: LineData?
-        if isOwner, isLatest, isKnown || current != nil {
-            let wasSilent = line.isExclusive && line.isSilent && held
-            // What owners write without the log is numbered after the version they begin with, so that one has to be
-            // theirs alone. It is if this entry made it: nobody can have written on it before.
-            let isTheirs = outcome.isFirst || leavesOut(.silenceOnOldVersion)
-            let mayBegin = isTheirs && current?.value != nil && !write.durability.isLogged
-            line.isSilent = wasSilent || mayBegin
-            line.hold(work.from, grant.gid)
-            line.isExclusive = true
-            grant.state = .modified
-            grant.isSilent = line.isSilent
-            if !isKnown { data = current.map { LineData($0, context.stamp) } }
-        }
-        let number = write.id.number
-        let (answer, version, earlier) = (outcome.answer, outcome.version, outcome.earlier)
-        effects.send.append(
-            (work.from, .written(key, number: number, grant, answer, version, earlier: earlier, data: data))
-        )
     }
 
     // MARK: The log and the backing store
@@ -223,17 +174,18 @@ extension CacheHome {
         if case .commit(let command) = proposal.command, let id = proposal.id {
             return placed(command, of: id, at: index, refusal)
         }
-        if let index { proposed[index] = proposal.command }
+        if let index { proposed[index] = proposal }
         if index != nil, case .expire(let entries) = proposal.command { proposedRemovals += entries.count }
         if case .removeAll = proposal.command {
             clearing = index == nil ? .no : .proposed
-        } else if index == nil {
+        } else if index == nil, !refusePipelined(proposal, refusal, context, &effects) {
             for key in proposal.command.keys { refused(key, refusal, context, &effects) }
         }
     }
 
-    /// At the end of each turn: proposes the owners' data and the removals that have come in it.
+    /// At the end of each turn: proposes the SETs, the owners' data and the removals that have come in it.
     package mutating func proposeGathered(into effects: inout HomeEffects) {
+        Self.propose(&gatheredSets, as: CacheCommand.sets, &effects) { $0.bytes }
         Self.propose(&gathered, as: CacheCommand.persist, &effects) { $0.key.bytes.count + ($0.data.value?.count ?? 0) }
         Self.propose(&gatheredRemovals, as: CacheCommand.expire, &effects) { $0.key.bytes.count }
     }
@@ -244,20 +196,18 @@ extension CacheHome {
         _ effects: inout HomeEffects,
         size: (Entry) -> Int
     ) {
-        var entries: [Entry] = []
-        var bytes = 0
-        for (place, entry) in all.enumerated() {
-            entries.append(entry)
-            bytes += size(entry)
-            let isFull = bytes >= CacheCommand.maxBatchBytes || entries.count == CacheCommand.maxBatch
+        var (start, bytes) = (0, 0)
+        for place in all.indices {
+            bytes += size(all[place])
+            let isFull = bytes >= CacheCommand.maxBatchBytes || place + 1 - start == CacheCommand.maxBatch
             guard isFull || place == all.count - 1 else { continue }
-            effects.proposals.append(HomeProposal(id: nil, floor: 0, command: command(entries)))
-            (entries, bytes) = ([], 0)
+            effects.proposals.append(HomeProposal(id: nil, floor: 0, command: command(Array(all[start...place]))))
+            (start, bytes) = (place + 1, 0)
         }
         all = []
     }
 
-    package var hasGathered: Bool { !gathered.isEmpty || !gatheredRemovals.isEmpty }
+    package var hasGathered: Bool { !gatheredSets.isEmpty || !gathered.isEmpty || !gatheredRemovals.isEmpty }
 
     /// The log takes nothing more for the moment. Whoever was told to release the line may have done so; nobody is told
     /// of a change.
@@ -313,7 +263,7 @@ extension CacheHome {
         if case .group(let id) = work.kind { return turnAway(id, from: key, reason) }
         guard let reason else { return }
         switch work.kind {
-        case .write(let write): refuse(write, key, work.from, reason, &effects)
+        case .write(let write): refuse(write.id, key, work.from, reason, &effects)
         case .read(let number): effects.send.append((work.from, .refused(key, number: number, isWrite: false, reason)))
         case .put, .expire, .group, .prepared: break
         }
@@ -328,22 +278,28 @@ extension CacheHome {
     ) {
         lastApplied = max(lastApplied, index)
         defer { advanceGroups(context, &effects) }
-        guard let command = proposed.removeValue(forKey: index) else {
+        guard let proposal = proposed.removeValue(forKey: index) else {
             appliedToGroups(index, response, context, &effects)
             return openIfReady(context, &effects)
         }
         guard hasLease(context.now) else { return rest() }
         var isFirst = false
         if case .written(_, let version, _) = response { isFirst = version.index == index }
-        switch command {
-        case .write(let key, _): applied(key, response, isFirst, context, &effects)
+        switch proposal.command {
+        case .write(let key, _):
+            if let (place, writer) = takePipelined(proposal.id, key) {
+                finish(writer, place, response, isFirst: isFirst, context, &effects)
+            } else {
+                applied(key, response, isFirst, context, &effects)
+            }
+        case .sets(let sets): applied(sets, at: index, response, context, &effects)
         case .removeAll:
             clearing = .applied
             forgetExpiries()
         case .expire(let entries):
             proposedRemovals -= entries.count
             for entry in entries { applied(entry.key, response, isFirst, context, &effects) }
-        default: for key in command.keys { applied(key, response, isFirst, context, &effects) }
+        default: for key in proposal.command.keys { applied(key, response, isFirst, context, &effects) }
         }
         openIfReady(context, &effects)
     }
@@ -398,12 +354,5 @@ extension CacheHome {
             refuse(lineOperation.work, key, .backingStoreDown(reason: "the backing store does not answer"), &effects)
         }
         goOn(key, &line, context, &effects)
-    }
-}
-
-extension CacheWrite {
-    /// The writer knows what stands there afterwards.
-    var isPlainSet: Bool {
-        if case .set(_, .never, _, wantsOld: false) = operation { true } else { false }
     }
 }

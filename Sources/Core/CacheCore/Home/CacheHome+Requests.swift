@@ -12,6 +12,8 @@ package struct HomeContext {
     package let maxBytes: Int
     /// What may wait to be written back.
     package let maxDirtyBytes: Int
+    /// Whether every replica will be able to apply `CacheCommand.sets`.
+    let sharesEntries: Bool
 
     package init(
         store: CacheStore,
@@ -19,7 +21,8 @@ package struct HomeContext {
         now: Instant,
         stamp: UInt64,
         maxBytes: Int = .max,
-        maxDirtyBytes: Int = .max
+        maxDirtyBytes: Int = .max,
+        sharesEntries: Bool = false
     ) {
         self.store = store
         self.transactions = transactions
@@ -27,20 +30,25 @@ package struct HomeContext {
         self.stamp = stamp
         self.maxBytes = maxBytes
         self.maxDirtyBytes = maxDirtyBytes
+        self.sharesEntries = sharesEntries
     }
 
     func refusal(_ payload: WritePayload, _ key: CacheKey, _ current: CacheCurrent) -> CacheRefusal? {
         if let refusal = payload.operation.validate(key: key) { return refusal }
         for operation in payload.earlier { if let refusal = operation.validate(key: key) { return refusal } }
         let bytes = payload.earlier.reduce(payload.operation.storedBytes) { max($0, $1.storedBytes) }
+        // The store releases what stands there when it takes the value.
+        guard case .set = payload.operation, payload.earlier.isEmpty else { return refusal(ofBytes: bytes) }
+        return refusal(ofBytes: bytes, replacing: current.value?.count ?? 0)
+    }
+
+    func refusal(ofBytes bytes: Int, replacing replaced: Int = 0) -> CacheRefusal? {
         guard bytes > 0 else { return nil }
         if store.isWrittenBack {
             // One alone passes, or a large value could never be written where the bound is small.
             return store.dirtyBytes > 0 && store.dirtyBytes + bytes > maxDirtyBytes ? .tooDirty : nil
         }
-        var growth = bytes
-        // The store releases what stands there when it takes the value.
-        if case .set = payload.operation, payload.earlier.isEmpty { growth -= current.value?.count ?? 0 }
+        let growth = bytes - replaced
         return growth > 0 && store.bytes + growth > maxBytes ? .outOfMemory : nil
     }
 
@@ -80,6 +88,8 @@ extension CacheHome {
             if isAwaited { restoring += 1 }
             let work = HomeWork(from: from, kind: .put(gid: gid, .restore, data), isAwaited: isAwaited)
             accept(work, key, context, &effects)
+        case .sets(let sets):
+            for set in sets where !pipeline(set, from, context) { receive(from, set.request, context, into: &effects) }
         case _ where phase == .synchronising: stall(from, request, &effects)
         case .read(let key, let number):
             accept(HomeWork(from: from, kind: .read(number: number)), key, context, &effects)
@@ -105,7 +115,8 @@ extension CacheHome {
         case .read(let key, let number):
             effects.send.append((from, .refused(key, number: number, isWrite: false, reason)))
         case .write(let key, let write):
-            if case .new = verdicts.lookup(write, from: from) { refuse(write, key, from, reason, &effects) }
+            guard case .new = verdicts.lookup(write.id, floor: write.floor, from: from) else { return }
+            refuse(write.id, key, from, reason, &effects)
         default: break
         }
     }
@@ -115,15 +126,15 @@ extension CacheHome {
     /// Says that nothing was done, and sees to it that nothing will be: the write may come again. Without room to
     /// remember that, nothing is said.
     mutating func refuse(
-        _ write: CacheWrite,
+        _ id: RequestID,
         _ key: CacheKey,
         _ from: CacheMember,
         _ refusal: HomeRefusal,
         _ effects: inout HomeEffects
     ) {
         guard !verdicts.isFull else { return }
-        verdicts.note(write.id, .refused(refusal))
-        effects.send.append((from, .refused(key, number: write.id.number, isWrite: true, refusal)))
+        verdicts.note(id, .refused(refusal))
+        effects.send.append((from, .refused(key, number: id.number, isWrite: true, refusal)))
     }
 
     /// - Returns: whether the write is a repetition of one that was answered without the log.
@@ -133,14 +144,14 @@ extension CacheHome {
         _ from: CacheMember,
         _ effects: inout HomeEffects
     ) -> Bool {
-        switch verdicts.lookup(write, from: from) {
+        switch verdicts.lookup(write.id, floor: write.floor, from: from) {
         case .new: return false
         case _ where leavesOut(.forgottenVerdicts): return false
         case .forgotten: statistics.staleMessages += 1
         case .given(.refused(let refusal)):
             effects.send.append((from, .refused(key, number: write.id.number, isWrite: true, refusal)))
         case .given(.unchanged(let answer, let version, let earlier)):
-            sendAnswer(answer, version, earlier, write, key, from, &effects)
+            sendAnswer(answer, version, earlier, write.id, key, from, &effects)
         }
         return true
     }
@@ -153,20 +164,26 @@ extension CacheHome {
     ) {
         guard let place = directory.find(key) else {
             var line = DirectoryLine()
-            start(work, key, &line, context, &effects)
+            if !pipeline(work, key, &line, context, &effects) { start(work, key, &line, context, &effects) }
             goOn(key, &line, context, &effects)
             if !line.isIdle { directory.insert(key, consume line) }
             return
         }
-        guard let present = directory[place].lineOperation?.work else {
-            return withLine(place) { home, key, line in
-                home.start(work, key, &line, context, &effects)
-                home.goOn(key, &line, context, &effects)
-            }
-        }
-        if present.repeats(work) {
+        if directory[place].lineOperation?.work.repeats(work) == true {
             directory[place].lineOperation?.work.from = work.from
             return
+        }
+        if case .write(let write) = work.kind, !leavesOut(.pipelinedTwice),
+            let number = directory[place].pipelined.firstIndex(where: { $0.id == write.id })
+        {
+            directory[place].pipelined[number].from = work.from
+            return
+        }
+        if directory[place].lineOperation == nil, directory[place].queue.isEmpty {
+            return withLine(place) { home, key, line in
+                guard home.proceed(work, key, &line, context, &effects) else { return line.queue.append(work) }
+                home.goOn(key, &line, context, &effects)
+            }
         }
         if let number = directory[place].queue.firstIndex(where: work.repeats) {
             directory[place].queue[number] = work
@@ -176,7 +193,7 @@ extension CacheHome {
         switch work.kind {
         case .read(let number):
             effects.send.append((work.from, .refused(key, number: number, isWrite: false, Self.crowded)))
-        case .write(let write): refuse(write, key, work.from, Self.crowded, &effects)
+        case .write(let write): refuse(write.id, key, work.from, Self.crowded, &effects)
         case .group(let id): turnAway(id, from: key, Self.crowded)
         case .put, .expire, .prepared: conclude(work)
         }
@@ -205,8 +222,23 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) {
         while line.lineOperation == nil, !line.queue.isEmpty {
-            start(line.queue.removeFirst(), key, &line, context, &effects)
+            let work = line.queue.removeFirst()
+            guard proceed(work, key, &line, context, &effects) else { return line.queue.insert(work, at: 0) }
         }
+    }
+
+    /// Returns false if the work has to wait for the line's pipelined writes.
+    private mutating func proceed(
+        _ work: HomeWork,
+        _ key: CacheKey,
+        _ line: inout DirectoryLine,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) -> Bool {
+        if pipeline(work, key, &line, context, &effects) { return true }
+        guard line.pipelined.isEmpty || leavesOut(.startWhilePipelined) else { return false }
+        start(work, key, &line, context, &effects)
+        return true
     }
 
     private mutating func start(

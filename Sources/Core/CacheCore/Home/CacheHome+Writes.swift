@@ -136,6 +136,58 @@ extension CacheHome {
         )
     }
 
+    struct WriteOutcome {
+        var answer: CacheAnswer
+        var version: CacheVersion
+        var earlier: [CacheOutcome]
+        var isFirst: Bool
+    }
+
+    /// Whether the write is the second in a row by its node, which makes that the owner.
+    func earnsLine(_ writer: HomeWriter, _ key: CacheKey) -> Bool {
+        guard let age = history.age(ofWrite: key.hash, by: writer.from.node, at: nextGid) else { return false }
+        return (!writer.isLogged || age <= configuration.ownershipWindow) && directory.count < configuration.maxLines
+    }
+
+    mutating func answerWrite(
+        _ writer: HomeWriter,
+        _ outcome: WriteOutcome,
+        _ key: CacheKey,
+        _ line: inout DirectoryLine,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) {
+        guard hasLease(context.now), view.contains(writer.from) else { return }
+        let held = line.gid(of: writer.from) != nil
+        let isOwner = held || earnsLine(writer, key)
+        history.noteWrite(key.hash, by: writer.from.node, at: nextGid)
+        // A repetition may have met its first answer in the log, and others may have written since. Whoever holds a
+        // line stays a holder then, until it says otherwise.
+        let current = isOwner ? context.store.current(key) : nil
+        let isLatest = outcome.isFirst || current?.version == outcome.version
+        let isKnown = writer.isPlainSet && outcome.answer == .done
+        var grant = LineGrant(gid: takeGid(), state: .invalid)
+        var data: LineData?
+        if isOwner, isLatest, isKnown || current != nil {
+            let wasSilent = line.isExclusive && line.isSilent && held
+            // What owners write without the log is numbered after the version they begin with, so that one has to be
+            // theirs alone. It is if this entry made it: nobody can have written on it before.
+            let isTheirs = outcome.isFirst || leavesOut(.silenceOnOldVersion)
+            let mayBegin = isTheirs && current?.value != nil && !writer.isLogged
+            line.isSilent = wasSilent || mayBegin
+            line.hold(writer.from, grant.gid)
+            line.isExclusive = true
+            grant.state = .modified
+            grant.isSilent = line.isSilent
+            if !isKnown { data = current.map { LineData($0, context.stamp) } }
+        }
+        let number = writer.id.number
+        let (answer, version, earlier) = (outcome.answer, outcome.version, outcome.earlier)
+        effects.send.append(
+            (writer.from, .written(key, number: number, grant, answer, version, earlier: earlier, data: data))
+        )
+    }
+
     /// The request table has its answer: the first one was lost on the way. Nothing is granted with it.
     package mutating func replay(
         _ from: CacheMember,
@@ -154,7 +206,7 @@ extension CacheHome {
             return
         }
         guard case .written(let answer, let version, let earlier) = response else { return }
-        sendAnswer(answer, version, earlier, write, key, from, &effects)
+        sendAnswer(answer, version, earlier, write.id, key, from, &effects)
     }
 
     /// Without a line.
@@ -162,12 +214,12 @@ extension CacheHome {
         _ answer: CacheAnswer,
         _ version: CacheVersion,
         _ earlier: [CacheOutcome],
-        _ write: CacheWrite,
+        _ id: RequestID,
         _ key: CacheKey,
         _ to: CacheMember,
         _ effects: inout HomeEffects
     ) {
-        let (number, grant) = (write.id.number, LineGrant(gid: takeGid(), state: .invalid))
+        let (number, grant) = (id.number, LineGrant(gid: takeGid(), state: .invalid))
         effects.send.append((to, .written(key, number: number, grant, answer, version, earlier: earlier, data: nil)))
     }
 }

@@ -6,7 +6,8 @@ package import SynclinePrimitives
 /// moves.
 ///
 /// One line operation per line at a time; the rest of that line's requests wait in its queue. A write is finished when
-/// it is applied and every other holder has acknowledged or is no member any more.
+/// it is applied and every other holder has acknowledged or is no member any more. Writes of a line that nobody holds
+/// need no line operation (`CacheHome+Pipeline.swift`).
 package struct CacheHome: Sendable {
     package enum Phase: Sendable, Equatable {
         /// Not leading, without a lease, or not yet confirmed by a quorum since.
@@ -40,11 +41,13 @@ package struct CacheHome: Sendable {
     /// Line operations that wait for acknowledgements, by their numbers.
     var open = OrderedMap<UInt64, CacheKey>()
     /// What of this home's is in the log and not applied, by log index.
-    var proposed = OrderedMap<UInt64, CacheCommand>()
+    var proposed = OrderedMap<UInt64, HomeProposal>()
     /// Owners' data on its way into the log: what comes within one turn goes into one entry.
     var gathered: [CacheKeyData] = []
     /// Removals of expired keys share entries in the same way.
     var gatheredRemovals: [CacheKeyVersion] = []
+    /// So do pipelined SETs.
+    var gatheredSets: [PlainSet] = []
     /// The number of keys that the entries in `proposed` remove.
     var proposedRemovals = 0
     var nextGid: UInt64 = 1
@@ -182,6 +185,7 @@ package struct CacheHome: Sendable {
         proposed = OrderedMap()
         gathered = []
         gatheredRemovals = []
+        gatheredSets = []
         proposedRemovals = 0
         newcomers = []
         unsynchronised = OrderedMap()

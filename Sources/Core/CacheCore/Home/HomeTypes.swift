@@ -44,7 +44,7 @@ package struct HomeConfiguration: Sendable {
     /// Lines with a holder, a line operation or a queue. When there are as many, further reads are answered and grant
     /// nothing.
     package var maxLines = 4_000_000
-    /// Requests that wait for one line's operation to end, and for the home to begin.
+    /// Requests that wait for one line's operation to end or are pipelined, and those that wait for the home to begin.
     package var maxQueue = 4_096
     package var maxStalled = 65_536
     /// Answers to writes that changed nothing, until their senders have them. Above it such writes are logged.
@@ -56,6 +56,9 @@ package struct HomeConfiguration: Sendable {
     package var maxSlice = 2_048
     /// Keys whose latest writer is remembered, as `LineHistory` does.
     package var historyCells = 4_096
+    /// The most grants and answers between two writes in a row that make their node the owner, if the second is
+    /// logged. Owning saves such a writer one miss at most, and costs the next writer a recall.
+    package var ownershipWindow: UInt32 = 256
     /// A notice that wants an answer is sent again after this.
     package var resendInterval = Interval.milliseconds(250)
     /// Who owes an answer for so long is reported (a link that works one way).
@@ -97,11 +100,13 @@ struct DirectoryLine: KeyRecord {
     /// The owner may have written without the log.
     var isSilent = false
     var lineOperation: HomeOperation?
+    /// The writes that are on their way through the log. Meanwhile the line has no holder and no line operation.
+    var pipelined: [HomeWriter] = []
     var queue: [HomeWork] = []
 
     static var vacant: DirectoryLine { DirectoryLine() }
 
-    var isIdle: Bool { holders.isEmpty && lineOperation == nil && queue.isEmpty }
+    var isIdle: Bool { holders.isEmpty && lineOperation == nil && pipelined.isEmpty && queue.isEmpty }
 
     func gid(of member: CacheMember) -> UInt64? { holders.first { $0.member == member }?.gid }
 
@@ -116,6 +121,26 @@ struct DirectoryLine: KeyRecord {
     mutating func hold(_ member: CacheMember, _ gid: UInt64) {
         holders.removeAll { $0.member == member }
         holders.append(Holder(member: member, gid: gid))
+    }
+}
+
+/// What it takes to answer a write.
+struct HomeWriter: Sendable {
+    var from: CacheMember
+    let id: RequestID
+    /// Whether the writer knows what stands there afterwards.
+    let isPlainSet: Bool
+    let isLogged: Bool
+    /// Whether the write came in `sets`, so that its node understands `setsDone`.
+    let isShort: Bool
+
+    init(_ write: CacheWrite, from: CacheMember) {
+        (self.from, id, isLogged, isShort) = (from, write.id, write.durability.isLogged, false)
+        isPlainSet = if case .set(_, .never, _, wantsOld: false) = write.operation { true } else { false }
+    }
+
+    init(_ set: PlainSet, from: CacheMember) {
+        (self.from, id, isPlainSet, isLogged, isShort) = (from, set.id, set.lifetime == 0, true, true)
     }
 }
 

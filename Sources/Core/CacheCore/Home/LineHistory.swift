@@ -8,6 +8,8 @@ struct LineHistory: Sendable {
         var hash: UInt64 = 0
         var writer: NodeID?
         var isShared = false
+        /// The low half of the home's next gid at that write.
+        var gid: UInt32 = 0
     }
 
     private var cells: [Cell]
@@ -21,19 +23,24 @@ struct LineHistory: Sendable {
         return cell.hash == hash ? cell.writer : nil
     }
 
+    /// Returns how many gids the home has taken since the last write, if that was the node's.
+    func age(ofWrite hash: UInt64, by node: NodeID, at gid: UInt64) -> UInt32? {
+        lastWriter(hash) == node ? UInt32(truncatingIfNeeded: gid) &- cells[place(hash)].gid : nil
+    }
+
     func isShared(_ hash: UInt64) -> Bool {
         let cell = cells[place(hash)]
         return cell.hash == hash && cell.isShared
     }
 
-    mutating func noteWrite(_ hash: UInt64, by node: NodeID) {
-        cells[place(hash)] = Cell(hash: hash, writer: node, isShared: false)
+    mutating func noteWrite(_ hash: UInt64, by node: NodeID, at gid: UInt64) {
+        cells[place(hash)] = Cell(hash: hash, writer: node, gid: UInt32(truncatingIfNeeded: gid))
     }
 
     /// A second node read the line while the first held it alone.
     mutating func noteShared(_ hash: UInt64) {
         let place = place(hash)
-        let writer = cells[place].hash == hash ? cells[place].writer : nil
-        cells[place] = Cell(hash: hash, writer: writer, isShared: true)
+        if cells[place].hash != hash { cells[place] = Cell(hash: hash) }
+        cells[place].isShared = true
     }
 }

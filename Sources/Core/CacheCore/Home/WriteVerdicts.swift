@@ -43,14 +43,13 @@ struct WriteVerdicts: Sendable {
     var isFull: Bool { count >= limit }
 
     /// Also notes how far the sender has got its answers.
-    mutating func lookup(_ write: CacheWrite, from member: CacheMember) -> Lookup {
-        let id = write.id
+    mutating func lookup(_ id: RequestID, floor: UInt64, from member: CacheMember) -> Lookup {
         var dropped = 0
         let found = origins.modify(id.origin) { origin -> Lookup in
             origin.member = member
-            if write.floor > origin.floor {
-                origin.floor = write.floor
-                while let (number, verdict) = origin.verdicts.first, number < write.floor {
+            if floor > origin.floor {
+                origin.floor = floor
+                while let (number, verdict) = origin.verdicts.first, number < floor {
                     dropped += verdict.count
                     origin.verdicts[number] = nil
                 }
@@ -60,7 +59,7 @@ struct WriteVerdicts: Sendable {
         }
         guard let found else {
             origins[id.origin] = Origin(member: member)
-            return lookup(write, from: member)
+            return lookup(id, floor: floor, from: member)
         }
         count -= dropped
         return found

@@ -60,7 +60,7 @@ package struct LineTable: ~Copyable {
     }
 
     package func find(_ key: CacheKey) -> LineSlot? {
-        key.bytes.withUnsafeBytes { find(CacheKey.hash(of: $0), $0) }
+        key.bytes.withUnsafeBytes { find(key.hash, $0) }
     }
 
     package func fields(_ slot: LineSlot) -> LineFields { block(slot).fields }

@@ -68,6 +68,7 @@ extension HomeRequest: ByteCodable {
         case .put(let key, let gid, let reason, let data): writer.put(Byte(4), key, gid, reason, data)
         case .ack(let key, let gid, let data, let isKept): writer.put(Byte(5), key, gid, data, isKept)
         case .synchronised(let view): writer.put(Byte(6), view)
+        case .sets(let sets): writer.put(Byte(7), sets)
         }
     }
 
@@ -84,6 +85,7 @@ extension HomeRequest: ByteCodable {
         case 4: self = try .put(reader.read(), gid: reader.read(), reader.read(), reader.read())
         case 5: self = try .ack(reader.read(), gid: reader.read(), data: reader.read(), isKept: reader.read())
         case 6: self = try .synchronised(view: reader.read())
+        case 7: self = try .sets(reader.list(limit: CacheCommand.maxBatch, "sets"))
         case let tag: throw .unknownTag(what: "cache request", value: UInt64(tag))
         }
     }
@@ -101,6 +103,7 @@ extension CacheNotice: ByteCodable {
         case .putDone(let key, let gid, let version, let isStored): writer.put(Byte(5), key, gid, version, isStored)
         case .synchronise(let view): writer.put(Byte(6), view)
         case .refused(let key, let number, let isWrite, let refusal): writer.put(Byte(7), key, number, isWrite, refusal)
+        case .setsDone(let numbers, let version): writer.put(Byte(8), numbers, version)
         }
     }
 
@@ -108,6 +111,10 @@ extension CacheNotice: ByteCodable {
         let tag = try reader.u8()
         if tag == 6 {
             self = try .synchronise(view: reader.read())
+            return
+        }
+        if tag == 8 {
+            self = try .setsDone(reader.list(limit: CacheCommand.maxBatch, "sets"), reader.read())
             return
         }
         let key: CacheKey = try reader.read()

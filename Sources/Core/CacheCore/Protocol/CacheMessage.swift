@@ -97,6 +97,8 @@ package enum HomeRequest: Sendable, Equatable {
     /// GetS.
     case read(CacheKey, number: UInt64)
     case write(CacheKey, CacheWrite)
+    /// Replicated writes of keys of which the sender holds nothing, from peer version 9 on.
+    case sets([PlainSet])
     /// PutS and PutE: clean lines that have gone, with the numbers of their grants.
     case hints([(CacheKey, UInt64)])
     /// PutM.
@@ -110,6 +112,7 @@ package enum HomeRequest: Sendable, Equatable {
         switch (left, right) {
         case (.read(let a, let b), .read(let c, let d)): a == c && b == d
         case (.write(let a, let b), .write(let c, let d)): a == c && b == d
+        case (.sets(let a), .sets(let b)): a == b
         case (.hints(let a), .hints(let b)):
             a.count == b.count && zip(a, b).allSatisfy { $0.0 == $1.0 && $0.1 == $1.1 }
         case (.put(let a, let b, let c, let d), .put(let e, let f, let g, let h)): a == e && b == f && c == g && d == h
@@ -150,6 +153,8 @@ package enum CacheNotice: Sendable, Equatable {
         earlier: [CacheOutcome] = [],
         data: LineData?
     )
+    /// The answer to the writes of these numbers, which came in `sets` and shared an entry. It grants no line.
+    case setsDone([UInt64], CacheVersion)
     /// Inv.
     case invalidate(CacheKey, gid: UInt64)
     /// Fwd-GetS (`toShared`) and Fwd-GetM, with the home's version.

@@ -22,6 +22,16 @@ package enum PlantedCacheBug: String, Sendable, CaseIterable {
     case hintsWithoutNumber
     /// An owner may write without the log on a version that others may have written on as well.
     case silenceOnOldVersion
+    /// A write is pipelined although a node holds the line.
+    case pipelineWhileHeld
+    /// A line operation begins while pipelined writes of its key are not applied.
+    case startWhilePipelined
+    /// A writer becomes the owner while other pipelined writes of its key are not applied.
+    case ownWhilePipelined
+    /// The repetition of a pipelined write is taken for another write.
+    case pipelinedTwice
+    /// Two SETs of one key share an entry, and so a version.
+    case keyTwiceInEntry
 
     // The requestor.
     /// A node answers reads from its lines although its lease has run out.

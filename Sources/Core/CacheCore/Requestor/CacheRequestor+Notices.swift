@@ -28,6 +28,8 @@ extension CacheRequestor {
             finishRead(key, number, grant, data, now, &effects)
         case .written(let key, let number, let grant, let answer, let version, let earlier, let data):
             finishWrite(key, number, grant, CacheOutcome(answer, version), earlier, data, now, &effects)
+        case .setsDone(let numbers, let version):
+            for number in numbers { finishSet(number, version, now, &effects) }
         case .invalidate(let key, let gid):
             statistics.invalidations += 1
             release(key, gid, toShared: nil, now, &effects)
@@ -111,6 +113,20 @@ extension CacheRequestor {
         } else {
             close(place, now, &effects)
         }
+    }
+
+    private mutating func finishSet(
+        _ number: UInt64,
+        _ version: CacheVersion,
+        _ now: Instant,
+        _ effects: inout RequestorEffects
+    ) {
+        guard let place = writesOpen[number] else {
+            statistics.staleMessages += 1
+            return
+        }
+        let (key, grant) = (lineOperations.key(place), LineGrant(gid: 0, state: .invalid))
+        finishWrite(key, number, grant, CacheOutcome(.done, version), [], nil, now, &effects)
     }
 
     /// The line after a write.

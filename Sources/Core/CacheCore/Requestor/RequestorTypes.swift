@@ -64,6 +64,33 @@ package struct RequestorEffects: Sendable {
 
     package init() {}
 
+    /// Joins the plain SETs that follow each other in `send`, for a home that understands `HomeRequest.sets`.
+    package mutating func joinSets() {
+        var (count, bytes) = (0, 0)
+        var sets: [PlainSet] = []
+        func end() {
+            guard !sets.isEmpty else { return }
+            send[count] = .sets(sets)
+            (count, bytes, sets) = (count + 1, 0, [])
+        }
+        for place in send.indices {
+            guard case .write(let key, let write) = send[place], write.held == .nothing, write.gid == 0,
+                write.durability == .replicated, let set = PlainSet(key, write)
+            else {
+                end()
+                send.swapAt(count, place)
+                count += 1
+                continue
+            }
+            if sets.isEmpty { sets.reserveCapacity(min(send.count - place, 64)) }
+            sets.append(set)
+            bytes += set.bytes
+            if bytes >= CacheCommand.maxBatchBytes || sets.count == CacheCommand.maxBatch { end() }
+        }
+        end()
+        send.removeLast(send.count - count)
+    }
+
     package mutating func removeAll() {
         send.clear()
         completed.clear()

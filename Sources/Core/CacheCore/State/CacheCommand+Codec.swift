@@ -24,6 +24,7 @@ extension CacheCommand: ByteCodable {
         case .commit(.abandon(let id)): writer.put(Byte(16), id)
         case .commit(.forget(let ids)): writer.put(Byte(17), ids)
         case .commit(.refuse(let refusal)): writer.put(Byte(18), refusal)
+        case .sets(let sets): writer.put(Byte(19), sets)
         }
     }
 
@@ -56,6 +57,7 @@ extension CacheCommand: ByteCodable {
         case 16: self = try .commit(.abandon(reader.read()))
         case 17: self = try .commit(.forget(reader.list(limit: Self.maxBatch, "commits")))
         case 18: self = try .commit(.refuse(reader.read()))
+        case 19: self = try .sets(reader.list(limit: Self.maxBatch, "sets"))
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }
@@ -68,6 +70,7 @@ extension CacheResponse: ByteCodable {
         case .done: writer.u8(2)
         case .commit(let answer): writer.put(Byte(3), answer)
         case .finished(let id): writer.put(Byte(4), id)
+        case .setsDone(let skipped): writer.put(Byte(6), skipped)
         }
     }
 
@@ -77,6 +80,7 @@ extension CacheResponse: ByteCodable {
         case 2: self = .done
         case 3: self = try .commit(reader.read())
         case 4: self = try .finished(reader.read())
+        case 6: self = try .setsDone(skipped: reader.list(limit: CacheCommand.maxBatch, "sets"))
         case let tag: throw .unknownTag(what: "cache response", value: UInt64(tag))
         }
     }

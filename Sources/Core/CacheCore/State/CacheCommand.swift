@@ -4,6 +4,8 @@
 package enum CacheCommand: Sendable, Equatable {
     /// A client's write, after earlier ones of the same node.
     case write(CacheKey, WritePayload)
+    /// Clients' writes of different keys, which all get the entry's version, from rule set 4 on.
+    case sets([PlainSet])
     /// Owners' unlogged data reaches the log.
     case persist([CacheKeyData])
     /// The removal of the keys that still have these versions and whose time has come.
@@ -26,9 +28,9 @@ package enum CacheCommand: Sendable, Equatable {
     case remove(CacheMember)
     indirect case commit(TransactionCommand)
 
-    /// Entries of one `persist`, `expire`, `flushed` or `released`.
+    /// Entries of one `sets`, `persist`, `expire`, `flushed` or `released`.
     package static let maxBatch = 1_024
-    /// Keys and values of one `persist`, beyond which the next one goes into another.
+    /// Keys and values of one `sets` or `persist`, beyond which the next one goes into another.
     package static let maxBatchBytes = 64 << 10
 
     package static func write(
@@ -48,7 +50,7 @@ package enum CacheCommand: Sendable, Equatable {
         case .persist(let entries): entries.map(\.key)
         case .expire(let entries): entries.map(\.key)
         case .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join,
-            .remove, .commit:
+            .remove, .commit, .sets:
             []
         }
     }
@@ -83,13 +85,15 @@ package enum CacheResponse: Sendable, Equatable {
     indirect case commit(TransactionAnswer)
     /// Nothing of this transaction is prepared here any more.
     case finished(TransactionID)
+    /// The answer to `sets`, with the positions of those that were repetitions or given up, in ascending order.
+    case setsDone(skipped: [Int])
 
     /// The answer to a `TransactionRequest`, if the entry was one.
     package var commitAnswer: TransactionAnswer? {
         switch self {
         case .commit(let answer): answer
         case .finished: .ended
-        case .written, .done: nil
+        case .written, .done, .setsDone: nil
         }
     }
 }
@@ -99,6 +103,7 @@ extension CacheCommand {
     package var needsRoom: Bool {
         switch self {
         case .write(_, let payload): payload.operation.needsRoom || payload.earlier.contains(where: \.needsRoom)
+        case .sets: true
         case .commit(let command): command.needsRoom
         case .persist, .expire, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
             .backingStoreCleared, .join,

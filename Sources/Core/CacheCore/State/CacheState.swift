@@ -73,6 +73,7 @@ package struct CacheState: Sendable {
         let version = CacheVersion(index: index.rawValue)
         switch command {
         case .write(let key, let payload): return write(key, payload, version, stamp, &effects)
+        case .sets(let sets): return apply(sets, index: index, stamp: stamp, into: &effects) { _ in true }
         case .persist(let entries):
             for entry in entries { persist(entry.data, entry.key, stamp, &effects) }
         case .expire(let entries):
@@ -111,6 +112,26 @@ package struct CacheState: Sendable {
         case .commit(let command): return apply(command, version, stamp, &effects)
         }
         return .done
+    }
+
+    /// - Parameter admits: is asked for each in turn whether its request is new, and remembers its answer if so.
+    package mutating func apply(
+        _ sets: [PlainSet],
+        index: LogIndex,
+        stamp: UInt64,
+        into effects: inout CacheEffects,
+        admits: (PlainSet) -> Bool
+    ) -> CacheResponse {
+        var skipped: [Int] = []
+        for (position, set) in sets.enumerated() {
+            guard admits(set) else {
+                skipped.append(position)
+                continue
+            }
+            let end = set.lifetime == 0 ? 0 : stamp &+ UInt64(set.lifetime)
+            change(.store(set.value, expiresAt: end), set.key, CacheVersion(index: index.rawValue), &effects)
+        }
+        return .setsDone(skipped: skipped)
     }
 
     /// Forgets the nodes of a backup's cluster. Redis may have later versions of the keys that are held here, and

@@ -45,14 +45,24 @@ struct KeyTable<Record: KeyRecord>: Sendable {
     /// - Precondition: the key has no record.
     @discardableResult
     mutating func insert(_ key: CacheKey, _ record: consuming Record) -> Slot {
+        let place = claim(key, Self.hash(key))
+        swap(&entries[Int(place)].record, &record)
+        return place
+    }
+
+    /// Gives the key a vacant record without moving one, or returns nil if it has a record.
+    mutating func insertVacant(_ key: CacheKey) -> Slot? {
         let hash = Self.hash(key)
+        return index.find(hash, where: { entries[Int($0)].key == key }) == nil ? claim(key, hash) : nil
+    }
+
+    private mutating func claim(_ key: CacheKey, _ hash: UInt32) -> Slot {
         let place = free.popLast() ?? Slot(entries.count)
         if Int(place) < entries.count {
             entries[Int(place)].key = key
             entries[Int(place)].hash = hash
-            swap(&entries[Int(place)].record, &record)
         } else {
-            entries.append(Entry(key: key, hash: hash, record: record))
+            entries.append(Entry(key: key, hash: hash, record: .vacant))
         }
         index.insert(hash, place)
         return place
@@ -61,12 +71,17 @@ struct KeyTable<Record: KeyRecord>: Sendable {
     @discardableResult
     mutating func remove(_ place: Slot) -> Record {
         let record = take(place)
+        removeVacant(place)
+        return record
+    }
+
+    /// The record must be as good as vacant. It stays, so that the next key can use the room of its arrays.
+    mutating func removeVacant(_ place: Slot) {
         index.remove(entries[Int(place)].hash, place)
         entries[Int(place)].key = nil
         free.append(place)
         // Room for many is not kept for a few.
         if index.count == 0, entries.count > 1_024 { self = KeyTable() }
-        return record
     }
 
     /// Moves the record out, for a step that changes it and whoever has this table; what is written back in its place

@@ -22,6 +22,8 @@ enum OldFormats {
                 tag(routed.request.encode) <= 7
             }
         case .reply(_, _, .answer(let response)): tag(response.encode) <= 5
+        case .cacheRequest(_, _, _, let request): tag(request.encode) <= 6
+        case .cacheNotice(_, let envelope): tag(envelope.notice.encode) <= 7
         default: tag(message.encode) <= 17
         }
     }

@@ -228,6 +228,15 @@ package struct Scenario: Sendable {
             swarm.cache.workload.add = 40
             swarm.cache.workload.append = 10
         },
+        cache("cache-sets", "many clients set many keys, so that their SETs share entries") { swarm, _ in
+            swarm.nodes = 3
+            swarm.cache.clients = 12
+            swarm.cache.texts = 16
+            swarm.cache.hot = 16
+            swarm.cache.thinkMax = .milliseconds(5)
+            swarm.cache.workload.get = 10
+            swarm.cache.workload.set = 100
+        },
     ]
 
     private static func cache(

@@ -44,6 +44,8 @@ extension Simulation {
         checkLines(stripe.shard)
         if let from = stripe.requestor.member, let home = stripe.requestor.home {
             let epoch = stripe.requestor.epoch
+            let version = positions[home].flatMap { node.member.links[$0] } ?? 0
+            if home == node.id || version >= RuleSet.fourth.peerVersion { effects.joinSets() }
             for request in effects.send {
                 if home == node.id {
                     step(.cache(.request(from: from, epoch, request)), node, Int(stripe.shard.rawValue), local)

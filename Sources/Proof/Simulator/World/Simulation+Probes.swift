@@ -11,6 +11,7 @@ extension Simulation {
     func countProbes(_ outcome: Witness.Outcome) {
         if outcome.isDuplicate { probes.hit(.duplicateCommandApplied) }
         if case .cache(.expire) = outcome.envelope.command { probes.hit(.cacheExpired) }
+        if case .cache(.sets(let sets)) = outcome.envelope.command, sets.count > 1 { probes.hit(.cacheSetsShared) }
         for event in outcome.effects.events {
             switch event {
             case .queued: probes.hit(.waitQueued)

@@ -129,7 +129,11 @@ extension LoopCache: CachePort {
         let deadline = begun + (options.timeout ?? loop.router.configuration.requestTimeout)
         // With the cluster as backing store, what is committed is in the backing store.
         let mustBeStored = durability == .through && loop.backingStore != nil
-        call(key, shard, .write(operation, durability, token: token), begun, options.timeout) { result in
+        let kind = CacheCall.Kind.write(operation, durability, token: token)
+        if durability.isLogged, !mustBeStored, owner(shard) === loop {
+            return gather(key, shard, kind, deadline, GatheredWriter(begun: begun, completion: completion))
+        }
+        call(key, shard, kind, begun, options.timeout) { result in
             self.loop.context.metrics.cache.writeTime.observe(NodeClock.now().since(begun).nanoseconds)
             switch result {
             case .written(let answer, let version):

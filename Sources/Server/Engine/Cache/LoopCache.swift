@@ -16,6 +16,8 @@ package final class LoopCache {
     package let cache: NodeCache
     var effects = RequestorEffects()
     var callers = SlotTable<(CacheCallResult) -> Void>()
+    var gathered: GatheredWrites
+    var writers = SlotTable<GatheredWriter>()
     var coordinator: TransactionCoordinator
     var transactionEffects = TransactionEffects()
     var transactionCallers = SlotTable<(TransactionResult) -> Void>()
@@ -44,6 +46,7 @@ package final class LoopCache {
     init(loop: ShardLoop, cache: NodeCache) {
         self.loop = loop
         self.cache = cache
+        gathered = GatheredWrites(shards: cache.stripes.count)
         tracking = TrackerTable(shards: cache.stripes.count)
         var transactions = TransactionConfiguration(
             origin: loop.router.configuration.origin,
@@ -59,24 +62,28 @@ package final class LoopCache {
 
     /// Steps a requestor and carries out what it wants.
     func step(_ stripe: CacheStripe, _ body: (inout CacheRequestor, inout RequestorEffects) -> Void) {
-        loop.leaseTime()
+        let now = loop.leaseTime()
         var effects = RequestorEffects()
         swap(&effects, &self.effects)
         let (summary, from, epoch, home) = stripe.requestor.withLock { requestor in
             requestor.tick = cache.clock.load(ordering: .relaxed)
+            gathered.handOver(stripe.shard, to: &requestor, now: now, into: &effects)
             body(&requestor, &effects)
             let used = requestor.tick
             if used > cache.clock.load(ordering: .relaxed) { cache.clock.store(used, ordering: .relaxed) }
             return (requestor.lines.summary, requestor.member, requestor.epoch, requestor.home)
         }
-        if let from, let home {
+        if let from, let home, !effects.send.isEmpty {
+            if home == loop.context.node || loop.peerVersions[home] ?? 0 >= RuleSet.fourth.peerVersion {
+                effects.joinSets()
+            }
             for request in effects.send { send(request, stripe.shard, from, epoch, to: home) }
         }
         if effects.isCleared { tellTrackers(.shard(stripe.shard)) }
         if cache.trackers.load(ordering: .relaxed) > 0 { for key in effects.departed { tellTrackers(.key(key)) } }
         if !effects.journal.isEmpty { journal(effects.journal, of: stripe) }
         if !effects.settled.isEmpty { settle(effects.settled) }
-        for (token, result) in effects.completed { callers.remove(token)?(result) }
+        for (token, result) in effects.completed { answer(token, result, now) }
         // Whoever was answered may have come back: that step had effects of its own.
         effects.removeAll()
         swap(&effects, &self.effects)

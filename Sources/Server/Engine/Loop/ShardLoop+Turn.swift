@@ -29,6 +29,7 @@ extension ShardLoop {
         var rounds = 0
         repeat {
             drainRouter(until: end)
+            cache?.sendGathered()
             let batch = collect(until: end)
             drainRouter(until: end)
             transmit()
@@ -36,6 +37,7 @@ extension ShardLoop {
             rounds += 1
         } while !dirty.isEmpty && rounds < Self.maxRounds && NodeClock.now() < end
         drainRouter(until: end)
+        cache?.sendGathered()
         transmit()
         isInTurn = false
         busyTime = busyTime + NodeClock.now().since(began)

@@ -44,6 +44,17 @@ package final class CacheCaller {
         }
     }
 
+    /// Returns false, and does nothing, where callers are checked. Their writes go through `perform`.
+    package func writeUnchecked(
+        _ key: CacheKey,
+        _ operation: CacheOperation,
+        _ options: CacheWriteOptions,
+        completion: @escaping (CacheWriteResult) -> Void
+    ) -> Bool {
+        if !isChecked { service.write(key, operation, options, completion) }
+        return !isChecked
+    }
+
     /// The node's figures, or nil unless the caller may read them.
     package var statistics: CacheStatistics? { accessContext.login.may(.node(.read)) ? port.statistics : nil }
 

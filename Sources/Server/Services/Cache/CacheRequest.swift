@@ -127,6 +127,14 @@ package enum CacheResult: Sendable, Equatable {
     indirect case resealed(ResealPage)
     indirect case failed(Problem)
 
+    package init(_ result: CacheWriteResult) {
+        switch result {
+        case .answered(.refused(let refusal), _): self = .failed(Problem(refusal))
+        case .answered(let answer, let version): self = .written(answer, version: version)
+        case .failed(let failure): self = .failed(Problem(failure))
+        }
+    }
+
     /// The approximate memory that the result takes while it waits for its turn.
     package var weight: Int {
         switch self {

@@ -48,8 +48,7 @@ package final class CacheService {
                 case .failed(let failure): completion(.failed(Problem(failure)))
                 }
             }
-        case .write(let key, let operation, let options):
-            write(key, operation, options, completion)
+        case .write(let key, let operation, let options): write(key, operation, options) { completion(CacheResult($0)) }
         case .readMany(let keys): consistentRead(keys, keepsValues, completion)
         case .watch(let keys): ReadBatch(self, keys, completion).begin()
         case .setAll(let writes, onlyIfNew: false): setAll(writes, completion)
@@ -80,21 +79,15 @@ package final class CacheService {
         if count > LoopTurns.items { turns.take(end) } else { end() }
     }
 
-    private func write(
+    func write(
         _ key: CacheKey,
         _ operation: CacheOperation,
         _ options: CacheWriteOptions,
-        _ completion: @escaping (CacheResult) -> Void
+        _ completion: @escaping (CacheWriteResult) -> Void
     ) {
         var options = options
         options.timeout = options.timeout ?? timeout
-        port.write(key, operation, options) { result in
-            switch result {
-            case .answered(.refused(let refusal), _): completion(.failed(Problem(refusal)))
-            case .answered(let answer, let version): completion(.written(answer, version: version))
-            case .failed(let failure): completion(.failed(Problem(failure)))
-            }
-        }
+        port.write(key, operation, options, completion: completion)
     }
 
     private func run(

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
+
+/// A SET without a condition, in the short form in which several share a message or a log entry. Each stays a request
+/// of its own.
+package struct PlainSet: Sendable, Equatable {
+    package let id: RequestID
+    /// The sender's lowest number without an answer.
+    package let floor: UInt64
+    let key: CacheKey
+    let value: [UInt8]
+    /// The milliseconds for which the value lives, or zero for ever.
+    let lifetime: Int64
+
+    static let maxValueBytes = 16 << 10
+
+    /// The same write in the long form, from a node that holds nothing of the key.
+    package var request: HomeRequest {
+        .write(key, CacheWrite(id: id, floor: floor, WritePayload(operation), .replicated, held: .nothing))
+    }
+
+    var operation: CacheOperation {
+        .set(value: value, expiry: lifetime == 0 ? .never : .after(lifetime), condition: .always, wantsOld: false)
+    }
+
+    var bytes: Int { key.bytes.count + value.count }
+}
+
+extension PlainSet {
+    /// Returns nil for any other write.
+    init?(_ key: CacheKey, _ write: CacheWrite) {
+        let payload = write.payload
+        guard case .set(var value, let expiry, .always, wantsOld: false) = payload.operation, payload.earlier.isEmpty,
+            payload.data == nil, payload.token == 0, value.count <= Self.maxValueBytes,
+            key.bytes.count <= CacheLimits.keyBytes
+        else { return nil }
+        let lifetime: Int64
+        switch expiry {
+        case .never: lifetime = 0
+        case .after(let milliseconds) where milliseconds > 0: lifetime = milliseconds
+        case .after, .keep: return nil
+        }
+        // The leader's store keeps this very array, and counts only its bytes.
+        if value.capacity > value.count + 32 { value = value.withUnsafeBufferPointer { Array($0) } }
+        self.init(id: write.id, floor: write.floor, key: key, value: value, lifetime: lifetime)
+    }
+}
+
+extension PlainSet: ByteCodable {
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(Fixed(id.origin), id.number, floor)
+        writer.put(key, Blob(value), lifetime)
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(
+            id: RequestID(origin: reader.u64(), number: reader.read()),
+            floor: reader.read(),
+            key: reader.read(),
+            value: reader.blob(limit: Self.maxValueBytes, "value"),
+            lifetime: reader.read()
+        )
+        guard lifetime >= 0 else { throw .invalidValue(what: "lifetime") }
+    }
+}
