@@ -162,7 +162,7 @@ let inner: [Target] = [
     tests("AccessCoreTests", ["AccessCore", "Primitives"], light),
     tests("ScriptCoreTests", ["ScriptCore", "ScriptTesting"], light, data: "Scripts"),
     tests("PlacementCoreTests", ["PlacementCore", "Primitives", "Replica"], common + planted),
-    tests("ReplicaTests", cores, light),
+    tests("ReplicaTests", cores, light + planted),
     tests("CChecksumTests", ["CChecksum"]),
     tests("WireTests", cores + ["Wire", "ScriptTesting"], light),
     tests("StorageTests", ["Storage", "Wire", "Primitives", "RaftCore", "PlacementCore"], light),

@@ -34,7 +34,7 @@ struct QueueReplicaTests {
         _ = try solo.queue(publish([[1], [2], [3]]))
         let job = try #require(solo.step(.snapshotWanted).snapshotJob)
         var fresh: [UInt64: [UInt8]] = [:]
-        job.forEachFreshBody { fresh[$0] = $1 }
+        job.forEachFreshBody { fresh[$0] = Array($1) }
         var live: [UInt64] = []
         job.forEachLiveBody(from: 0) { id in
             live.append(id)

@@ -83,7 +83,7 @@ struct ScenarioTests {
             .deliveredToWaiting, .receiveTimedOut, .receiveCancelled, .messageAcked, .settledAgain, .receiptStale,
             .leaseExpired, .keyHeld, .messageDied, .deadLetterMoved, .messageRedriven, .messageExpired,
             .messageDropped, .messageCancelled, .queuePurged, .queueDeleted, .queuePaused, .wrongLanes,
-            .consumerOpened, .noCredit, .bodyReadFromDisk, .messageDrained, .publishGathered,
+            .consumerOpened, .noCredit, .bodyReadFromDisk, .messageDrained, .publishGathered, .runSplit,
         ]
         for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
     }

@@ -49,13 +49,14 @@ struct MessageTable: Sendable {
     init(layout: IndexLayout = IndexLayout()) { self.layout = layout }
 
     subscript(position: Position) -> MessageRecord {
-        _read {
+        // A `_read` accessor would allocate its frame for each call.
+        get {
+            guard position.isPacked else { return chunks[position.chunk].records[position.offset] }
             let place = resolve(position)
-            if place.isPacked, let packed = chunks[place.chunk].packed {
-                yield packed.withBytes { PackedRecords($0).record(at: place.offset) }
-            } else {
-                yield chunks[place.chunk].records[place.offset]
+            guard place.isPacked, let packed = chunks[place.chunk].packed else {
+                return chunks[place.chunk].records[place.offset]
             }
+            return packed.withBytes { PackedRecords($0).record(at: place.offset) }
         }
         _modify {
             var place = resolve(position)
@@ -179,14 +180,20 @@ struct MessageTable: Sendable {
         }
     }
 
-    /// Live records in the order of their ids, from `id` on, while `body` says true.
-    func forEach(from id: UInt64 = 0, _ body: (MessageRecord) -> Bool) {
-        for chunk in chunks[max(chunk(of: id), 0)...] where chunk.live > 0 {
+    /// Live records in the order of their ids, from `id` through `last`, while `body` says true.
+    func forEach(from id: UInt64 = 0, through last: UInt64 = .max, _ body: (MessageRecord) -> Bool) {
+        for chunk in chunks[max(chunk(of: id), 0)...] {
+            guard chunk.first <= last else { return }
             let goesOn =
                 if let packed = chunk.packed {
-                    packed.withBytes { Self.forEach(in: PackedRecords($0), loose: chunk.records, from: id, body) }
+                    packed.withBytes { bytes in
+                        Self.forEach(in: PackedRecords(bytes), loose: chunk.records, from: id) {
+                            $0.id <= last && body($0)
+                        }
+                    }
                 } else {
-                    chunk.records.allSatisfy { $0.id < id || $0.isGone || body($0) }
+                    chunk.records[Self.lowerBound(id, chunk.records)...]
+                        .allSatisfy { $0.id <= last && ($0.isGone || body($0)) }
                 }
             guard goesOn else { return }
         }

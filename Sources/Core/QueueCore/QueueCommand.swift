@@ -96,13 +96,21 @@ package struct ProducerSequence: Sendable, Equatable {
 /// All messages are stored or none.
 package struct Publish: Sendable, Equatable {
     package var queue: Name
-    package var messages: [PublishMessage]
+    package var messages: MessageList
     package var producer: ProducerSequence?
     package var guardedBy: LockGuard?
     /// Declares an unknown queue with defaults.
     package var declares: Bool
     /// The number of lanes that the sender chose this lane by; another number is refused. Zero is not checked.
     package var lanes: UInt64
+    /// Whether each message is a client's publish of its own, so that some may be stored and others refused. The router
+    /// sees to that, and no other node learns of it.
+    package var isRun = false
+
+    /// Makes a run, unless there is only one message.
+    package init(queue: Name, run messages: MessageList) {
+        (self.queue, self.messages, declares, lanes, isRun) = (queue, messages, true, 0, messages.count > 1)
+    }
 
     package init(
         queue: Name,
@@ -113,11 +121,18 @@ package struct Publish: Sendable, Equatable {
         lanes: UInt64 = 0
     ) {
         self.queue = queue
-        self.messages = messages
+        self.messages = MessageList(messages)
         self.producer = producer
         self.guardedBy = guardedBy
         self.declares = declares
         self.lanes = lanes
+    }
+
+    /// Returns a publish of only these of its messages, which is no run.
+    package func part(_ places: some Collection<Int>) -> Publish {
+        var part = self
+        (part.messages, part.isRun) = (MessageList(places.map { messages[$0] }), false)
+        return part
     }
 }
 

@@ -48,7 +48,7 @@ extension PublishMessage {
     }
 
     /// A varint length, then the message, so that a reader can step over it.
-    fileprivate func frame(into writer: inout ByteWriter) {
+    func frame(into writer: inout ByteWriter) {
         writer.frame { encode(into: &$0) }
     }
 
@@ -60,7 +60,9 @@ extension PublishMessage {
         guard reader.offset == end else { throw .invalidValue(what: "message length") }
     }
 
-    private func encode(into writer: inout ByteWriter) {
+    var isPlain: Bool { fields == 0 }
+
+    private var fields: UInt8 {
         var fields: UInt8 = 0
         if key.byteCount > 0 { fields |= Field.key }
         if tenant.byteCount > 0 { fields |= Field.tenant }
@@ -69,6 +71,11 @@ extension PublishMessage {
         if ttlMilliseconds > 0 { fields |= Field.ttl }
         if dedup.byteCount > 0 { fields |= Field.dedup }
         if !headers.isEmpty { fields |= Field.headers }
+        return fields
+    }
+
+    private func encode(into writer: inout ByteWriter) {
+        let fields = fields
         writer.u8(fields)
         if fields & Field.key != 0 { writer.put(key) }
         if fields & Field.tenant != 0 { writer.put(tenant) }
@@ -111,13 +118,12 @@ extension Publish: ByteCodable {
         writer.varint(lanes)
         if let producer { writer.put(producer.producer, producer.sequence) }
         if let guardedBy { writer.put(guardedBy.namespace, guardedBy.name, guardedBy.token, guardedBy.isStale) }
-        writer.varint(UInt64(messages.count))
-        for message in messages { message.frame(into: &writer) }
+        writer.put(messages)
     }
 
     /// All but the messages.
     static func decodeHead(_ reader: inout ByteReader) throws(DecodingError) -> Publish {
-        var publish = Publish(queue: try reader.read(), messages: [])
+        var publish = Publish(queue: try reader.read(), run: MessageList())
         let fields = try reader.u8()
         guard fields < 8 else { throw .invalidValue(what: "publish fields") }
         publish.lanes = try reader.varint()
@@ -138,6 +144,6 @@ extension Publish: ByteCodable {
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         self = try Self.decodeHead(&reader)
-        messages = try reader.list(limit: DecodeLimit.entries, "messages", PublishMessage.init(framed:))
+        messages = try reader.read()
     }
 }

@@ -12,7 +12,7 @@ extension QueueState {
             let queue = queueIndex[publish.queue], checkLanes(publish.lanes, of: queue) == nil,
             !queues[queue].isPublishPaused
         else { return false }
-        let isOrdinary = publish.messages.allSatisfy { message in
+        let isOrdinary = publish.messages.detailed.allSatisfy { message in
             if case .at = message.schedule { return false }
             return message.tenant.byteCount == 0 || queues[queue].tenantIndex[message.tenant] != nil
         }

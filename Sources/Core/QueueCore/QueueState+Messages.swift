@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclinePrimitives
+package import SynclinePrimitives
 
 // How a message passes from one state to another. `leave…` takes it out of all that its state put it in, `enter…`
 // puts it into the next; between the two it is in no list.
@@ -109,15 +109,18 @@ extension QueueState {
     }
 
     private mutating func offer(_ record: MessageRecord) {
-        let queue = Slot(record.queue)
-        let tenant = Int(record.tenant)
-        let priority = record.priority
+        let list = ReadyList.Key(queue: Slot(record.queue), tenant: Int(record.tenant), priority: record.priority)
+        offer(record.id..<record.id + 1, to: list)
+    }
+
+    mutating func offer(_ ids: Range<UInt64>, to list: ReadyList.Key) {
+        let (queue, tenant, priority) = (list.queue, list.tenant, list.priority)
         while queues[queue].tenants[tenant].lists.count <= priority {
             queues[queue].tenants[tenant].lists.append(ReadyList())
         }
         if queues[queue].tenants[tenant].mask == 0 { queues[queue].active.append(tenant) }
         queues[queue].tenants[tenant].mask |= 1 << UInt16(priority)
-        queues[queue].tenants[tenant].lists[priority].insert(record.id, store)
+        queues[queue].tenants[tenant].lists[priority].insert(ids, store)
     }
 
     private mutating func withdraw(_ record: MessageRecord) {
@@ -381,6 +384,17 @@ extension QueueState {
             return goesOn
         }
         if goesOn, let open { _ = body(open) }
+    }
+
+    /// Returns the ordinals of an entry's messages whose bodies are still needed, in rising order.
+    package func liveOrdinals(of entry: LogIndex) -> [Int] {
+        let first = MessageID(entry: entry, ordinal: 0).rawValue
+        var ordinals: [Int] = []
+        store.table.forEach(from: first, through: first + UInt64(MessageID.perEntry - 1)) { record in
+            ordinals.append(Int(record.id - first))
+            return true
+        }
+        return ordinals
     }
 
     package func isLive(_ id: MessageID) -> Bool { store.table.find(id.rawValue) != nil }

@@ -32,7 +32,7 @@ extension QueueState {
         into effects: inout QueueEffects
     ) -> QueueError? {
         if publish.guardedBy?.isStale ?? false { return .fenced }
-        for message in publish.messages {
+        for message in publish.messages.detailed {
             if case .at(let due) = message.schedule, due > context.stamp + QueueLimits.delayMilliseconds {
                 return .invalid("a schedule is at most \(QueueLimits.delayMilliseconds) milliseconds ahead")
             }
@@ -68,13 +68,16 @@ extension QueueState {
         into effects: inout QueueEffects
     ) -> QueueError? {
         let ids = identify(publish, queue, context)
-        var fresh: UInt64 = 0
-        var bytes: UInt64 = 0
+        var fresh = UInt64(ids.count)
+        var bytes = UInt64(publish.messages.storedBytes)
         var remembered = 0
-        for (message, published) in zip(publish.messages, ids) where !published.isDuplicate {
-            fresh += 1
-            bytes += UInt64(message.storedBytes)
-            if message.dedup.byteCount > 0 { remembered += 1 }
+        for (message, published) in zip(publish.messages.detailed, ids) {
+            if published.isDuplicate {
+                fresh -= 1
+                bytes -= UInt64(message.storedBytes)
+            } else if message.dedup.byteCount > 0 {
+                remembered += 1
+            }
         }
         guard store.table.count + Int(fresh) <= limits.messages else {
             return .limit("messages of this shard: \(limits.messages)")
@@ -91,11 +94,15 @@ extension QueueState {
             totals.rejected += fresh
             return .full(publish.queue)
         }
-        for (ordinal, message) in publish.messages.enumerated() {
-            if ids[ordinal].isDuplicate {
-                effects.deadBodies.add(MessageID(entry: context.index, ordinal: ordinal))
-            } else {
-                insert(message, ids[ordinal].id, queue, context)
+        if publish.messages.isPlain, queues[queue].settings.ttlMilliseconds == 0 {
+            insert(plain: publish.messages, bytes: bytes, queue, context)
+        } else {
+            for (ordinal, message) in publish.messages.enumerated() {
+                if ids[ordinal].isDuplicate {
+                    effects.deadBodies.add(MessageID(entry: context.index, ordinal: ordinal))
+                } else {
+                    insert(message, ids[ordinal].id, queue, context)
+                }
             }
         }
         let duplicates = UInt64(publish.messages.count) - fresh
@@ -118,7 +125,7 @@ extension QueueState {
     /// Producers and tenants are bounded too.
     private mutating func admitNames(_ publish: Publish, _ queue: Slot, _ context: ApplyContext) -> QueueError? {
         var strangers: [Name] = []
-        for message in publish.messages where message.tenant.byteCount > 0 {
+        for message in publish.messages.detailed where message.tenant.byteCount > 0 {
             guard queues[queue].tenantIndex[message.tenant] == nil, !strangers.contains(message.tenant) else {
                 continue
             }
@@ -144,24 +151,41 @@ extension QueueState {
 
     /// The id of each message: its own, or that of the earlier one with the same application id.
     private func identify(_ publish: Publish, _ queue: Slot, _ context: ApplyContext) -> [Published] {
-        let remembers = queues[queue].settings.dedupMilliseconds > 0
+        var ids = (0..<publish.messages.count).map { Published(id: MessageID(entry: context.index, ordinal: $0)) }
+        guard !publish.messages.isPlain, queues[queue].settings.dedupMilliseconds > 0 else { return ids }
         var own = LookupTable<Name, MessageID>()
-        var ids: [Published] = []
-        ids.reserveCapacity(publish.messages.count)
-        for (ordinal, message) in publish.messages.enumerated() {
-            let id = MessageID(entry: context.index, ordinal: ordinal)
-            guard remembers, message.dedup.byteCount > 0 else {
-                ids.append(Published(id: id))
-                continue
-            }
+        for (ordinal, message) in publish.messages.detailed.enumerated() where message.dedup.byteCount > 0 {
             if let earlier = own[message.dedup] ?? queues[queue].dedup.find(message.dedup, at: servedTime(context)) {
-                ids.append(Published(id: earlier, isDuplicate: true))
+                ids[ordinal] = Published(id: earlier, isDuplicate: true)
             } else {
-                own[message.dedup] = id
-                ids.append(Published(id: id))
+                own[message.dedup] = ids[ordinal].id
             }
         }
         return ids
+    }
+
+    /// Does at once what `insert` would do for each. They all go to the end of one ready list, without extra records.
+    private mutating func insert(plain messages: MessageList, bytes: UInt64, _ queue: Slot, _ context: ApplyContext) {
+        let (first, count) = (MessageID(entry: context.index, ordinal: 0).rawValue, UInt64(messages.count))
+        for (ordinal, body) in messages.bodies.enumerated() {
+            store.table.append(
+                MessageRecord(
+                    id: first + UInt64(ordinal),
+                    published: min(context.stamp, QueueLimits.stamp),
+                    priority: 0,
+                    bytes: UInt32(clamping: body.count),
+                    queue: UInt16(truncatingIfNeeded: queue),
+                    tenant: 0
+                )
+            )
+        }
+        queues[queue].tenants[0].live += count
+        queues[queue].bytes += bytes
+        queues[queue].totals.published += count
+        totals.published += count
+        queues[queue].depth.ready += count
+        queues[queue].readyBytes += bytes
+        offer(first..<first + count, to: ReadyList.Key(queue: queue, tenant: 0, priority: 0))
     }
 
     private mutating func insert(

@@ -56,7 +56,11 @@ extension QueueState {
             return .invalid("a publish must have 1 to \(MessageID.perEntry) messages")
         }
         var bytes = 0
-        for message in publish.messages {
+        for body in publish.messages.bodies {
+            if let refusal = check(bodyBytes: body.count, by: rules) { return refusal }
+            bytes += body.count
+        }
+        for message in publish.messages.detailed {
             if let refusal = check(message, by: rules) { return refusal }
             bytes += message.storedBytes
         }
@@ -75,9 +79,14 @@ extension QueueState {
         return nil
     }
 
+    @inline(__always)
+    private func check(bodyBytes: Int, by rules: RuleSet) -> QueueError? {
+        guard bodyBytes > 0 || rules > .first else { return .emptyBody }
+        return bodyBytes <= limits.bodyBytes ? nil : .tooLarge(limit: UInt64(limits.bodyBytes))
+    }
+
     private func check(_ message: PublishMessage, by rules: RuleSet) -> QueueError? {
-        guard !message.body.isEmpty || rules > .first else { return .emptyBody }
-        guard message.body.count <= limits.bodyBytes else { return .tooLarge(limit: UInt64(limits.bodyBytes)) }
+        if let refusal = check(bodyBytes: message.body.count, by: rules) { return refusal }
         guard message.headers.count <= QueueLimits.headers else {
             return .invalid("a message may have at most \(QueueLimits.headers) headers")
         }

@@ -41,6 +41,10 @@ struct ReadyList: Sendable {
     private var last: UInt64 = 0
     private var heap: [UInt64] = []
 
+    mutating func insert(_ ids: Range<UInt64>, _ store: borrowing MessageStore) {
+        for id in ids { insert(id, store) }
+    }
+
     /// The id must not be in the ready list.
     mutating func insert(_ id: UInt64, _ store: borrowing MessageStore) {
         live += 1

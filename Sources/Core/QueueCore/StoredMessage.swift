@@ -22,49 +22,47 @@ extension StoredMessage: ByteCodable {
     package init(decoding reader: inout ByteReader) throws(DecodingError) { bytes = try reader.blob("message") }
 }
 
+/// A reader of the messages of an encoded publish, which goes forwards and decodes none: how the log serves bodies.
+package struct StoredMessages: Sendable {
+    private var reader: ByteReader
+    /// Zero when the command is no publish.
+    package private(set) var count = 0
+    /// The lowest ordinal that can still be read.
+    package private(set) var next = 0
+
+    /// - Parameter command: stands before an encoded `QueueCommand`.
+    package init(_ command: ByteReader) throws(DecodingError) {
+        reader = command
+        guard try reader.u8() == QueueCommand.publishTag else { return }
+        _ = try Publish.decodeHead(&reader)
+        count = try reader.count(limit: MessageID.perEntry, "messages")
+    }
+
+    /// Returns where a message lies among the bytes of the command's reader.
+    package mutating func range(of ordinal: Int) throws(DecodingError) -> Range<Int> {
+        guard ordinal >= next, ordinal < count else { throw .invalidValue(what: "ordinal") }
+        var length = 0
+        while next <= ordinal {
+            length = try reader.count(limit: DecodeLimit.body, "message")
+            try reader.skip(length)
+            next += 1
+        }
+        return reader.offset - length..<reader.offset
+    }
+
+    package mutating func message(_ ordinal: Int) throws(DecodingError) -> StoredMessage {
+        let range = try range(of: ordinal)
+        return StoredMessage(bytes: Array(reader.bytes[range]))
+    }
+}
+
 extension QueueCommand {
-    /// The message of an encoded publish that has this ordinal, without decoding the others: how the log serves a body.
-    /// Throws `invalidValue` when the command is no publish or has fewer messages.
+    /// The message of an encoded publish that has this ordinal, without decoding the others. Throws `invalidValue` when
+    /// the command is no publish or has fewer messages.
     package static func stored(_ ordinal: Int, decoding reader: inout ByteReader) throws(DecodingError)
         -> StoredMessage
     {
-        var found: StoredMessage?
-        try forEachFrame(&reader) { (number, length, reader) throws(DecodingError) in
-            guard number == ordinal else { return true }
-            found = StoredMessage(bytes: try reader.raw(length))
-            return false
-        }
-        guard let found else { throw .invalidValue(what: "ordinal") }
-        return found
-    }
-
-    /// All messages of an encoded publish, by ordinal; none when the command is no publish. `isWanted` says which to
-    /// copy out.
-    package static func forEachStored(
-        decoding reader: inout ByteReader,
-        where isWanted: (Int) -> Bool,
-        _ body: (Int, StoredMessage) -> Void
-    ) throws(DecodingError) {
-        try forEachFrame(&reader) { (number, length, reader) throws(DecodingError) in
-            if isWanted(number) { body(number, StoredMessage(bytes: try reader.raw(length))) }
-            return true
-        }
-    }
-
-    /// Stands before each frame; what the body leaves of it unread is stepped over.
-    private static func forEachFrame(
-        _ reader: inout ByteReader,
-        _ body: (Int, Int, inout ByteReader) throws(DecodingError) -> Bool
-    ) throws(DecodingError) {
-        guard try reader.u8() == publishTag else { return }
-        _ = try Publish.decodeHead(&reader)
-        let total = try reader.count(limit: MessageID.perEntry, "messages")
-        for number in 0..<total {
-            let length = try reader.count(limit: DecodeLimit.body, "message")
-            guard length <= reader.remaining else { throw .truncated }
-            let end = reader.offset + length
-            guard try body(number, length, &reader) else { return }
-            try reader.skip(end - reader.offset)
-        }
+        var messages = try StoredMessages(reader)
+        return try messages.message(ordinal)
     }
 }

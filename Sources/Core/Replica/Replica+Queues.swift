@@ -44,9 +44,13 @@ extension Replica {
         }
     }
 
+    /// Where the last body was found. The next is mostly right behind it.
+    private typealias LogPlace = (entry: LogIndex, messages: StoredMessages)
+
     private struct BodySearch {
         var answer: QueueAnswer
         var missing: [BodyRead.Missing] = []
+        var place: LogPlace?
     }
 
     private mutating func withBodies(_ response: QueueResponse) -> BodySearch {
@@ -87,7 +91,7 @@ extension Replica {
     }
 
     private mutating func add(_ id: MessageID, to found: inout BodySearch) {
-        let content = inLog(id)
+        let content = inLog(id, after: &found.place)
         if content == nil, state.queues.isLive(id) {
             found.missing.append(BodyRead.Missing(place: found.answer.contents.count, message: id.rawValue))
         }
@@ -96,10 +100,19 @@ extension Replica {
 
     /// From the part of the log that is in memory, which holds at least everything after the newest snapshot.
     mutating func inLog(_ id: MessageID) -> StoredMessage? {
-        guard let entry = raft.entry(at: id.entry) else { return nil }
+        var place: LogPlace?
+        return inLog(id, after: &place)
+    }
+
+    private mutating func inLog(_ id: MessageID, after place: inout LogPlace?) -> StoredMessage? {
         do throws(DecodingError) {
-            guard var reader = try CommandEnvelope.queueCommand(in: entry.payload) else { return nil }
-            return try QueueCommand.stored(id.ordinal, decoding: &reader)
+            if place.map({ $0.entry != id.entry || $0.messages.next > id.ordinal }) ?? true {
+                guard let entry = raft.entry(at: id.entry),
+                    let command = try CommandEnvelope.queueCommand(in: entry.payload)
+                else { return nil }
+                place = (id.entry, try StoredMessages(command))
+            }
+            return try place?.messages.message(id.ordinal)
         } catch {
             invariantFailure("message \(id) is not in the entry that published it: \(error)")
         }

@@ -157,7 +157,7 @@ extension TransactionReply {
         case .busy(let reason): self = .failed(.busy(reason: reason))
         case .unavailable(.notDone, let reason): self = .failed(.unavailable(reason: reason))
         case .unavailable(.unknown, let reason): self = .failed(.unknown(reason: reason))
-        case .lock, .queue, .cache, .access, .cluster:
+        case .lock, .queue, .cache, .access, .cluster, .several:
             self = .failed(.unknown(reason: "an answer of another service arrived"))
         }
     }

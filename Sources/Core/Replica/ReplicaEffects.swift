@@ -95,24 +95,25 @@ package final class SnapshotJob: Sendable {
 
     /// Messages of `entries` that are still there, ascending by id (`MessageID.rawValue`).
     package func forEachFreshBody<Failure>(
-        _ body: (UInt64, [UInt8]) throws(Failure) -> Void
+        _ body: (UInt64, ArraySlice<UInt8>) throws(Failure) -> Void
     ) throws(Failure) {
         for entry in entries {
-            for (id, bytes) in liveBodies(of: entry) { try body(id, bytes) }
+            for (id, range) in liveRanges(of: entry) { try body(id, entry.payload[range]) }
         }
     }
 
     package func liveBodies(of entry: Entry) -> [(UInt64, [UInt8])] {
-        var stored: [(UInt64, [UInt8])] = []
+        liveRanges(of: entry).map { ($0, Array(entry.payload[$1])) }
+    }
+
+    private func liveRanges(of entry: Entry) -> [(UInt64, Range<Int>)] {
         // The entry was applied, so it can be read.
-        if entry.kind == .command, var reader = try? CommandEnvelope.queueCommand(in: entry.payload) {
-            try? QueueCommand.forEachStored(
-                decoding: &reader,
-                where: { state.queues.isLive(MessageID(entry: entry.index, ordinal: $0)) },
-                { stored.append((MessageID(entry: entry.index, ordinal: $0).rawValue, $1.bytes)) }
-            )
+        guard entry.kind == .command, let command = try? CommandEnvelope.queueCommand(in: entry.payload),
+            var messages = try? StoredMessages(command), messages.count > 0
+        else { return [] }
+        return state.queues.liveOrdinals(of: entry.index).compactMap { ordinal in
+            (try? messages.range(of: ordinal)).map { (MessageID(entry: entry.index, ordinal: ordinal).rawValue, $0) }
         }
-        return stored
     }
 
     /// Ids of all live messages from `id` on, ascending, while `body` says true.

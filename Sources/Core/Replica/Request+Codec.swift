@@ -59,6 +59,7 @@ extension Response: ByteCodable {
         case .queue(let answer): writer.put(Byte(6), answer.response, answer.contents, answer.calendar)
         case .access(let response): writer.put(Byte(7), response)
         case .cluster(let answer): writer.put(Byte(8), answer)
+        case .several: invariantFailure("the answers to a run are sent to another node")
         }
     }
 

@@ -144,6 +144,8 @@ package enum Response: Sendable, Equatable {
     case unavailable(Outcome, reason: String)
     /// A bound was reached; nothing was done; try again shortly.
     case busy(reason: String)
+    /// One for each publish of a run that could not go as one. A router makes it, and it never leaves the node.
+    case several([Response])
 }
 
 /// A request with the identity that makes its retries harmless.
@@ -216,7 +218,7 @@ package enum RoutedReply: Sendable, Equatable {
         switch response {
         case .lock(.renewed), .cache(.lease): return true
         case .queue(let answer): if case .renewed = answer.response { return true } else { return false }
-        case .lock, .cache, .access, .cluster, .unavailable, .busy: return false
+        case .lock, .cache, .access, .cluster, .unavailable, .busy, .several: return false
         }
     }
 }

@@ -26,6 +26,9 @@ package struct RouterConfiguration: Sendable {
     package var resendInterval = Interval.milliseconds(1_000)
     /// The same for one that waits for a lock.
     package var waitResendInterval = Interval.milliseconds(10_000)
+    #if PLANTED_BUGS
+        package var plantedGatheringBug: PlantedGatheringBug?
+    #endif
 
     package init(node: NodeID, origin: UInt64, placement: [[NodeID]]) {
         self.node = node
@@ -55,8 +58,8 @@ package struct RouterEffects: Sendable {
 package struct Router: Sendable {
     struct Pending: Sendable {
         var caller: CallerToken
-        /// Whose publishes the request carries, when they are several callers'.
-        var publishers: [Publisher] = []
+        /// Whose messages or receipts the request carries, unless its answer is simply that of `caller`.
+        var shares: [Share] = []
         /// What comes later for the queue waits for the answer.
         var isHolding = false
         var request: Request
@@ -101,13 +104,7 @@ package struct Router: Sendable {
         var floor: UInt64 = 1
         /// Before this nothing is to be sent again and nobody's time is up, as long as there is a leader.
         var nextCheck = Instant.distantFuture
-        /// Queues with publishes that wait to be sent, or that have been sent several callers' in one request.
-        var lanes = LookupTable<Name, LanePublishes>()
-        /// Callers of `lanes`.
-        var publishers = 0
-        /// Queues that get each publish by itself, and until when; all of that is over at `apartEnd`.
-        var apart = LookupTable<Name, Instant>()
-        var apartEnd = Instant.zero
+        var gathering = Gathering()
     }
 
     /// Numbers from here on are those of reads and renewals.
@@ -117,6 +114,8 @@ package struct Router: Sendable {
     var shards: [Shard]
     /// Queues whose publishes are to be sent at the end of the turn, with the positions of their shards.
     var gathered: [(shard: Int, queue: Name)] = []
+    /// The positions of the shards whose acks are to be sent then.
+    var acking: [Int] = []
 
     package init(configuration: RouterConfiguration) {
         self.configuration = configuration
@@ -144,7 +143,7 @@ package struct Router: Sendable {
 
     /// - Parameter shard: given for requests whose text does not decide it (a cancellation, a consumer).
     /// - Returns: the request's id, with which it can be cancelled; nil when it was refused at once, and for a publish
-    ///   that is to travel with others.
+    ///   or an ack that is to travel with others.
     @discardableResult
     package mutating func submit(
         _ request: Request,
@@ -159,7 +158,7 @@ package struct Router: Sendable {
         }
         let index = Int(shardID.rawValue)
         guard
-            shards[index].pending.count + shards[index].publishers < configuration.maxPendingPerShard
+            shards[index].pending.count + shards[index].gathering.commands < configuration.maxPendingPerShard
                 || request.isAboutAccess
         else {
             effects.completed.append(
@@ -168,7 +167,7 @@ package struct Router: Sendable {
             return nil
         }
         let deadline = request.deadline(from: now, timeout: timeout ?? configuration.requestTimeout)
-        if case .queue(.publish(let publish)) = request, let deadline, gather(publish, index, caller, deadline, now) {
+        if case .queue(let command) = request, let deadline, gather(command, index, caller, deadline, now, &effects) {
             return nil
         }
         let number = begin(Pending(caller, request, deadline: deadline), index, now, &effects)
@@ -437,7 +436,7 @@ package struct Router: Sendable {
             shards[index].unacknowledged.append((number, nil))
         }
         if shards[index].pending.isEmpty { shards[index].leaderlessSince = nil }
-        if pending.publishers.isEmpty {
+        if pending.shares.isEmpty {
             effects.completed.append((pending.caller, response))
         } else {
             finish(pending, response, index, now, &effects)

@@ -22,7 +22,7 @@ extension Problem {
             self.init(.held, "the request was not granted in the time given; the holders are listed")
             evidence = .holders(holders)
         case .cluster(.refused(let refusal, let reason)): self.init(refusal, reason)
-        case .lock, .cache, .access, .cluster: return nil
+        case .lock, .cache, .access, .cluster, .several: return nil
         case .queue:
             guard let refusal = response.queueRefusal else { return nil }
             self.init(refused: refusal)

@@ -4,6 +4,13 @@ import SynclineQueueCore
 import SynclineReplica
 
 extension QueueModel {
+    /// Returns the answer to a settlement as each of its receipts would have got it alone.
+    static func answers(to settle: Settle, _ response: QueueResponse) -> [(Receipt, QueueResponse)] {
+        guard case .settled(let outcomes) = response else { return settle.receipts.map { ($0, response) } }
+        return outcomes.count == settle.receipts.count
+            ? zip(settle.receipts, outcomes).map { ($0, .settled([$1])) } : []
+    }
+
     /// A client knows from now on that the message is done.
     mutating func acknowledged(_ id: MessageID, wasDone outcome: SettleOutcome, at time: WorldTime) {
         guard let position = index[id], outcome == .done, messages[position].ackKnown == nil else { return }
@@ -53,6 +60,33 @@ extension Simulation {
     func checkPublished(_ ids: [Published], _ position: Int) {
         guard case .queue(.publish(let publish)) = operations[position].request else { return }
         if let first = ids.first, first.id.ordinal > 0 { probes.hit(.publishGathered) }
+        checkPublished(ids, publish, position)
+    }
+
+    /// Each publish of a run has an answer of its own.
+    func checkSplitRun(_ parts: [Response], _ position: Int) {
+        guard case .queue(.publish(let run)) = operations[position].request, run.isRun,
+            run.messages.count == parts.count
+        else { return violations.report(.replies, "operation \(position) got \(parts.count) answers") }
+        probes.hit(.runSplit)
+        for case (let place, .queue(let answer)) in parts.enumerated() {
+            if case .published(let ids) = answer.response { checkPublished(ids, run.part(place...place), position) }
+        }
+    }
+
+    /// An ack may have shared its request, so its answer is looked for in the log receipt by receipt.
+    func checkAck(_ settle: Settle, _ response: QueueResponse, _ operation: Operation) {
+        if case .refused(.invalid) = response { return }
+        let own = QueueModel.answers(to: settle, response)
+        violations.expect(
+            own.count == settle.receipts.count
+                && own.allSatisfy { checkers.queues[operation.shard].ackAnswers[$0]?.contains($1) ?? false },
+            .replies,
+            "the ack of \(settle.receipts) in shard \(operation.shard) was answered \(response), which no entry says"
+        )
+    }
+
+    private func checkPublished(_ ids: [Published], _ publish: Publish, _ position: Int) {
         for (published, message) in zip(ids, publish.messages) {
             guard let known = checkers.queues[operations[position].shard].message(published.id) else {
                 violations.report(.queueDelivery, "message \(published.id) was confirmed and is nowhere")

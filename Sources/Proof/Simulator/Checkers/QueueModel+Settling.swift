@@ -11,6 +11,9 @@ extension QueueModel {
         _ state: QueueState,
         _ violations: inout ViolationLog
     ) {
+        if settle.settlement == .ack, let response = step.response {
+            for (receipt, own) in Self.answers(to: settle, response) { ackAnswers[receipt, default: []].append(own) }
+        }
         if step.outcome.envelope.request == .internal, let lane = lane(settle.queue) {
             // The leader gives back what a dead node took, and nobody is answered.
             for receipt in settle.receipts where receipt.tag == lanes[lane].tag && judge(receipt, step) == .done {

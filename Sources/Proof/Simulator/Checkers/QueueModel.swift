@@ -125,6 +125,8 @@ struct QueueModel {
     var consumers: [Consumer] = []
     var consumerIndex = LookupTable<Name, Int>()
     var waits = LookupTable<RequestID, Wait>()
+    /// All that the log has answered to the acks of a receipt.
+    var ackAnswers = LookupTable<Receipt, [QueueResponse]>()
     /// What this entry delivered that had been delivered before.
     var redelivered: [(id: MessageID, cause: ReturnCause)] = []
     var probes: [Probe] = []

@@ -25,7 +25,7 @@ extension Simulation {
             } else if operation.kind == .read {
                 probes.hit(.readAnswered)
             }
-        case .response(.queue), .response(.cache), .response(.access), .response(.cluster): break
+        case .response(.queue), .response(.cache), .response(.access), .response(.cluster), .response(.several): break
         }
     }
 

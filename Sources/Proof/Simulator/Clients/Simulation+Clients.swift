@@ -170,6 +170,9 @@ extension Simulation {
 
     private func checkReply(_ answer: QueueAnswer, to operation: Operation) {
         checkBodies(answer, operation)
+        if case .queue(.settle(let settle)) = operation.request, settle.settlement == .ack {
+            checkAck(settle, answer.response, operation)
+        }
         guard let id = operation.requestID, operation.request.isMutation else { return }
         if let witnessed = checkers.witnesses[operation.shard].answer(to: id) {
             violations.expect(

@@ -9,6 +9,7 @@ extension Simulation {
         let client = operations[position].client
         switch answer {
         case .response(.queue(let answer)): digest(answer, position, outgoing)
+        case .response(.several(let parts)): checkSplitRun(parts, position)
         case .response(.lock), .response(.cache), .response(.access), .response(.cluster): break
         case .connectionLost, .response(.unavailable), .response(.busy): unanswered(answer, position, outgoing)
         }

@@ -153,6 +153,7 @@ extension Simulation {
             let isStale = chance(client, 50)
             publish.guardedBy = LockGuard(namespace: "default", name: "lock0", token: 1, isStale: isStale)
         }
+        publish.isRun = count > 3 && publish.producer == nil && publish.guardedBy == nil
         send(.queue(.publish(publish)), client, shard: shard, .publish(lane: lane))
     }
 
@@ -246,7 +247,10 @@ extension Simulation {
             clients[client].agent?.held[position].isBusy = true
             clients[client].agent?.held[position].isRelied = false
         }
-        sendSettle(receipts, lane, settlement, client)
+        guard settlement == .ack, !several else { return sendSettle(receipts, lane, settlement, client) }
+        // A client that pipelines sends them one by one, and the router gathers those that arrive together.
+        let spent = agent.spent.last { $0.lane == lane }.map { [$0.receipt] } ?? []
+        for receipt in receipts + spent { sendSettle([receipt], lane, .ack, client) }
     }
 
     func sendSettle(_ receipts: [Receipt], _ lane: Int, _ settlement: Settlement, _ client: Int) {

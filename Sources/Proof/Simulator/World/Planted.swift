@@ -5,6 +5,7 @@
     import SynclinePlacementCore
     import SynclineQueueCore
     import SynclineRaftCore
+    import SynclineReplica
 #endif
 
 /// Classic bugs that a test build can plant, each with the scenario in which it shows and the checker that has to
@@ -33,6 +34,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "bodies-of-delayed", scenario: "queue-snapshots", checker: .queueBodies, seeds: 20),
         PlantedBug(name: "extend-ignored", scenario: "queues", checker: .queueLease, seeds: 50),
         PlantedBug(name: "priority-inverted", scenario: "queues", checker: .queueOrder, seeds: 50),
+        PlantedBug(name: "first-outcomes-for-all", scenario: "queues", checker: .replies, seeds: 20),
         PlantedBug(name: "no-synchronisation", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "no-acknowledgements", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "hit-without-lease", scenario: "cache-homes", checker: .cacheLines, seeds: 20),
@@ -153,6 +155,8 @@ package struct PlantedBug: Sendable {
         var plantedMembershipBug: PlantedMembershipBug? { bug() }
 
         var plantedClusterBug: PlantedClusterBug? { bug() }
+
+        var plantedGatheringBug: PlantedGatheringBug? { bug() }
 
         /// The command line says `keep-lines` for `keepLines`.
         private func bug<Bug: RawRepresentable<String>>() -> Bug? {

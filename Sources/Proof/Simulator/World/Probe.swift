@@ -20,7 +20,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case messageDied, deadLetterMoved, messageRedriven, messageExpired, messageDropped, messageCancelled
     case queuePurged, queueDeleted, queuePaused, wrongLanes
     case consumerOpened, consumerExpired, consumerResumed, notResumed, noCredit
-    case bodyReadFromDisk, bodyGoneMeanwhile, messageDrained, publishGathered
+    case bodyReadFromDisk, bodyGoneMeanwhile, messageDrained, publishGathered, runSplit
     case cacheHit, cacheFilled, cacheWritten, cacheConditionFailed, cacheSilentWrite, cacheExpired
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether
     case cacheSetsShared

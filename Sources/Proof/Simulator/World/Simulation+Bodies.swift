@@ -21,7 +21,7 @@ extension Simulation {
             before = file.bodies
         }
         var fresh = SnapshotBodies()
-        job.forEachFreshBody { id, body in fresh.append(id, body) }
+        job.forEachFreshBody { id, body in fresh.append(id, Array(body)) }
         var kept = SnapshotBodies()
         job.forEachLiveBody(from: 0) { id in
             guard let body = before.find(id) ?? fresh.find(id) else {

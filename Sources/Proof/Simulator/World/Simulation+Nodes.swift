@@ -169,6 +169,9 @@ extension Simulation {
         configuration.requestTimeout = swarm.requestTimeout
         configuration.resendInterval = swarm.resendInterval
         configuration.waitResendInterval = swarm.waitResendInterval
+        #if PLANTED_BUGS
+            configuration.plantedGatheringBug = options.plantedGatheringBug
+        #endif
         return configuration
     }
 

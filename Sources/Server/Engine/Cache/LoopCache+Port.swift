@@ -252,7 +252,7 @@ extension CacheFailure {
         case .busy(let reason): self = .busy(reason: reason)
         case .unavailable(.notDone, let reason): self = .unavailable(reason: reason)
         case .unavailable(.unknown, let reason): self = .unknown(reason: reason)
-        case .lock, .queue, .cache, .access, .cluster:
+        case .lock, .queue, .cache, .access, .cluster, .several:
             self = .unavailable(reason: "an answer of another service arrived")
         }
     }

@@ -12,7 +12,7 @@ package enum QueueOperation: Sendable {
     /// Changes what `change` names and leaves the rest.
     case update(Name, QueueSettingsChange)
     case delete(Name)
-    /// The messages that fall into one lane are stored together or not at all.
+    /// The messages that fall into one lane are stored together or not at all, unless they are a run.
     indirect case publish(Publish)
     /// `waitMilliseconds` is for all lanes together.
     case receive(Receive)
@@ -48,6 +48,8 @@ package enum QueueResult: Sendable {
     case deleted(messages: UInt64)
     /// There is one for each message, in their order.
     case published([PublishedMessage])
+    /// There is one for each publish of a run that could not go as one.
+    case several([QueueResult])
     case received([ReceivedMessage])
     /// There is one for each receipt, in their order.
     case settled([SettleOutcome])

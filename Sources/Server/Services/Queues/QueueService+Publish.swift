@@ -27,24 +27,61 @@ extension QueueService {
     ) -> QueueCall {
         let known = knownLanes(of: publish.queue)
         guard known ?? 1 == 1 else {
-            LanePublish(self, publish, timeout, routings: routings, completion).start()
+            if publish.isRun {
+                forEach(in: publish, completion) { _ = self.route($1, timeout, routings: routings, $2) }
+            } else {
+                LanePublish(self, publish, timeout, routings: routings, completion).start()
+            }
             return QueueCall()
         }
         var single = publish
         single.lanes = 1
-        port.submit(.queue(.publish(single)), timeout: timeout) { response in
-            guard case .queue(let answer) = response else { return completion(.failed(response)) }
-            switch answer.response {
-            case .published(let ids):
-                if known == nil { self.learn(1, of: single.queue) }
-                completion(.published(ids.map { PublishedMessage($0, lane: 0) }))
-            case .refused(.lanes(let count)) where routings < Self.maxRoutings:
-                self.learn(count, of: single.queue)
-                _ = self.route(single, timeout, routings: routings + 1, completion)
-            default: completion(.failed(response))
-            }
+        port.submit(.queue(.publish(single)), timeout: timeout) { [single] response in
+            self.finish(single, response, isGuess: known == nil, timeout, routings: routings, completion)
         }
         return QueueCall(isTentative: known == nil)
+    }
+
+    private func finish(
+        _ publish: Publish,
+        _ response: Response,
+        isGuess: Bool,
+        _ timeout: Interval?,
+        routings: Int,
+        _ completion: @escaping Completion
+    ) {
+        if case .several(let responses) = response {
+            return forEach(in: publish, completion) {
+                self.finish($1, responses[$0], isGuess: isGuess, timeout, routings: routings, $2)
+            }
+        }
+        guard case .queue(let answer) = response else { return completion(.failed(response)) }
+        switch answer.response {
+        case .published(let ids):
+            if isGuess { learn(1, of: publish.queue) }
+            completion(.published(ids.map { PublishedMessage($0, lane: 0) }))
+        case .refused(.lanes(let count)) where routings < Self.maxRoutings:
+            learn(count, of: publish.queue)
+            _ = route(publish, timeout, routings: routings + 1, completion)
+        default: completion(.failed(response))
+        }
+    }
+
+    /// Goes on with each publish of a run by itself, and puts their results together.
+    private func forEach(
+        in run: Publish,
+        _ completion: @escaping Completion,
+        _ body: (_ place: Int, Publish, @escaping Completion) -> Void
+    ) {
+        var results = [QueueResult?](repeating: nil, count: run.messages.count)
+        var missing = results.count
+        for place in run.messages.indices {
+            body(place, run.part(place...place)) { result in
+                results[place] = result
+                missing -= 1
+                if missing == 0 { completion(.several(results.compactMap { $0 })) }
+            }
+        }
     }
 }
 
@@ -90,9 +127,8 @@ private final class LanePublish {
         refusal = nil
         outstanding = groups.count
         for (lane, positions) in groups.sorted(by: { $0.key < $1.key }) {
-            var part = publish
+            var part = publish.part(positions)
             part.queue = map.name(of: lane)
-            part.messages = positions.map { publish.messages[$0] }
             part.lanes = UInt64(map.lanes)
             part.declares = publish.declares && lane == 0
             service.port.submit(.queue(.publish(part)), timeout: timeout) { response in
