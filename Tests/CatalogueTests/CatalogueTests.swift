@@ -117,6 +117,14 @@ struct CatalogueTests {
         DeliveryEncoder.list.write(messages, &fast)
         ReceivedMessage.view.list.write(messages, &described)
         #expect(fast.buffer == described.buffer)
+
+        let published = [
+            (MessageID.zero, 0), (MessageID(entry: LogIndex(10), ordinal: 9), 1), (MessageID(rawValue: .max), 1_023),
+        ]
+        .map { PublishedMessage(Published(id: $0), lane: $1) }
+        DeliveryEncoder.ids(published, into: &fast)
+        for message in published { QueueMessageID.view.write(message.id, &described) }
+        #expect(fast.buffer == described.buffer)
     }
 
     private func command(_ line: String) -> RESPCommand {

@@ -60,7 +60,7 @@ package struct RESPPlainCommand {
     }
 
     /// The bulk string behind the one with these bytes.
-    private static func bulk(
+    static func bulk(
         _ bytes: UnsafeRawBufferPointer,
         after last: Range<Int>,
         _ limits: RESPLimits

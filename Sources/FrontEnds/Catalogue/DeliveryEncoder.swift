@@ -5,26 +5,40 @@ package import SynclineRESP
 import SynclineReplica
 package import SynclineServices
 
-/// A specialised writer of deliveries, which are a hot path. `ReceivedMessage.view` describes the same bytes.
+/// A specialised writer of deliveries and ids, which are hot paths. Their `view`s describe the same bytes.
 package enum DeliveryEncoder {
     static let list = ReplyFormat(schema: .array(ReceivedMessage.view.schema), json: ReceivedMessage.view.list.json) {
         deliveries($0, into: &$1)
     }
 
-    /// The fields of a delivery with their keys take some 350 bytes.
+    /// Writes each id as the answer to a publish of its own.
+    package static func ids(_ messages: [PublishedMessage], into writer: inout RESPWriter) {
+        ReplyBytes.write(into: &writer, capacity: messages.count * ReplyBytes.numberBytes) { reply in
+            for message in messages { reply.bulk(message.id) }
+        }
+    }
+
     private static func deliveries(_ messages: [ReceivedMessage], into writer: inout RESPWriter) {
         writer.array(messages.count)
-        let capacity = messages.reduce(0) { $0 + $1.content.body.count + 384 }
-        var reply = ReplyBytes(version: writer.version, capacity: capacity)
-        for message in messages { delivery(message, into: &reply) }
-        writer.written(reply.bytes)
+        for message in messages {
+            ReplyBytes.write(into: &writer, capacity: room(for: message)) { delivery(message, into: &$0) }
+        }
+    }
+
+    /// A delivery and its push have fewer than 48 parts beside the headers. Each takes no more than a number does,
+    /// apart from the texts that clients have chosen.
+    private static func room(for message: ReceivedMessage) -> Int {
+        let letter = message.delivery.deadLetter.map { $0.reason.utf8.count + $0.origin.byteCount } ?? 0
+        return (48 + 2 * message.content.headers.count) * ReplyBytes.numberBytes + message.content.storedBytes
+            + message.delivery.key.byteCount + letter
     }
 
     private static func delivery(_ message: ReceivedMessage, into reply: inout ReplyBytes) {
         let delivery = message.delivery
         let dates = message.calendar
         reply.map(delivery.deadLetter == nil ? 12 : 13)
-        reply.pair("id", message.id.description)
+        reply.bulk("id")
+        reply.bulk(message.id)
         reply.pair("receipt", delivery.receipt.description)
         reply.bulk("body")
         reply.bulk(message.content.body)
@@ -56,12 +70,12 @@ package enum DeliveryEncoder {
 
     /// Pushes one delivery to a subscriber.
     package static func push(_ message: ReceivedMessage, of queue: Name, into writer: inout RESPWriter) {
-        writer.push(3)
-        writer.bulk("queue-message")
-        writer.bulk(queue.text)
-        var reply = ReplyBytes(version: writer.version, capacity: message.content.body.count + 384)
-        delivery(message, into: &reply)
-        writer.written(reply.bytes)
+        ReplyBytes.write(into: &writer, capacity: room(for: message) + queue.byteCount) { reply in
+            reply.push(3)
+            reply.bulk("queue-message")
+            reply.bulk(queue.text)
+            delivery(message, into: &reply)
+        }
     }
 
     /// Tells a subscriber that the server has ended its subscription.

@@ -6,7 +6,8 @@ import SynclineReplica
 import SynclineServices
 
 /// The ordering says which requests of a connection may be in flight together. They must have one namespace and one
-/// kind, because only those are certain to take effect in the order in which they were sent.
+/// kind, because only those are certain to take effect in the order in which they were sent. Publishes may go to
+/// different queues, between which no order is promised.
 struct Ordering: Equatable {
     enum Kind {
         case change
@@ -27,6 +28,8 @@ struct Ordering: Equatable {
     var isExclusive = false
     /// A large answer may have this many bytes.
     var bytes = 0
+
+    init(_ kind: Kind, of namespace: Name) { (self.kind, self.namespace) = (kind, namespace) }
 
     init(_ request: Request) {
         namespace = request.placementKey ?? ""

@@ -16,7 +16,7 @@ extension RESPConnectionHandler {
                 while hasMore, !isClosing, !isPushingBack {
                     takePlainCommands()
                     guard writer.buffer.readableBytes <= Self.flushBytes else { break }
-                    if takePlainSet() { continue }
+                    if takePlainSet() || takeRun() { continue }
                     guard let command = try input.parser.next() else {
                         hasMore = false
                         break
@@ -61,7 +61,7 @@ extension RESPConnectionHandler {
         }
     }
 
-    private func refusal(_ id: CommandID, count: Int) -> String? {
+    func refusal(_ id: CommandID, count: Int) -> String? {
         guard table[id].accepts(count: count) else { return table[id].arityError }
         if isConfined, !Self.allowedWhileListening.contains(id) { return RedisError.confined(id).line }
         if id.isCache { return cache == nil ? cacheRefusal : nil }

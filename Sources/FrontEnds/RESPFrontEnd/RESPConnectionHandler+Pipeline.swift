@@ -51,8 +51,9 @@ extension RESPConnectionHandler {
     private func finish(_ slot: Slot, after elapsed: TimeAmount? = nil) {
         if slot.wasWait { return services.observer.waitFinished(table[slot.id].family, frontEnd: .resp) }
         let elapsed = elapsed ?? time(since: slot.arrived)
-        services.observer.commandFinished(
+        services.observer.commandsFinished(
             table[slot.id].family,
+            count: Int(slot.commands),
             frontEnd: .resp,
             seconds: Double(elapsed.nanoseconds) / 1e9
         )
@@ -80,6 +81,10 @@ extension RESPConnectionHandler {
         case .plain(let form), .receive(let form, _): write(.queue(result), as: form)
         case .settle(let form, let settle):
             write(.queue(result), as: form)
+            if case .settled(let outcomes) = result { subscriptions?.settled(settle, outcomes) }
+        case .publishes(let form, let count): write(result, as: form, run: count)
+        case .acks(let form, let settle):
+            write(result, as: form, run: settle.receipts.count)
             if case .settled(let outcomes) = result { subscriptions?.settled(settle, outcomes) }
         case .subscribe(let terms):
             if case .stats(let view) = result { return subscribe(terms, view) }
@@ -161,10 +166,17 @@ extension RESPConnectionHandler {
     func start(_ operation: QueueOperation, _ order: Ordering, _ shape: QueueShape) {
         let (number, id) = replies.start(order)
         let call = caller.perform(operation, as: table[id].name) { result in
+            self.replies.endGuess(number, at: order.namespace)
             self.answer(number, .queue(result, shape), to: .queue(operation))
         }
         guard call.isTentative || call.isCancellable, replies.isInFlight(number) else { return }
-        if call.isTentative { replies.keepAlone(number) }
+        if call.isTentative {
+            if order.kind == .publish {
+                replies.beginGuess(number, at: order.namespace)
+            } else {
+                replies.keepAlone(number)
+            }
+        }
         guard call.isCancellable else { return }
         replies.setCancellable(number, .receive(call, mayWait: order.mayWait))
         replies.promise(number, bytes: order.bytes)
@@ -177,11 +189,12 @@ extension RESPConnectionHandler {
 
     /// Takes the answer for slot `number`, unless the connection has gone. Only the slow log asks for `request`.
     func answer(_ number: UInt64, _ reply: SlotReply, to request: @autoclosure () -> ServiceRequest? = nil) {
-        guard context != nil, let (id, arrived, wasWait) = replies.endFlight(number) else { return }
+        guard context != nil, let (id, commands, arrived, wasWait) = replies.endFlight(number) else { return }
         let reply = wasWait ? waitEnded(reply) : reply
         let elapsed = time(since: arrived)
         if elapsed >= slowThreshold, let request = request() {
-            services.configuration.slowLog.record(request, as: table[id].name, by: caller.accessContext, took: elapsed)
+            let log = services.configuration.slowLog
+            for _ in 0..<commands { log.record(request, as: table[id].name, by: caller.accessContext, took: elapsed) }
         }
         if number == headNumber {
             let slot = replies.removeFirst()

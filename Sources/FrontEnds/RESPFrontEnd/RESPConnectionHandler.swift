@@ -44,6 +44,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var writer = RESPWriter()
     var output = ConnectionOutput()
     var closing = Closing()
+    /// The queue of the last run, whose name need not be read again.
+    var lastQueue: Name?
 
     // MARK: The cache
 

@@ -6,7 +6,7 @@ import SynclineServices
 
 /// A connection's commands from their arrival until their replies are written, in their order.
 ///
-/// Every command has a number, which rises by one. The slots at the front have been started, and the others wait.
+/// Every slot has a number, which rises by one. The slots at the front have been started, and the others wait.
 struct ReplyQueue {
     /// The most bytes that the commands in flight may return together.
     static let maxPromisedBytes = 64 << 20
@@ -18,7 +18,11 @@ struct ReplyQueue {
     private var inFlight = 0
     /// The order that the commands in flight share, or nil if one must be alone.
     private var order: Ordering?
+    /// The queues to which a publish is in flight that guessed their lanes, each with the number of its slot.
+    private var guesses: [Name: UInt64] = [:]
     private var promisedBytes = 0
+    /// How many more commands there are than slots.
+    private var surplus = 0
     /// The head's number when the node's commands were last counted.
     private var countedNumber: UInt64 = 0
     /// Whether the wait that ends next was cancelled by a `CLIENT UNBLOCK` that asks for a timeout.
@@ -26,7 +30,7 @@ struct ReplyQueue {
     /// The end of the last wait, rate limit or slow reading, from which the commands behind it are timed.
     var resumedAt = NIODeadline.uptimeNanoseconds(0)
 
-    var count: Int { slots.count }
+    var count: Int { slots.count + surplus }
     var isEmpty: Bool { slots.isEmpty }
     var hasStarted: Bool { started > 0 }
     var hasInFlight: Bool { inFlight > 0 }
@@ -54,7 +58,10 @@ struct ReplyQueue {
 
     // MARK: Arriving
 
-    mutating func append(_ slot: Slot) { slots.append(slot) }
+    mutating func append(_ slot: Slot) {
+        surplus += Int(slot.commands) - 1
+        slots.append(slot)
+    }
 
     /// Counts commands that needed no slot, because nothing was ahead of them.
     mutating func skip(_ count: Int) { headNumber += UInt64(count) }
@@ -72,9 +79,9 @@ struct ReplyQueue {
     /// Returns whether a command is certain to keep its order beside those in flight.
     func admits(_ next: Ordering) -> Bool {
         guard inFlight > 0 else { return true }
-        guard let order else { return false }
-        return !order.mayWait && !order.isExclusive && order.kind == next.kind && order.namespace == next.namespace
-            && promisedBytes + next.bytes <= Self.maxPromisedBytes
+        guard let order, !order.mayWait, !order.isExclusive, order.kind == next.kind else { return false }
+        if next.kind == .publish { return guesses.isEmpty || guesses[next.namespace] == nil }
+        return order.namespace == next.namespace && promisedBytes + next.bytes <= Self.maxPromisedBytes
     }
 
     /// Puts the first waiting command in flight. Without an order, no other may join it.
@@ -93,6 +100,13 @@ struct ReplyQueue {
 
     /// Lets no further command join the one of this number. Has no effect once its reply is written.
     mutating func keepAlone(_ number: UInt64) { if index(of: number) != nil { order?.isExclusive = true } }
+
+    /// Lets no further publish to this queue start until `endGuess`.
+    mutating func beginGuess(_ number: UInt64, at queue: Name) { guesses[queue] = number }
+
+    mutating func endGuess(_ number: UInt64, at queue: Name) {
+        if !guesses.isEmpty, guesses[queue] == number { guesses[queue] = nil }
+    }
 
     /// Has no effect if the command was answered before its call returned.
     mutating func setCancellable(_ number: UInt64, _ cancellable: Slot.Cancellable) {
@@ -113,14 +127,15 @@ struct ReplyQueue {
     // MARK: Ending
 
     /// Ends a command's flight, or returns nil if it is in none. `store` or `removeFirst` must follow.
-    mutating func endFlight(_ number: UInt64) -> (id: CommandID, arrived: NIODeadline, wasWait: Bool)? {
+    mutating func endFlight(_ number: UInt64) -> (id: CommandID, commands: Int32, arrived: NIODeadline, wasWait: Bool)?
+    {
         guard let index = index(of: number), case .inFlight(let cancellable) = slots[index].state else { return nil }
         inFlight -= 1
         switch cancellable {
         case .wait, .receive(_, mayWait: true): slots[index].wasWait = true
         case .receive, nil: break
         }
-        return (slots[index].id, slots[index].arrived, slots[index].wasWait)
+        return (slots[index].id, slots[index].commands, slots[index].arrived, slots[index].wasWait)
     }
 
     /// Keeps a reply until its turn. That of the cache counts with what it really weighs.
@@ -133,6 +148,9 @@ struct ReplyQueue {
     mutating func removeFirst() -> Slot {
         let slot = slots.removeFirst()
         promisedBytes -= slot.promisedBytes
+        surplus -= Int(slot.commands) - 1
+        // The number rises by one, also for a run.
+        countedNumber &-= UInt64(slot.commands) - 1
         headNumber += 1
         if started > 0 { started -= 1 }
         return slot
@@ -145,7 +163,7 @@ struct ReplyQueue {
 
     mutating func removeAll() -> CircularBuffer<Slot> {
         headNumber = endNumber
-        (started, inFlight, promisedBytes) = (0, 0, 0)
+        (started, inFlight, promisedBytes, surplus, guesses) = (0, 0, 0, 0, [:])
         defer { slots.removeAll() }
         return slots
     }

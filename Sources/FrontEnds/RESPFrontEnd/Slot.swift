@@ -8,7 +8,7 @@ import SynclineReplica
 import SynclineServices
 import SynclineTLS
 
-/// One command's place in the order of a connection's replies.
+/// The place of one command, or of a run of them, in the order of a connection's replies.
 struct Slot {
     enum State {
         /// A parsed command that waits for those before it.
@@ -35,6 +35,7 @@ struct Slot {
     var id: CommandID
     /// Whether the command was allowed to wait for others, so that its time is not measured.
     var wasWait = false
+    var commands: Int32 = 1
     var arrived: NIODeadline
     var state: State
     /// The bytes that are set aside for the answer until it is written.
@@ -69,6 +70,9 @@ enum QueueShape {
     case receive(RESPOperation, Name)
     indirect case settle(RESPOperation, Settle)
     indirect case subscribe(Receive)
+    /// Runs, which have a command for each message or receipt.
+    case publishes(RESPOperation, count: Int)
+    indirect case acks(RESPOperation, Settle)
 }
 
 /// Which replies a client wants, by `CLIENT REPLY`.

@@ -108,7 +108,8 @@ final class Subscriptions {
             // An ended one's receive was cancelled, and what it got was given back by the service.
             guard !subscription.hasEnded else { return }
             guard !messages.isEmpty else { return pumpLater(subscription, after: .zero) }
-            connection.deliver { for message in messages { push(message, subscription, into: &$0) } }
+            let now = loopTime
+            connection.deliver { for message in messages { push(message, subscription, at: now, into: &$0) } }
             pump(subscription)
         case .failed(let response):
             guard !subscription.hasEnded else { return }
@@ -118,10 +119,15 @@ final class Subscriptions {
         }
     }
 
-    private func push(_ message: ReceivedMessage, _ subscription: Subscription, into writer: inout RESPWriter) {
+    private func push(
+        _ message: ReceivedMessage,
+        _ subscription: Subscription,
+        at now: NIODeadline,
+        into writer: inout RESPWriter
+    ) {
         let lease = TimeAmount.milliseconds(Int64(clamping: message.delivery.leaseMilliseconds))
         DeliveryEncoder.push(message, of: subscription.terms.queue, into: &writer)
-        unsettled.add(message.delivery.receipt, of: subscription, until: loopTime + lease)
+        unsettled.add(message.delivery.receipt, of: subscription, until: now + lease)
     }
 
     /// A temporary failure is retried. When the queue or the consumer no longer exists, the subscription ends and the

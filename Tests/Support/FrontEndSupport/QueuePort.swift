@@ -92,6 +92,8 @@ final class QueuePort: RequestPort {
         pending[number] = (shard, completion)
         if let response = override(request, shard) {
             answer(number, response)
+        } else if case .queue(.publish(let run)) = request, run.isRun, !takesWhole(run, Int(shard.rawValue)) {
+            answer(number, .several(apart(run)))
         } else {
             carryOut(request, Int(shard.rawValue), number)
         }
@@ -107,6 +109,25 @@ final class QueuePort: RequestPort {
     func watch(namespace: Name, names: [Name], sink: @escaping (LockEvent) -> Void) -> WatchHandle { WatchHandle(0) }
 
     func unwatch(_ handle: WatchHandle) {}
+
+    private func takesWhole(_ run: Publish, _ shard: Int) -> Bool {
+        var (copy, effects) = (shards[shard], QueueEffects())
+        let request = RequestID(origin: 2, number: 1)
+        let context = ApplyContext(index: LogIndex(index + 1), term: Term(1), stamp: stamp, request: request)
+        copy.apply(.publish(run), context, into: &effects)
+        return if case .published = effects.responses.first?.response { true } else { false }
+    }
+
+    /// Does with a refused run what a router does.
+    private func apart(_ run: Publish) -> [Response] {
+        let wasHolding = exchange(&isHolding, with: false)
+        defer { isHolding = wasHolding }
+        var responses: [Response] = []
+        for place in run.messages.indices {
+            submit(.queue(.publish(run.part(place...place))), timeout: nil) { responses.append($0) }
+        }
+        return responses
+    }
 
     private func carryOut(_ request: Request, _ shard: Int, _ number: UInt64) {
         switch request {

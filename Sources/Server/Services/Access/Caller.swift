@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import NIOCore
-import SynclineAccessCore
+package import SynclineAccessCore
 package import SynclineLockCore
 import SynclineLoopSupport
 package import SynclinePorts
@@ -172,6 +172,20 @@ package final class Caller {
             completion(result)
         }
     }
+
+    /// Returns whether commands that need this may go as a run. What the caller may not do goes command by command, so
+    /// that each is refused, counted and audited.
+    package func mayRun(_ verb: Verb, _ queue: Name) -> Bool {
+        login.kind == .unchecked || login.kind != .nobody && !login.ended.isFired && login.may(.queue(verb, queue))
+    }
+
+    /// `perform` counts a run as one request, and this counts its other commands.
+    package func count(run commands: Int) {
+        if login.kind == .anonymous { accessContext.authenticator.count(.anonymous, commands - 1) }
+    }
+
+    /// Returns whether the queue is known to have several lanes, which its publishes take in turn.
+    package func hasLanes(_ queue: Name) -> Bool { queues.knownLanes(of: queue) ?? 1 > 1 }
 
     package func cancel(_ call: QueueCall) { if call.second?.cancel() != true { queues.cancel(call) } }
 
