@@ -180,4 +180,22 @@ struct PrimitivesTests {
         #expect(StableHash.fnv1a("a".utf8) == 0xaf63_dc4c_8601_ec8c)
         #expect(StableHash.fnv1a("foobar".utf8) == 0x8594_4171_f739_67e8)
     }
+
+    @Test("names differ by any one byte, whatever their length", arguments: 1...25)
+    func namesDiffer(length: Int) {
+        let text = String(repeating: "a", count: length)
+        #expect(Name(text) == Name(String(text.reversed())) && Name(text).slashOffset == nil)
+        for place in 0..<length {
+            let other = Name(String(text.prefix(place) + "/" + text.dropFirst(place + 1)))
+            #expect(other != Name(text) && other.slashOffset == place)
+        }
+    }
+
+    @Test("an array that is used again keeps its room, but not that of a burst")
+    func keptRoom() {
+        var (usual, burst) = (Array(0..<100), Array(0..<1_000))
+        usual.clear(keeping: 4_096)
+        burst.clear(keeping: 4_096)
+        #expect(usual.isEmpty && usual.capacity >= 100 && burst.capacity == 0)
+    }
 }

@@ -12,7 +12,8 @@ package struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertibl
 
     /// The part before the first slash, `default` when there is none.
     package var namespace: Name {
-        guard let slash = name.text.utf8.firstIndex(of: UInt8(ascii: "/")) else { return .defaultNamespace }
+        guard let offset = name.slashOffset else { return .defaultNamespace }
+        let slash = name.text.utf8.index(name.text.startIndex, offsetBy: offset)
         return Name(String(name.text[..<slash]))
     }
 

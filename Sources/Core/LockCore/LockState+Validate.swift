@@ -97,8 +97,7 @@ extension LockState {
         guard (1...LockLimits.nameBytes).contains(session.name.byteCount) else {
             return .invalid("a session id must have 1 to \(LockLimits.nameBytes) bytes")
         }
-        guard let slash = session.name.text.utf8.firstIndex(of: UInt8(ascii: "/")) else { return nil }
-        let prefix = session.name.text.utf8[..<slash].count
+        guard let prefix = session.name.slashOffset else { return nil }
         guard (1...LockLimits.namespaceBytes).contains(prefix) else {
             return .invalid("a session id's namespace must have 1 to \(LockLimits.namespaceBytes) bytes")
         }

@@ -72,12 +72,17 @@ extension ShardLoop: RequestPort {
         table.deliver(events, of: shard)
     }
 
-    var hasRouterWork: Bool { router.hasGathered || !routerEffects.send.isEmpty || !routerEffects.completed.isEmpty }
+    var hasRouterWork: Bool {
+        Self.hasGathered(&router) || !routerEffects.send.isEmpty || !routerEffects.completed.isEmpty
+    }
+
+    /// The router is `inout` only because that is certain not to copy it.
+    @inline(never) private static func hasGathered(_ router: inout Router) -> Bool { router.hasGathered }
 
     /// Carries out what the router wants. Completions may submit again, so each pass works on what it took.
     func drainRouter(until end: Instant) {
         while hasRouterWork, NodeClock.now() < end {
-            if router.hasGathered {
+            if Self.hasGathered(&router) {
                 router.flush(now: NodeClock.now(), into: &routerEffects) { shard, publish in
                     hosted[Int(shard.rawValue)]?.replica.surelyTakes(publish) ?? false
                 }
