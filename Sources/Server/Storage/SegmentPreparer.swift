@@ -78,8 +78,8 @@ final class SegmentPreparer: Sendable {
     /// Returns when a segment is ready.
     func ensureReady() throws(StorageError) {
         poll()
+        state.update { $0.isUrgent = true }
         let outcome: FileFailure?? = state.wait { state in
-            state.isUrgent = true
             switch state.slot {
             case .ready:
                 state.isUrgent = false

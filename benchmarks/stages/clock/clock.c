@@ -7,6 +7,7 @@
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdint.h>
@@ -64,6 +65,12 @@ int timerfd_settime(int timer, int flags, const struct itimerspec *time, struct 
     int result = syscall(SYS_timerfd_settime, timer, 0, &(struct itimerspec){0}, NULL);
     deadlines[timer] = value == 0 || (flags & TFD_TIMER_ABSTIME) ? value : shared()->now + value;
     return result;
+}
+
+// The kernel would wait until its own clock reaches this one.
+int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *end) {
+    if ((uint64_t)end->tv_sec * SECOND + end->tv_nsec <= shared()->now) return ETIMEDOUT;
+    return pthread_cond_wait(condition, mutex);
 }
 
 static void fire_timers(void) {
