@@ -120,6 +120,13 @@ struct PipelinedWriteTests {
         #expect(shard.turn([(1, .read(CacheKey("a"), number: 1))]).count == 1)
     }
 
+    @Test("a node's second write of a key does not overtake its first")
+    func ownOrder() throws {
+        var shard = try Shard()
+        shard.turn([(1, write("a", set("first"), 1)), (1, write("a", set("second"), 2))])
+        #expect(shard.value("a") == "second")
+    }
+
     @Test("each SET has its own refusal")
     func refusals() throws {
         var shard = try Shard { $0.maxCacheBytes = 100 }

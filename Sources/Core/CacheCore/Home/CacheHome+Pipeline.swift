@@ -15,6 +15,10 @@ extension CacheHome {
         guard case .write(let write) = work.kind, line.holders.isEmpty || leavesOut(.pipelineWhileHeld),
             line.pipelined.count < configuration.maxQueue, view.contains(work.from), context.takesAsItIs(write, key)
         else { return false }
+        // A write that its sender has given up may still wait for the turn's entry, and must not be overtaken.
+        if line.pipelined.contains(where: { $0.id.origin == write.id.origin && $0.id.number < write.id.number }) {
+            return false
+        }
         // All keys of an entry get its version, so only a key's first pipelined write may join the turn's entry.
         if context.sharesEntries, line.pipelined.isEmpty || leavesOut(.keyTwiceInEntry), let set = PlainSet(key, write)
         {
