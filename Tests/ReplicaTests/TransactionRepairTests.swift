@@ -160,7 +160,33 @@ struct TransactionRepairTests {
         logs.transact(["a2": set("new"), "b2": set("new")])
         ends[0] = logs.ends[0]
         let restored = try logs.restore(ends)
-        #expect(restored.values("a1", "b1", "a2", "b2") == ["kept", "kept", "old", "old"] && restored.plan.isCertain)
+        #expect(restored.values("a1", "b1", "a2", "b2") == ["kept", "kept", "old", "old"])
+        // Nothing shows that the second shard has the first transaction.
+        #expect(!restored.plan.isCertain)
+    }
+
+    @Test("a cluster whose transactions all ended before its upgrade is restored without a doubt")
+    func upgradedAtRest() throws {
+        var logs = Logs(rules: .third)
+        logs.transact(["a1": set("kept"), "b1": set("kept")])
+        logs.raise(to: .fourth)
+        logs.transact(["a2": set("kept"), "b2": set("kept")])
+        #expect(try logs.restore(logs.ends).plan.isCertain)
+    }
+
+    @Test("a missing transaction is reported although the shard has forgotten a later one of its origin")
+    func overtaken() throws {
+        var logs = Logs()
+        logs.transact(["b1": set(String(repeating: "x", count: TransactionHistory.maxBytes))])
+        logs.number = 8
+        logs.transact(["b1": set("new"), "c1": set("new")])
+        let lagging = logs.ends[1]
+        logs.number = 4
+        logs.transact(["a1": set("new"), "b2": set("new")])
+        var ends = logs.ends
+        #expect(try logs.restore(ends).plan.isCertain)
+        ends[1] = lagging
+        #expect(try !logs.restore(ends).plan.isCertain)
     }
 
     @Test("a shard that has met too many origins does not call a transaction missing")

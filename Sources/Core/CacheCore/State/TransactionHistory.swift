@@ -31,8 +31,8 @@ struct TransactionHistory: Sendable {
 
     /// The records by their numbers, oldest first.
     private(set) var records = OrderedMap<Int, Record>()
-    /// The last forgotten transaction with each partner.
-    private(set) var lastForgotten = OrderedMap<ShardID, TransactionID>()
+    /// The sum of the fingerprints of the forgotten transactions with each partner.
+    private(set) var forgottenSums = OrderedMap<ShardID, UInt64>()
     /// The highest number of each origin that the shard may have carried out and forgotten.
     private var forgotten = OrderedMap<UInt64, UInt64>()
     /// Whether the shard has carried out transactions of origins that `forgotten` lacks.
@@ -47,6 +47,7 @@ struct TransactionHistory: Sendable {
     /// A transaction within the shard matters only if it may build on one that spans shards.
     var wantsLocalRecords: Bool { spanningCount > 0 }
 
+    /// A shard does not meet an origin's transactions in their order, so `forgotten` is only likely.
     func absence(of id: TransactionID) -> Absence {
         guard let highest = forgotten[id.origin] else { return hasGap ? .unknown : .missing }
         return id.number <= highest ? .forgotten : .missing
@@ -72,7 +73,7 @@ struct TransactionHistory: Sendable {
         guard let id = record.id else { return }
         spanningCount -= 1
         noteForgotten(id)
-        for partner in record.partners { lastForgotten[partner] = id }
+        for partner in record.partners { forgottenSums[partner] = (forgottenSums[partner] ?? 0) &+ id.fingerprint }
     }
 
     private mutating func noteForgotten(_ id: TransactionID) {
@@ -84,11 +85,15 @@ struct TransactionHistory: Sendable {
     }
 }
 
+extension TransactionID {
+    var fingerprint: UInt64 { StableHash.mix(StableHash.mix(origin) &+ number) }
+}
+
 extension TransactionHistory: ByteCodable {
     func encode(into writer: inout ByteWriter) {
         writer.put(start, hasGap, forgotten.map { TransactionID(origin: $0.key, number: $0.value) })
-        writer.varint(UInt64(lastForgotten.count))
-        for (partner, id) in lastForgotten { writer.put(partner, id) }
+        writer.varint(UInt64(forgottenSums.count))
+        for (partner, sum) in forgottenSums { writer.put(partner, sum) }
         writer.varint(UInt64(records.count))
         for (_, record) in records { writer.put(record.id, record.partners, record.undo) }
     }
@@ -97,7 +102,7 @@ extension TransactionHistory: ByteCodable {
         try self.init(after: reader.read(), hasGap: reader.read())
         let highest: [TransactionID] = try reader.list(limit: Self.maxOrigins, "origins")
         for id in highest { forgotten[id.origin] = id.number }
-        lastForgotten = try reader.table { reader throws(DecodingError) in try reader.read() }
+        forgottenSums = try reader.table { reader throws(DecodingError) in try reader.read() }
         for _ in 0..<(try reader.count(limit: reader.remaining, "transactions")) {
             insert(try Record(id: reader.read(), partners: reader.read(), undo: reader.elements()))
         }

@@ -74,7 +74,7 @@ package struct TransactionRepair: Sendable {
         }
         for (shard, data) in values.enumerated() { plan.commands[shard] += data.map { .persist([$0]) } }
         plan.undone = parts.indices.count { parts[$0].isUndone && firstDone(of: $0) == $0 }
-        plan.isCertain = plan.isCertain && !(lacksHistory && hasTransactions) && haveAllThatIsForgotten
+        plan.isCertain = plan.isCertain && !(lacksHistory && hasTransactions) && partnersAgree
         return plan
     }
 
@@ -110,9 +110,19 @@ package struct TransactionRepair: Sendable {
             ? nil : histories[shard].history.absence(of: id)
     }
 
-    private var haveAllThatIsForgotten: Bool {
-        histories.allSatisfy { shard in
-            shard.history.lastForgotten.allSatisfy { [nil, .forgotten].contains(absence(of: $0.value, in: $0.key)) }
+    /// Whether any two shards keep the same transactions with each other, remembered or not.
+    private var partnersAgree: Bool {
+        var sums = histories.map(\.history.forgottenSums)
+        for part in parts where !part.isUndone && (!part.isPrepared || absences(part).isEmpty) {
+            guard let fingerprint = part.record.id?.fingerprint else { continue }
+            for partner in part.record.partners {
+                sums[part.shard][partner] = (sums[part.shard][partner] ?? 0) &+ fingerprint
+            }
+        }
+        return sums.indices.allSatisfy { shard in
+            sums[shard].allSatisfy { partner, sum in
+                Int(partner.rawValue) < sums.count && sums[Int(partner.rawValue)][ShardID(UInt16(shard))] == sum
+            }
         }
     }
 
