@@ -152,6 +152,33 @@ struct ConvoyRunTests {
         #expect(try heard(talks) == [":3/", ":2/"])
     }
 
+    @Test("a member that has to wait for Redis, or has a large value, leaves alone", arguments: [false, true])
+    func burdensome(isLarge: Bool) throws {
+        let talk = try CacheTalk()
+        try talk.say(words: "SET", "b", String(repeating: "x", count: isLarge ? ConvoyLimits.bytes + 1 : 1))
+        if !isLarge { talk.cache.throughKeys = [CacheKey("b")] }
+        let first = try occupy(talk)
+        let leaver = try CacheTalk(first.world)
+        try leaver.say(words: "EVAL", "redis.call('append', KEYS[2], 'x') \(increment)", "2", "a", "b")
+        let talks = try [eval(increment, first.world), eval(increment, first.world)]
+        let before = first.cache.calls.count
+        for _ in 0..<4 {
+            first.cache.completeAll()
+            first.world.loop.advanceTime(by: .milliseconds(10))
+        }
+        #expect(try heard(talks + [leaver]) == [":2/", ":3/", ":4/"])
+        #expect(first.cache.calls[before...].count { $0 == "commit a" } == 1)
+    }
+
+    @Test("a commit that waits for Redis keeps nobody from its other keys")
+    func through() throws {
+        let first = try CacheTalk()
+        (first.cache.throughKeys, first.cache.holds) = ([CacheKey("b")], true)
+        try first.say("MULTI|INCR a|INCR b|EXEC")
+        try CacheTalk(first.world).say(limiter)
+        #expect(first.cache.held.map(\.text) == ["commit a b", "commit a"])
+    }
+
     @Test("a member whose time is up while it waits has done nothing")
     func late() throws {
         let first = try occupy(CacheTalk())

@@ -54,6 +54,9 @@ package protocol CachePort: AnyObject {
     /// Whether a write of this key alone goes through the log.
     func isLogged(_ key: CacheKey) -> Bool
 
+    /// Whether a commit that writes this key is answered only when Redis has it.
+    func waitsForRedis(_ key: CacheKey) -> Bool
+
     /// What every node holds of the key (`LINE`).
     func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void)
 

@@ -30,6 +30,7 @@ final class CacheModelPort: CachePort {
     var hasHits = false
     /// Whether this node owns every line in a mode that is not logged.
     var isOwner = false
+    var throughKeys: Set<CacheKey> = []
     var holds = false
     var failure: CacheFailure?
     var snapshotRefusal: TransactionRefusal?
@@ -214,6 +215,8 @@ final class CacheModelPort: CachePort {
     func release(_ hold: TransactionHold) { openHolds.remove(hold) }
 
     func isLogged(_ key: CacheKey) -> Bool { !isOwner }
+
+    func waitsForRedis(_ key: CacheKey) -> Bool { throughKeys.contains(key) }
 
     private static func text(_ call: String, _ keys: [CacheKey]) -> String {
         ([call] + keys.prefix(8).map(\.description)).joined(separator: " ")

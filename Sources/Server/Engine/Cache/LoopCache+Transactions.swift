@@ -56,6 +56,10 @@ extension LoopCache {
 
     func isLogged(_ key: CacheKey) -> Bool { cache.durability(nil, of: key.bytes).isLogged }
 
+    func waitsForRedis(_ key: CacheKey) -> Bool {
+        loop.backingStore != nil && cache.durability(nil, of: key.bytes) == .through
+    }
+
     /// Runs on each tick of the loop.
     func tickTransactions() {
         guard !coordinator.isIdle else { return }

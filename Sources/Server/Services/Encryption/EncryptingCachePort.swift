@@ -213,6 +213,8 @@ package final class EncryptingCachePort: CachePort {
 
     package func isLogged(_ key: CacheKey) -> Bool { inner.isLogged(key) }
 
+    package func waitsForRedis(_ key: CacheKey) -> Bool { inner.waitsForRedis(key) }
+
     package var statistics: CacheStatistics { inner.statistics }
 
     package func hitTime() -> Instant { inner.hitTime() }

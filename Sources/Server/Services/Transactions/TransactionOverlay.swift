@@ -119,6 +119,13 @@ package struct TransactionOverlay {
 
     // MARK: Convoys
 
+    /// The part of `bytes` that belongs to keys that the members have used so far.
+    var usedBytes: Int {
+        lines.reduce(bytes) { $1.isSeen || $1.draft.isChanged ? $0 : $0 - ($1.base?.value?.count ?? 0) }
+    }
+
+    func changes(where isMeant: (CacheKey) -> Bool) -> Bool { lines.contains { $0.draft.isChanged && isMeant($0.key) } }
+
     /// The next member is told only of the keys that are returned to it.
     mutating func forgetShown() {
         for place in lines.indices where lines[place].isShown { lines[place].isShown = false }

@@ -280,7 +280,9 @@ final class TransactionRun {
     private func commit() {
         guard overlay.hasWrites || !isOneMoment else { return succeed() }
         let steps = overlay.steps
-        let written = convoys != nil && steps.count <= ConvoyLimits.memberKeys ? steps.filter(\.isWrite).map(\.key) : []
+        var written = convoys != nil && steps.count <= ConvoyLimits.memberKeys ? steps.filter(\.isWrite).map(\.key) : []
+        // Only those who would wait for Redis themselves may wait behind a commit that does.
+        if written.contains(where: service.port.waitsForRedis) { written = written.filter(service.port.waitsForRedis) }
         lost = convoys?.table.occupy(written, until: Instant(deadline))
         guard lost == nil else { return go(.beginning) }
         commit(steps, occupying: written) { [self] outcomes in
@@ -367,6 +369,9 @@ final class TransactionRun {
         }
         endScript()
         if fate == nil, overlay.undoesCreation(of: shared) { fate = .again }
+        if fate == nil, overlay.changes(where: service.port.waitsForRedis), !service.port.waitsForRedis(convoy.key) {
+            fate = .alone
+        }
         convoy.count(load, hasLeft: fate != nil)
         var own = exchange(&overlay, with: TransactionOverlay(encryption: service.encryption))
         guard fate == nil else {
@@ -380,11 +385,13 @@ final class TransactionRun {
     }
 
     private var load: Convoy.Load {
-        Convoy.Load(steps: work, resultBytes: resultBytes, valueBytes: overlay.bytes, keys: overlay.lines.count)
+        Convoy.Load(steps: work, resultBytes: resultBytes, valueBytes: overlay.usedBytes, keys: overlay.lines.count)
     }
 
     func tryAgain(after key: CacheKey) {
         lost = key
+        // Attempts that fail at once must not follow each other without a pause.
+        if isDriving, attempts > ConvoyTable.heldAttempt { return service.turns.take { self.go(.beginning) } }
         go(.beginning)
     }
 
