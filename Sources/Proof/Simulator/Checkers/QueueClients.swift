@@ -22,6 +22,9 @@ extension QueueModel {
 extension Simulation {
     func checkQueueClients(_ outcome: Witness.Outcome, _ shard: Int) {
         for probe in checkers.queues[shard].probes { probes.hit(probe) }
+        if checkers.queues[shard].termBegan?.term != checkers.queues[shard].term {
+            checkers.queues[shard].termBegan = (checkers.queues[shard].term, now)
+        }
         for (id, cause) in checkers.queues[shard].redelivered { checkLease(of: id, cause, outcome, shard) }
         for case .consumerEnded(let id, .expired, _) in outcome.queueEffects.events {
             guard let owner = consumerOwners[id] else { continue }
@@ -37,6 +40,12 @@ extension Simulation {
         }
     }
 
+    /// A successor's cluster time may be ahead by what its clock has gained since the last reading, which is a fifth of
+    /// five seconds here. A node's grace covers that, but some worlds have a shorter one so that their leases do end.
+    private func uncoveredLead(_ shard: Int) -> Interval {
+        .milliseconds(1_000 - min(1_000, checkers.queues[shard].limits.leaseGraceMilliseconds))
+    }
+
     /// A message is delivered again. Whoever has it may not count on it any more.
     private func checkLease(of id: MessageID, _ cause: ReturnCause, _ outcome: Witness.Outcome, _ shard: Int) {
         for client in swarm.clients..<clients.count {
@@ -44,8 +53,10 @@ extension Simulation {
             for held in agent(client).held
             where held.isRelied && held.receipt.message == id && Int(held.receipt.shard.rawValue) == shard {
                 let isSession = held.consumer.map { agent(client).consumers[$0].believedUntil > local } ?? true
+                let hasNewLeader = checkers.queues[shard].termBegan.map { $0.at > held.askedAt } ?? false
+                let lead = hasNewLeader && cause == .leaseExpired ? uncoveredLead(shard) : .zero
                 violations.expect(
-                    !isSession || local >= held.believedUntil,
+                    !isSession || local + lead >= held.believedUntil,
                     .queueLease,
                     "entry \(outcome.index) of shard \(shard) delivers message \(id) again (\(cause)) while client "
                         + "\(client) holds it for \(held.believedUntil.since(local)) more"

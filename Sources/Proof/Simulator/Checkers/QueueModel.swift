@@ -139,7 +139,9 @@ struct QueueModel {
     private var acked: UInt64 = 0
     private var lost: UInt64 = 0
     private var purged: UInt64 = 0
-    private var term = Term.zero
+    private(set) var term = Term.zero
+    /// When the first queue command of that term was applied.
+    var termBegan: (term: Term, at: WorldTime)?
     private(set) var leaseFloor: UInt64 = 0
     private var entries = 0
     private var hasRules = false

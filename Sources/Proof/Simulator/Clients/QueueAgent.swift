@@ -33,6 +33,7 @@ struct QueueAgent {
         let lane: Int
         let receipt: Receipt
         let consumer: Int?
+        let askedAt: WorldTime
         /// Until then, on its own clock, nobody else may get the message: counted from when the receive was sent, with
         /// a margin for two clocks that are off by ten per cent each.
         var believedUntil: Instant

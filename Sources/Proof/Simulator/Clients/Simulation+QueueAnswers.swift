@@ -77,6 +77,7 @@ extension Simulation {
                     lane: lane,
                     receipt: delivery.receipt,
                     consumer: consumer,
+                    askedAt: operation.sentAt,
                     believedUntil: operation.sentLocal + ClientSession.safe(delivery.leaseMilliseconds),
                     isRelied: mayRely(client, consumer, since: operation.sentAt)
                 )
