@@ -260,7 +260,7 @@ struct ScenarioTests {
             "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together", "cache-sets",
             "tokens", "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
             "commits-lag", "commits-redis", "commits-moving", "commits-upgrade", "copied-disks", "forgotten-log",
-            "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones",
+            "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones", "convoys",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

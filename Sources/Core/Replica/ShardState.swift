@@ -145,11 +145,17 @@ package struct ShardState: Sendable {
     ) {
         let answer = ShardAnswer.cache(.written(.done, CacheVersion(index: index.rawValue)))
         var single = envelope
+        #if PLANTED_BUGS
+            let isUnchecked = plantedBug == .setsUnchecked
+        #endif
         let response = cache.apply(sets, index: index, stamp: stamp, into: &effects) { set in
             if set.id.origin != single.request.origin || set.floor != single.acknowledgedBelow {
                 (single.request, single.acknowledgedBelow) = (set.id, set.floor)
                 requests.acknowledge(single)
             }
+            #if PLANTED_BUGS
+                if isUnchecked { return true }
+            #endif
             guard case .new = requests.lookup(set.id) else { return false }
             requests.noteDone(set.id, answer)
             return true

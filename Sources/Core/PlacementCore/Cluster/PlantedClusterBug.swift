@@ -16,6 +16,8 @@
         case earlyLevel
         /// A new leader's cluster time begins at the last stamp in the log.
         case timeStandsStill
+        /// SETs that share an entry are carried out without a look at the request table.
+        case setsUnchecked
         /// The length of an outage is read from the new leader's wall clock alone.
         case oneWallClock
         /// A leader ignores what its predecessor had left of the sessions.

@@ -134,11 +134,10 @@ extension Simulation {
                 cacheCompleted(number, result, node, local)
                 return checkLines(stripe.shard)
             }
-            step(stripe, node, local) { requestor, effects in
-                let kind = CacheCall.Kind.write(operation, key.durability, token: 0)
-                let waiting = CacheCall(token: UInt64(number), kind: kind, deadline: deadline)
-                requestor.write(key.key, waiting, now: local, into: &effects)
-            }
+            let kind = CacheCall.Kind.write(operation, key.durability, token: 0)
+            let waiting = CacheCall(token: UInt64(number), kind: kind, deadline: deadline)
+            guard !key.durability.isLogged else { return cache.gathered.append(key.key, waiting, to: stripe.shard) }
+            step(stripe, node, local) { $0.write(key.key, waiting, now: local, into: &$1) }
         case .evict:
             evict(key.key, stripe, node, local)
             answerCacheCall(number, nil)

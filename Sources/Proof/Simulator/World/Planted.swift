@@ -50,6 +50,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "one-answer-for-all", scenario: "cache-together", checker: .cacheHistory, seeds: 5),
         PlantedBug(name: "answer-before-acknowledgements", scenario: "cache", checker: .cacheLines, seeds: 60),
         PlantedBug(name: "forgotten-verdicts", scenario: "cache", checker: .cacheHistory, seeds: 120),
+        PlantedBug(name: "sets-unchecked", scenario: "cache-sets", checker: .cacheHistory, seeds: 60),
         PlantedBug(name: "starts-only-counted", scenario: "copied-disks", checker: .identity, seeds: 5),
         PlantedBug(name: "newest-start-wins", scenario: "copied-disks", checker: .identity, seeds: 5),
         PlantedBug(

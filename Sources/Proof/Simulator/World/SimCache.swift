@@ -27,6 +27,7 @@ final class SimCache {
     /// Who was named in the request that is not answered yet.
     var asked: CacheMember?
     var planner: EvictionPlanner
+    var gathered: GatheredWrites
     /// Counts uses of lines.
     var tick: UInt64 = 1
     var isShedding = false
@@ -34,6 +35,7 @@ final class SimCache {
 
     init(node: NodeID, incarnation: UInt32, swarm: Swarm, configuration: RequestorConfiguration) {
         stripes = (0..<swarm.shards).map { SimStripe(shard: ShardID(UInt16($0)), configuration: configuration) }
+        gathered = GatheredWrites(shards: swarm.shards)
         keeper = LeaseKeeper(
             node: node,
             incarnation: UInt64(incarnation) << 20,

@@ -36,6 +36,7 @@ extension Simulation {
         var effects = RequestorEffects()
         stripe.requestor.tick = cache.tick
         let synchronisations = stripe.requestor.statistics.synchronisations
+        cache.gathered.handOver(stripe.shard, to: &stripe.requestor, now: local, into: &effects)
         body(&stripe.requestor, &effects)
         cache.tick = max(cache.tick, stripe.requestor.tick)
         if stripe.requestor.statistics.synchronisations > synchronisations { probes.hit(.cacheSynchronised) }
@@ -58,6 +59,13 @@ extension Simulation {
         }
         cache.planner.update(Int(stripe.shard.rawValue), stripe.requestor.lines.summary)
         shed(node, cache, local)
+    }
+
+    func sendGatheredWrites(_ node: SimNode, _ local: Instant) {
+        guard let cache = node.cache else { return }
+        while let shard = cache.gathered.nextShard() {
+            step(cache.stripes[Int(shard.rawValue)], node, local) { _, _ in }
+        }
     }
 
     /// Evicts until the node is within its bound.

@@ -140,6 +140,7 @@ extension Simulation {
     /// Carries out effects until none are left: answers of this node's own replicas make its router send more.
     private func settle(_ node: SimNode, _ local: Instant) {
         for _ in 0..<64 {
+            sendGatheredWrites(node, local)
             var isQuiet = true
             for host in node.hosted where host.isTouched {
                 host.isTouched = false
