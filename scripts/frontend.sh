@@ -9,7 +9,5 @@ case " $* " in
         | *" -module-name Syncline"@(Settings|ClientCommands|NodeCommands)" "*)
         [ "$1" != -frontend ] || set -- "$@" -disable-sil-perf-optzns
         ;;
-    # Our own modules leave these checks out too (Package.swift).
-    *" -module-name "@(NIOCore|NIOPosix)" "*) [ "$1" != -frontend ] || set -- "$@" -enforce-exclusivity=unchecked ;;
 esac
 exec "$SYNCLINE_FRONTEND" "$@"
