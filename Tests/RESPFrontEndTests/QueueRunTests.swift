@@ -2,6 +2,7 @@
 import Logging
 import NIOCore
 import NIOEmbedded
+import Synchronization
 import SynclineAccessCore
 import SynclinePrimitives
 import SynclineQueueCore

@@ -47,7 +47,7 @@ package final class ShardLoop: @unchecked Sendable {
     var watches = WatchTable()
     var questions = OpenQuestions()
     var outboxes = Outboxes()
-    /// What is being carried out changes places with these, so that a turn allocates nothing and may add more meanwhile.
+    /// What is carried out changes places with these, so that a turn allocates nothing and may add more meanwhile.
     var spare = (outboxes: Outboxes(), routerEffects: RouterEffects(), dirty: [HostedReplica](), batch: LogBatch())
     /// Batches handed to the log and not yet durable, by their numbers.
     var inFlight = OrderedMap<UInt64, LogBatch>()
