@@ -40,22 +40,11 @@ select_part() {
     flags+=(--package-path "$root" --traits PlantedBugs)
 }
 
-# Each of BoringSSL's 283 files would parse the same standard headers. A precompiled header must have the flags of its
-# users, and these are the ones that SwiftPM 6.3 gives them. With any other compiler the build goes without.
+# Whoever names a compiler gets that one.
 precompile_headers() {
-    local header=$folder/standard-headers clang
-    clang=("$(toolchain)/clang" "$1" -std=c++17 -fblocks -fPIC -w
-        -D_GNU_SOURCE -D_POSIX_C_SOURCE=200112L -D_DARWIN_C_SOURCE)
-    [ -z "${CC:-}" ] || return 0
-    # An update of the system's headers makes it stale.
-    if ! "${clang[@]}" -verify-pch -x c++ "$header.pch" 2>/dev/null; then
-        [[ $(swift --version 2>/dev/null) == *"Swift version 6.3"* ]] || return 0
-        mkdir -p "$folder"
-        printf '#include <%s>\n' algorithm array atomic functional iterator limits memory optional string_view tuple \
-            type_traits utility variant >"$header.hpp"
-        "${clang[@]}" -fpch-instantiate-templates "$header.hpp" -o "$header.pch" 2>/dev/null || return 0
-    fi
-    flags+=(-Xcxx -include-pch -Xcxx "$header.pch")
+    SYNCLINE_CLANG=$(toolchain)/clang
+    [ -z "${CC:-}" ] && [ -x "$SYNCLINE_CLANG" ] || return 0
+    export SYNCLINE_CLANG CC=$PWD/scripts/clang.sh
 }
 
 # The driver looks for its libraries beside the compiler, so the stand-in gets a toolchain's layout.
@@ -72,19 +61,19 @@ case $name in
     release)
         flags+=(-c release)
         swiftc_flags -gline-tables-only
-        precompile_headers -O2
+        precompile_headers
         export SYNCLINE_STRICT=0 SYNCLINE_TESTING=0
         spare_cold_modules
         ;;
     test)
         for_tests
-        precompile_headers -O0
+        precompile_headers
         [ -z "${CI:-}" ] || whole_modules
         ;;
     # The counters lie in a mapped file, so that a node keeps them when it is killed.
     coverage)
         for_tests
-        precompile_headers -O0
+        precompile_headers
         swiftc_flags -profile-generate -profile-coverage-mapping -Xllvm -runtime-counter-relocation
         ;;
     core)
