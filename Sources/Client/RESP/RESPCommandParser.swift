@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-package import NIOCore
+public import NIOCore
 
 /// Cuts a byte stream into commands (server side): RESP arrays of bulk strings, or inline lines as typed into telnet.
 ///
 /// Incremental: it remembers how far it has looked, so a command that arrives byte by byte costs no more than one
 /// that arrives whole. After it has thrown, the stream has no known framing and must be closed.
+@usableFromInline
 package struct RESPCommandParser {
     package var limits: RESPLimits
-    var buffer = ByteBuffer()
+    @usableFromInline var buffer = ByteBuffer()
     /// How far the current command is understood, counted from `buffer.readerIndex`.
-    var position = 0
+    @usableFromInline var position = 0
     /// Where the search for the current line's end goes on, counted likewise; never before `position`.
-    var searched = 0
+    @usableFromInline var searched = 0
     /// Arguments still to come; nil between commands.
-    private var remaining: Int?
+    @usableFromInline private(set) var remaining: Int?
     /// The announced length of the argument being received.
     private var bulkLength: Int?
     private var slots: [RESPCommand.Slot] = []
@@ -30,14 +31,16 @@ package struct RESPCommandParser {
 
     package init(limits: RESPLimits = RESPLimits()) { self.limits = limits }
 
+    // Unless these three are inlined, another module copies the whole parser to ask.
+
     /// Bytes received that are no complete command.
-    package var bufferedBytes: Int { buffer.readableBytes }
+    @inlinable package var bufferedBytes: Int { buffer.readableBytes }
 
     /// Whether a part of a command has been received.
-    package var isWithinCommand: Bool { remaining != nil || buffer.readableBytes > 0 }
+    @inlinable package var isWithinCommand: Bool { remaining != nil || buffer.readableBytes > 0 }
 
     /// The input that is left, if it begins with a command of which nothing was looked at before; else nil.
-    package var freshInput: ByteBuffer? {
+    @inlinable package var freshInput: ByteBuffer? {
         remaining == nil && position == 0 && searched == 0 && buffer.readableBytes > 0 ? buffer : nil
     }
 

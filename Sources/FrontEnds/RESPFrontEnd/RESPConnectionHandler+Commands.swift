@@ -70,7 +70,7 @@ extension RESPConnectionHandler {
         writer.integer(description.keys.last)
         writer.integer(description.keys.step)
         writer.set(1)
-        writer.simple("@\(description.family.rawValue)")
+        writer.simple("@\(description.family)")
         writer.array(0)
         writer.array(0)
         writer.array(0)
@@ -82,7 +82,7 @@ extension RESPConnectionHandler {
         writer.map(arguments.isEmpty ? 3 : 4)
         writer.pair("summary", description.summary)
         writer.pair("since", "0.1.0")
-        writer.pair("group", description.family.rawValue)
+        writer.pair("group", "\(description.family)")
         guard !arguments.isEmpty else { return }
         writer.bulk("arguments")
         writer.array(arguments.count)

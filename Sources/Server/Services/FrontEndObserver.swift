@@ -7,7 +7,7 @@ package enum FrontEnd: String, Sendable, CaseIterable {
 }
 
 /// What a command is about; the label its figures are kept under.
-package enum CommandFamily: String, Sendable, CaseIterable {
+package enum CommandFamily: Int, Sendable, CaseIterable {
     case connection
     case session
     case lock

@@ -8,6 +8,7 @@ import SynclineEngine
 import SynclineHTTPFrontEnd
 import SynclinePrimitives
 import SynclineSecrets
+import SynclineServices
 package import SynclineSettings
 import SynclineTLS
 import SynclineTelemetry
