@@ -185,6 +185,39 @@ def test_rsa_pss_signs_as_for_the_last_release_and_cannot_be_forged(folder, old_
     assert "not signed by an authority" in folder.refusal()
 
 
+@pytest.mark.parametrize("name, old, new, is_taken", [
+    ("n", "06032a0304", "06032a0304 010100", True), ("n", "06032a0304", "06032a0304 010101", False),
+    ("n", "04023000", "04053003 010100", True), ("middle", "0101ff", "010101", True),
+    ("middle", "04053003 0101ff", "04053003 010101", True), ("middle", "04053003 0101ff", "04053003 010100", False),
+], ids=["not-critical", "unknown-and-critical", "leaf", "critical", "authority", "no-authority"])
+def test_a_flag_that_is_not_strict_der_means_what_it_did_to_the_last_release(folder, old_program, name, old, new,
+                                                                             is_taken):
+    folder.make("middle", "ca", AUTHORITY)
+    folder.make("n", "middle", f"{NODE} basicConstraints=CA:FALSE 1.2.3.4=ASN1:NULL")
+    folder.respell(name, "middle" if name == "n" else "ca", old, new)
+    folder.join("n.pem", "n.pem", "middle.pem")
+    assert [folder.refusal(binary=each) is None for each in (program(), old_program)] == [is_taken, is_taken]
+
+
+@pytest.mark.parametrize("serial", [-123, 0, 128, 1 << 200])
+def test_any_serial_number_is_taken_as_by_the_last_release(folder, old_program, serial):
+    folder.make("n", "ca", more=f"-set_serial {serial}")
+    assert [folder.refusal(binary=each) for each in (program(), old_program)] == [None, None]
+
+
+def test_twins_at_every_depth_do_not_multiply_the_paths(folder):
+    """They would make 5 ** 9 paths."""
+    names, twins = ["ca", *map(str, range(9))], []
+    for signer, name in zip(names, names[1:]):
+        for number in range(5):
+            folder.make(name, signer, AUTHORITY, key=None if number else CURVE)
+            folder.keep(name, f"{name}-{number}")
+            twins.append(f"{name}-{number}.pem")
+    folder.make("n", names[-1])
+    folder.join("n.pem", "n.pem", *twins)
+    assert folder.refusal() is None
+
+
 def test_an_issuer_may_be_spelled_in_another_way(folder):
     folder.make("n", "ca")
     folder.make("ca", extensions=AUTHORITY, key=None, subject="/CN=CA")

@@ -50,7 +50,7 @@ package struct Certificate: Sendable, Equatable {
 
     package var isAuthority: Bool { x509.maySign || x509.isOldRoot }
 
-    /// The digits that `openssl x509 -serial` prints.
+    /// The digits that `openssl x509 -serial` prints, but the two's complement of a negative number.
     package var serial: String {
         let bytes = x509.serialNumber.bytes.drop { $0 == 0 }
         return bytes.isEmpty ? "0" : bytes.hexadecimal.uppercased()

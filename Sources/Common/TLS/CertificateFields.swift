@@ -6,6 +6,7 @@ import X509
 struct CertificateFields {
     private static let rsaKey: ASN1ObjectIdentifier = [1, 2, 840, 113_549, 1, 1, 1]
     private static let sha256WithRSA: ASN1ObjectIdentifier = [1, 2, 840, 113_549, 1, 1, 11]
+    private static let extensionsTag = ASN1Identifier(tagWithNumber: 3, tagClass: .contextSpecific)
     static let notDER = CertificateError("a certificate whose encoding is not strict DER; have it issued again")
 
     /// The part that is signed.
@@ -23,6 +24,9 @@ struct CertificateFields {
     /// it knows, and only `CertificateSignature` may judge the signature.
     func read() throws(CertificateError) -> X509.Certificate {
         func replace(_ node: ASN1Node, into coder: inout DER.Serializer) throws {
+            // The library refuses a negative serial number, so it is written without a sign.
+            if node.identifier == .integer, let serial = node.primitive { return try coder.serialize(serial) }
+            guard node.identifier != Self.extensionsTag else { return try Self.writeStrictly(node, into: &coder) }
             guard node.encodedBytes == algorithm.encodedBytes else { return coder.serialize(node) }
             try coder.appendConstructedNode(identifier: .sequence) { try $0.serialize(Self.sha256WithRSA) }
         }
@@ -38,6 +42,28 @@ struct CertificateFields {
             return try X509.Certificate(derEncoded: coder.serializedBytes)
         } catch {
             throw keyFlaw.map { CertificateError("a certificate with \($0)") } ?? Self.notDER
+        }
+    }
+
+    /// Some authorities spell out a flag that is false, or write 1 for true. TLS libraries take both, but DER does not.
+    private static func writeStrictly(_ node: ASN1Node, into coder: inout DER.Serializer, isValue: Bool = false) throws
+    {
+        if let bytes = node.primitive {
+            guard node.identifier == .boolean, bytes.count == 1 else { return coder.serialize(node) }
+            if bytes.first != 0 { try coder.serialize(true) }
+            return
+        }
+        let hasFlagInValue = !isValue && node.oid == .X509ExtensionID.basicConstraints
+        try coder.appendConstructedNode(identifier: node.identifier) { coder in
+            for child in node.children {
+                if hasFlagInValue, child.identifier == .octetString, let value = try? DER.parse(child.primitive ?? []) {
+                    var inner = DER.Serializer()
+                    try writeStrictly(value, into: &inner, isValue: true)
+                    try coder.serialize(ASN1OctetString(contentBytes: inner.serializedBytes[...]))
+                } else {
+                    try writeStrictly(child, into: &coder, isValue: isValue)
+                }
+            }
         }
     }
 
