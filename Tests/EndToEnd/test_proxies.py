@@ -13,7 +13,7 @@ import pytest
 
 from harness import HOST, Cluster, eventually, program, run, same
 from support.browser import Browser
-from support.certificates import Authority, flags, settled
+from support.certificates import Authority, flags, protect, settled
 from support.dashboard import act, listen, log_in, open_view, visit
 from support.proxies import documented, front_of, running
 
@@ -126,6 +126,21 @@ def test_the_documented_proxy_serves_both_protocols_and_names_the_client(cluster
         line = eventually("a node logs it", lambda: [json.loads(line) for node in cluster
                                                      for line in node.log().split("\n")[:-1] if source in line])[0]
         same((line["client"], line["proxy"].split(":")[0], line["scheme"]), (f"{source}:0", HOST, "http"))
+
+
+@pytest.mark.parametrize("tool", ["nginx", "haproxy"])
+def test_the_documented_proxy_reaches_nodes_with_tls(tool):
+    with Cluster(3, flags=["--shards", 1]) as three:
+        protect(three)
+        three.start()
+        front = front_of(three)
+        settings = documented(tool, three, front).replace("proxy_pass http://", "proxy_pass https://")
+        settings = settings.replace(" check\n", f" check ssl ca-file {three.ca}\n")
+        settings = settings.replace(" check port", f" check-ssl ca-file {three.ca} check port")
+        with running(tool, settings, front):
+            for node in three:
+                same(front.resp()("SET", "k", node.name), "OK")
+                same(front.http("GET", "/syncline/v1/cache/k", ca=None).text, node.name)
 
 
 def test_clients_behind_a_trusted_proxy_have_rates_of_their_own():
