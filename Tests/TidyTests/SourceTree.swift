@@ -85,6 +85,7 @@ enum CodeStripper {
         var mode = Mode.code
         var index = 0
         func starts(_ word: String) -> Bool {
+            guard word.unicodeScalars.first == input[index] else { return false }
             let wanted = Array(word.unicodeScalars)
             return index + wanted.count <= input.count && Array(input[index..<index + wanted.count]) == wanted
         }
