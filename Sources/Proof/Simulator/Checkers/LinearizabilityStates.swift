@@ -16,6 +16,8 @@ struct LinearizabilityStates {
         static let absent = State(value: nil, version: nil, earliest: nil, latest: nil)
     }
 
+    private static let maxKnownSuccessors = 1 << 20
+
     /// Whether anything in the history expires; if not, time need not be looked at.
     let hasExpiry: Bool
     private let operations: [CacheHistoryOperation]
@@ -25,6 +27,7 @@ struct LinearizabilityStates {
     private var stateNumbers = LookupTable<State, Int>()
     private var values: [[UInt8]] = []
     private var valueNumbers = LookupTable<[UInt8], Int>()
+    private var knownSuccessors = LookupTable<Int, [Int]>()
 
     init(_ operations: [CacheHistoryOperation], slack: UInt64) {
         self.operations = operations
@@ -37,6 +40,10 @@ struct LinearizabilityStates {
     /// The states that the operation can lead to from a state, given what it answered; none if it cannot have answered
     /// that there.
     mutating func successors(of number: Int, by index: Int, notBefore: UInt64, notAfter: UInt64) -> [Int] {
+        // The search asks the same over and over, and the answer depends on the time only where something expires.
+        let isTimeless = states[number].earliest == nil && operations[index].action.milliseconds == nil
+        let question = number * operations.count + index
+        if isTimeless, let known = knownSuccessors[question] { return known }
         let operation = operations[index]
         let before = states[number]
         var found: [Int] = []
@@ -48,6 +55,7 @@ struct LinearizabilityStates {
                 if !found.contains(reached) { found.append(reached) }
             }
         }
+        if isTimeless, knownSuccessors.count < Self.maxKnownSuccessors { knownSuccessors[question] = found }
         return found
     }
 
