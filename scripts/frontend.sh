@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# This stands in for the Swift compiler in the release build, because SwiftPM takes no flags for single modules of other
+# This stands in for the Swift compiler in optimised builds, because SwiftPM takes no flags for single modules of other
 # packages. Optimising is half of a module's time, and these modules do none of the work of a request.
 shopt -s extglob
 case " $* " in

@@ -82,7 +82,7 @@ case $name in
         whole_modules
         export SYNCLINE_STRICT=0
         ;;
-    planted) for_tests; select_part; flags+=(-c release) ;;
+    planted) for_tests; select_part; spare_cold_modules; flags+=(-c release) ;;
     *) usage ;;
 esac
 
