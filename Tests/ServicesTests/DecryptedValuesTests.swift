@@ -29,27 +29,29 @@ struct DecryptedValuesTests {
         #expect([isDecrypted("b", ring: 1), isDecrypted("b", ring: 1)] == [true, false])
     }
 
-    @Test("the oldest values give way, and one that is too long is never kept")
+    @Test("the oldest values give way to every eighth new one, and one that is too long is never kept")
     func bounded() {
-        for number in 10..<100 { #expect(isDecrypted("k\(number)")) }
-        // Each of them takes 207 bytes.
-        for number in 81..<100 { #expect(!isDecrypted("k\(number)")) }
-        #expect(isDecrypted("k80"))
-        let long = [UInt8](repeating: 7, count: 100)
-        #expect([isDecrypted("long", long), isDecrypted("long", long), isDecrypted("k99")] == [true, true, false])
+        // Each of them takes 207 bytes, so 19 fit.
+        for number in 10...44 { #expect(isDecrypted("k\(number)")) }
+        for number in Array(12...28) + [36, 44] { #expect(!isDecrypted("k\(number)")) }
+        for number in [10, 11, 29, 43] { #expect(isDecrypted("k\(number)")) }
+        #expect([isDecrypted("k12", [1, 3]), isDecrypted("k12", [1, 3])] == [true, false])
+        for _ in 0..<20 { #expect(isDecrypted("long", [UInt8](repeating: 7, count: 100))) }
+        #expect(!isDecrypted("k13"))
     }
 
     @Test("the number of values is bounded, however much memory there is")
     func manyShort() {
         let values = DecryptedValues(bytes: 1 << 30)
         var decryptions = 0
-        for number in Array(0...DecryptedValues.maxEntries) + [1, 0] {
+        let count = DecryptedValues.maxEntries + DecryptedValues.admissionInterval
+        for number in Array(0..<count) + [1, 0] {
             _ = values.value(of: [], CacheKey("\(number)"), ringNumber: 0) {
                 decryptions += 1
                 return []
             }
         }
-        #expect(decryptions == DecryptedValues.maxEntries + 2)
+        #expect(decryptions == count + 1)
     }
 
     @Test("a value that was decrypted no longer opens once its key has left the ring")

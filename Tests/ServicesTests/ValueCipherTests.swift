@@ -17,18 +17,21 @@ struct ValueSealerTests {
     @Test("a value that another implementation sealed opens")
     func vector() throws {
         let header = "f5534c0192ffa515404142434445464748494a4b4c4d4e4f606162636465666768696a6b"
-        let digits = (header + "c7a787da7ae4984220f982942ccd1132490535c005181d0704").compactMap(\.hexDigitValue)
-        let stored = stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] * 16 + digits[$0 + 1]) }
+        let text = header + "c7a787da7ae4984220f982942ccd1132490535c005181d0704"
+        let digits = text.compactMap(\.hexDigitValue).map { UInt8($0) }
+        let stored = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
         #expect(try ValueCipher.make(new, old.uppercased()).open(stored, name: name) == value)
     }
 
-    @Test("every seal has a salt and a nonce of its own", arguments: [0, 1, 16, 1_000])
+    @Test("every seal has a nonce of its own, and every node a salt", arguments: [0, 1, 16, 1_000])
     func fresh(length: Int) throws {
         let (cipher, value) = (try ValueCipher.make(old), [UInt8](repeating: 9, count: length))
         let (first, second) = (try cipher.seal(value, name: name), try cipher.seal(value, name: name))
         #expect(first.count == length + 52)
-        for part in [8..<24, 24..<36] { #expect(first[part] != second[part]) }
-        #expect(try cipher.open(first, name: name) == value)
+        #expect(first[24..<36] != second[24..<36])
+        let foreign = try ValueCipher.make(old).seal(value, name: name)
+        #expect(first[8..<24] != foreign[8..<24])
+        for stored in [first, foreign, second] { #expect(try cipher.open(stored, name: name) == value) }
     }
 
     @Test("a changed, shortened or moved value does not open")

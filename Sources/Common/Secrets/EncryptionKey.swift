@@ -16,14 +16,16 @@ struct EncryptionKey: Sendable, CustomReflectable {
     static let overhead = headerBytes + tagBytes
 
     let id: [UInt8]
-    private let material: SymmetricKey
+    private let derived: DerivedKeys<SymmetricKey>
 
     /// Accepts only 64 hexadecimal digits, because HKDF does nothing to slow down the guessing of a passphrase.
     init?(_ line: Secret) {
         let text = line.revealed.utf8
         let digits = text.compactMap { Character(Unicode.Scalar($0)).hexDigitValue.map { UInt8($0) } }
         guard text.count == 2 * Self.keyBytes, digits.count == text.count else { return nil }
-        material = SymmetricKey(data: stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
+        let bytes = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
+        let material = SymmetricKey(data: bytes)
+        derived = DerivedKeys { Self.derive(Self.keyBytes, from: material, salt: $0, "syncline value") }
         id = Self.derive(Self.idPlace.count, from: material, salt: [], "syncline key id").withUnsafeBytes { Array($0) }
     }
 
@@ -38,7 +40,7 @@ struct EncryptionKey: Sendable, CustomReflectable {
 
     /// The value opens only with the same `place`.
     func seal(_ value: [UInt8], place: [UInt8]) -> [UInt8] {
-        let header = Self.magic + id + Cryptography.randomBytes(Self.saltPlace.count + Self.noncePlace.count)
+        let header = Self.magic + id + derived.nextSalt() + Cryptography.randomBytes(Self.noncePlace.count)
         do {
             let nonce = try AES.GCM.Nonce(data: header[Self.noncePlace])
             let box = try AES.GCM.seal(value, using: key(for: header), nonce: nonce, authenticating: header + place)
@@ -57,10 +59,8 @@ struct EncryptionKey: Sendable, CustomReflectable {
         return (try? AES.GCM.open(box, using: key(for: header), authenticating: header + place)).map { Array($0) }
     }
 
-    /// Each value has an AES key of its own, so random nonces do not limit how many values one line may encrypt.
-    private func key(for header: [UInt8]) -> SymmetricKey {
-        Self.derive(Self.keyBytes, from: material, salt: Array(header[Self.saltPlace]), "syncline value")
-    }
+    /// Each salt has an AES key of its own, so random nonces do not limit how many values one line may encrypt.
+    private func key(for header: [UInt8]) -> SymmetricKey { derived.key(for: header[Self.saltPlace]) }
 
     private static func derive(_ count: Int, from key: SymmetricKey, salt: [UInt8], _ purpose: String) -> SymmetricKey {
         HKDF<SHA256>.deriveKey(inputKeyMaterial: key, salt: salt, info: Array(purpose.utf8), outputByteCount: count)

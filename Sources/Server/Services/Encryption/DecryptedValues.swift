@@ -3,10 +3,10 @@ import Glibc
 import NIOCore
 import SynclineCacheCore
 
-/// The values that one loop has decrypted lately, because deriving a value's key costs more than all the rest of a hit.
+/// The values that one loop has decrypted lately, because decrypting costs more than all the rest of a hit.
 ///
 /// An entry counts only for the very bytes that were authenticated, so nothing has to invalidate it. The oldest gives
-/// way, which costs a value in use one more decryption in each round.
+/// way, which costs a value in use a few more decryptions in each round.
 final class DecryptedValues {
     private typealias Entry = (stored: [UInt8], value: [UInt8], ringNumber: UInt64)
 
@@ -14,11 +14,14 @@ final class DecryptedValues {
     private static let entryBytes = 200
     /// The most entries, so that growing the table does not hold up the loop.
     static let maxEntries = 196_000
+    /// The number of new values of which a full table takes one, since replacing a value costs as much as decrypting.
+    static let admissionInterval = 8
 
     private let capacity: Int
     private var entries: [CacheKey: Entry] = [:]
     private var order = CircularBuffer<CacheKey>()
     private var bytes = 0
+    private var turnedAway = 0
 
     init(bytes: Int) { capacity = bytes }
 
@@ -29,17 +32,22 @@ final class DecryptedValues {
         ringNumber: UInt64,
         decrypt: () throws(Failure) -> [UInt8]
     ) throws(Failure) -> [UInt8] {
-        if let entry = entries[key], entry.ringNumber == ringNumber, entry.stored.hasBytes(of: stored) {
-            return entry.value
-        }
-        let value = try decrypt()
-        keep((stored, value, ringNumber), key)
-        return value
+        let known = entries[key]
+        if let known, known.ringNumber == ringNumber, known.stored.hasBytes(of: stored) { return known.value }
+        let entry: Entry = (stored, try decrypt(), ringNumber)
+        let weight = Self.weight(entry, key)
+        // A long value would push out many short ones, and setting up the cipher is the least of its cost.
+        if weight <= capacity / 16, known != nil || admits(weight) { keep(entry, key) }
+        return entry.value
+    }
+
+    private func admits(_ weight: Int) -> Bool {
+        guard bytes + weight > capacity || entries.count == Self.maxEntries else { return true }
+        turnedAway = (turnedAway + 1) % Self.admissionInterval
+        return turnedAway == 0
     }
 
     private func keep(_ entry: Entry, _ key: CacheKey) {
-        // A long value would push out many short ones, and deriving its key is the least of its cost.
-        guard Self.weight(entry, key) <= capacity / 16 else { return }
         if let old = entries.updateValue(entry, forKey: key) {
             bytes -= Self.weight(old, key)
         } else {
