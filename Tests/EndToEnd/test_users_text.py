@@ -136,6 +136,8 @@ def test_a_name_in_an_error_forges_no_reply(node):
 
 
 def events_and_log(node, lock):
+    # A node that has just started may still be applying earlier entries about this lock, and a read waits for them.
+    node.resp().must("LOCK.INFO", lock)
     stream = node.request("GET", "/v1/events").getresponse()
     inert(on_terminal(node, "locks", "break", lock, "--reason", NAME))
     event = next(line for line in stream if b"title" in line)
