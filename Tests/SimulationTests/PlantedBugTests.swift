@@ -24,12 +24,4 @@ struct PlantedBugTests {
         let checkers = [bug.checker] + bug.others
         #expect(checkers.contains { violation.hasPrefix("violation: \($0.rawValue) ") }, "\(violation)")
     }
-
-    @Test("without a bug the same seeds are clean", arguments: Set(PlantedBug.all.map(\.scenario)).sorted())
-    func isCleanWithout(_ scenario: String) throws {
-        let seeds = try #require(PlantedBug.all.filter { $0.scenario == scenario }.map(\.seeds).max())
-        let path = try #require(SimulatorBinary.plantedPath())
-        let outcome = try SimulatorBinary.run(path, ["--scenario", scenario, "--seeds", "\(min(seeds, 20))"])
-        #expect(outcome.status == 0, "\(outcome.output.suffix(2_000))")
-    }
 }

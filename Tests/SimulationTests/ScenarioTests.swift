@@ -7,10 +7,13 @@ import Testing
 /// it.
 @Suite("Simulation")
 struct ScenarioTests {
+    /// Returns the probes of `seeds`. The slow tier goes on through the first seeds on which bugs are planted, since
+    /// finding one there means something only if they are clean without it.
     private func run(_ name: String, seeds: Range<UInt64>) throws -> Tally {
         let scenario = try #require(Scenario.named(name))
         var probes: Tally?
-        for seed in seeds {
+        let planted = PlantedBug.all.filter { $0.scenario == name && !isQuickTier }.map(\.seeds).max() ?? 0
+        for seed in seeds.lowerBound..<max(seeds.upperBound, UInt64(min(planted, 20)) + 1) {
             let result = Simulation(SimulationOptions(seed: seed, scenario: scenario)).run()
             if let violation = result.violation {
                 Issue.record(
@@ -18,6 +21,7 @@ struct ScenarioTests {
                 )
                 break
             }
+            guard seeds.contains(seed) else { continue }
             if probes == nil { probes = result.probes } else { probes?.add(result.probes) }
         }
         return try #require(probes)

@@ -2,11 +2,13 @@
 import Foundation
 package import Testing
 
+package let isQuickTier = ProcessInfo.processInfo.environment["SYNCLINE_QUICK"] == "1"
+
 extension Trait where Self == ConditionTrait {
     /// A test of the cores or of storage that takes seconds without optimisation. `make test` and `make core` leave it
     /// out, and scripts/checks knows it by its reason.
     package static var slow: Self {
-        .disabled(if: ProcessInfo.processInfo.environment["SYNCLINE_QUICK"] == "1", "make test-slow runs it")
+        .disabled(if: isQuickTier, "make test-slow runs it")
     }
 }
 
