@@ -154,17 +154,17 @@ let inner: [Target] = [
 
     module("Tests/Support/TestSupport", [], common),
     module("Tests/Support/ScriptTesting", ["Primitives"], common),
-    tests("PrimitivesTests", ["Primitives"], light),
-    tests("RaftCoreTests", ["RaftCore", "Primitives"], common + planted),
+    tests("PrimitivesTests", ["Primitives"]),
+    tests("RaftCoreTests", ["RaftCore", "Primitives"], server + planted),
     tests("LockCoreTests", ["LockCore", "Primitives", "ScriptTesting"], light + planted, data: "Scripts"),
     tests("QueueCoreTests", ["QueueCore", "Primitives", "ScriptTesting"], light, data: "Scripts"),
-    tests("CacheCoreTests", ["CacheCore", "Primitives", "ScriptTesting"], common + removable),
-    tests("AccessCoreTests", ["AccessCore", "Primitives"], light),
-    tests("ScriptCoreTests", ["ScriptCore", "ScriptTesting"], light, data: "Scripts"),
+    tests("CacheCoreTests", ["CacheCore", "Primitives", "ScriptTesting"], server + removable),
+    tests("AccessCoreTests", ["AccessCore", "Primitives"]),
+    tests("ScriptCoreTests", ["ScriptCore", "ScriptTesting"], data: "Scripts"),
     tests("PlacementCoreTests", ["PlacementCore", "Primitives", "Replica"], light + planted),
     tests("ReplicaTests", cores, light + planted),
     tests("CChecksumTests", ["CChecksum"]),
-    tests("WireTests", cores + ["Wire", "ScriptTesting"], light),
+    tests("WireTests", cores + ["Wire", "ScriptTesting"]),
     tests("StorageTests", ["Storage", "Wire", "Primitives", "RaftCore", "PlacementCore"], light),
     tests("SimulationTests", ["Simulator", "Wire", "Replica", "CacheCore", "RaftCore", "Primitives"]),
 ]
@@ -340,7 +340,13 @@ switch Context.environment["SYNCLINE_PART"] {
 case "core": package.targets = inner
 case "planted":
     package.dependencies = [argumentParser]
-    package.targets = inner + [simulator]
+    // Compiling a test takes longer than running it, so the files that the debug build runs whole are left out.
+    let finished = (Context.environment["SYNCLINE_QUICK_FILES"] ?? "").split(separator: "\n").map(String.init)
+    for target in inner {
+        target.exclude += finished.filter { $0.hasPrefix("Tests/\(target.name)/") }.map(folder)
+    }
+    let unused = ["CChecksum", "Primitives", "AccessCore", "Wire", "ScriptCore"].map { $0 + "Tests" }
+    package.targets = inner.filter { !unused.contains($0.name) && $0.name != name("ScriptCore") } + [simulator]
 default:
     package.dependencies = packages
     package.targets = inner + [simulator] + outer + examples

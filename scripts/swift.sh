@@ -82,7 +82,14 @@ case $name in
         whole_modules
         export SYNCLINE_STRICT=0
         ;;
-    planted) for_tests; select_part; spare_cold_modules; flags+=(-c release) ;;
+    planted)
+        for_tests
+        select_part
+        spare_cold_modules
+        flags+=(-c release)
+        SYNCLINE_QUICK_FILES=$(grep -l @Test Tests/*/*.swift | xargs grep -LE '\.slow|PLANTED_BUGS|DEBUG')
+        export SYNCLINE_QUICK_FILES
+        ;;
     *) usage ;;
 esac
 

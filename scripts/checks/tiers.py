@@ -19,9 +19,11 @@ from .swift_tests import Bundle, SwiftTest
 
 DEBUG, OPTIMISED = Bundle(ROOT / ".build-test/debug"), Bundle(ROOT / ".build-planted/release")
 RELEASE = ROOT / ".build/release"
-# The modules whose tests only compute. Both builds have them.
-COMPUTING = {"PrimitivesTests", "CChecksumTests", "RaftCoreTests", "LockCoreTests", "QueueCoreTests", "CacheCoreTests",
-             "PlacementCoreTests", "ReplicaTests", "AccessCoreTests", "ScriptCoreTests", "WireTests", "SimulationTests"}
+# The modules with searches, which both builds have.
+SEARCHING = {"RaftCoreTests", "LockCoreTests", "QueueCoreTests", "CacheCoreTests", "PlacementCoreTests", "ReplicaTests",
+             "SimulationTests"}
+# The modules whose tests only compute.
+COMPUTING = SEARCHING | {"PrimitivesTests", "CChecksumTests", "AccessCoreTests", "ScriptCoreTests", "WireTests"}
 # Their syncs would hold up those of real nodes, so they never run beside a cluster. Both builds have them too.
 STORAGE = {"StorageTests"}
 CLUSTER = {"ClusterTests"}
@@ -80,7 +82,7 @@ def slow(run: Run) -> None:
     def search() -> bool:
         is_built = run.command("optimised build of the cores", "scripts/swift.sh", "planted", "build", "--build-tests")
         if is_built:
-            run.step("searches and planted bugs", lambda: suites(OPTIMISED, COMPUTING.__contains__, {}))
+            run.step("searches and planted bugs", lambda: suites(OPTIMISED, SEARCHING.__contains__, {}))
         return is_built
 
     def costs() -> None:
@@ -145,7 +147,7 @@ def suites(bundle: Bundle, wanted: Callable[[str], bool], env: Mapping[str, str]
             groups[test.suite].append(test)
 
     def is_left_to_slow_tier(result: Result) -> bool:
-        is_in_both_builds = bundle is not OPTIMISED and result.name.partition(".")[0] in COMPUTING | STORAGE
+        is_in_both_builds = bundle is not OPTIMISED and result.name.partition(".")[0] in SEARCHING | STORAGE
         return is_in_both_builds and result.outcome == "skipped" and SLOW in result.detail
 
     return [result for result in bundle.run(groups, env, at_a_time) if not is_left_to_slow_tier(result)]
