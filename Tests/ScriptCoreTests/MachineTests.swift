@@ -71,7 +71,8 @@ struct MachineTests {
         arguments: [
             (ScriptReply.map([.bulk([97]), .integer(1)]), #"["a", 1]"#), (.set([.integer(4)]), "[4]"),
             (.double(1.5), #""1.5""#), (.bool(true), "1"), (.bigNumber("12"), #""12""#), (.null, "nil"),
-            (.verbatim(format: "txt", [97]), #""a""#),
+            (.verbatim(format: "txt", [97]), #""a""#), (.double(0.1), #""0.1""#), (.double(-0.0), #""-0""#),
+            (.double(-.nan), #""nan""#), (.double(1e17), #""100000000000000000""#),
         ]
     )
     func protocols(reply: ScriptReply, older: String) throws {

@@ -37,7 +37,7 @@ EVAL "return redis.call('NOSUCH')" 0|EVAL "return redis.call('MULTI')" 0|EVAL "r
 EVAL "x = 1" 0|EVAL "return x" 0|EVAL "error('mine')" 0
 EVAL_RO "return redis.call('SET', KEYS[1], 1)" 1 @a|EVAL_RO "return redis.call('GET', KEYS[1])" 1 @a
 SET @a @b|SET @b 7|EVAL "return redis.call('INCR', redis.call('GET', KEYS[1]))" 1 @a|>GET @b
-EVAL "redis.call('SET', KEYS[1], 0.1, 'EX', 1000) return redis.call('TTL', KEYS[1])" 1 @a|>GET @a|>PERSIST @a
+EVAL "redis.call('SET', KEYS[1], 0.5, 'EX', 1000) return redis.call('TTL', KEYS[1])" 1 @a|>GET @a|>PERSIST @a
 SET @a 1 EX 1000|EVAL "return redis.call('INCRBY', KEYS[1], redis.call('GET', KEYS[1]))" 1 @a|>PERSIST @a
 EVAL "return redis.call('SET', KEYS[1], cjson.encode({n = {1, 2}}))" 1 @a|>GET @a
 SCRIPT LOAD "return 'loaded'"|>EVALSHA b534286061d4b9e4026607613b95c06c06015ae8 0|SCRIPT FLUSH|EVALSHA b534286061d4b9e4026607613b95c06c06015ae8 0

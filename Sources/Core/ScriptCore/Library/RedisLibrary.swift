@@ -121,7 +121,7 @@ private struct Command {
         switch lua[words.count + 1] {
         case .string(let id): words.append(lua.strings[id])
         case .number(let number):
-            words.append(Numbers.text(number, precision: 17))
+            words.append(Numbers.argument(number))
             lua.fuel -= number == number.rounded() && abs(number) < 1e14 ? Cost.allocation : Cost.conversion
         default: return try refuse("Lua redis lib command arguments must be strings or integers")
         }

@@ -51,7 +51,7 @@ extension ScriptMachine {
         case .error(let text): return try wrap(makeString(text), as: .err)
         case .bool(let truth): return isModern ? .bool(truth) : .integer(truth ? 1 : 0)
         case .double(let number):
-            return try isModern ? wrap(.number(number), as: .double) : makeString(Numbers.text(number, precision: 17))
+            return try isModern ? wrap(.number(number), as: .double) : makeString(ScriptReply.digits(of: number))
         case .bigNumber(let digits): return try isModern ? wrap(makeString(digits), as: .bigNumber) : makeString(digits)
         case .verbatim(let format, let bytes):
             guard isModern else { return try makeString(bytes) }

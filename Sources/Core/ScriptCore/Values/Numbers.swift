@@ -12,6 +12,40 @@ enum Numbers {
         return format("%.\(precision)g", number)
     }
 
+    /// What `redis.call` passes. A whole number has no exponent, so that commands take it as an integer.
+    static func argument(_ number: Double) -> [UInt8] {
+        if abs(number) <= 0x1p62, let whole = Int(exactly: number) { return Array(String(whole).utf8) }
+        guard number.isFinite else { return text(number) }
+        var (digits, exponent) = shortestDigits(of: abs(number))
+        let (decimals, zero) = (digits.count - 1 - exponent, UInt8(ascii: "0"))
+        // Redis chooses the form by these bounds, which are neither those of `%g` nor those of Swift.
+        if (-7...0).contains(decimals) {
+            digits += repeatElement(zero, count: -decimals)
+        } else if (1...6).contains(decimals) || abs(exponent) <= 3 {
+            digits.insert(contentsOf: repeatElement(zero, count: max(0, -exponent)), at: 0)
+            digits.insert(UInt8(ascii: "."), at: digits.count - decimals)
+        } else {
+            if digits.count > 1 { digits.insert(UInt8(ascii: "."), at: 1) }
+            digits.add(exponent < 0 ? "e\(exponent)" : "e+\(exponent)")
+        }
+        if number < 0 { digits.insert(UInt8(ascii: "-"), at: 0) }
+        return digits
+    }
+
+    /// The fewest digits that are read as this positive number again, and the power of ten of the first.
+    private static func shortestDigits(of number: Double) -> (digits: [UInt8], exponent: Int) {
+        var digits = Array(number.description.utf8)
+        var exponent = digits.prefix(while: \.isDigit).count - 1
+        if let mark = digits.firstIndex(of: UInt8(ascii: "e")) {
+            exponent += Int(digits[(mark + 1)...].text)!
+            digits.removeSubrange(mark...)
+        }
+        digits.removeAll { !$0.isDigit }
+        let zeros = digits.prefix { $0.digit == 0 }.count
+        digits.removeFirst(zeros)
+        return (digits, exponent - zeros)
+    }
+
     /// The caller has checked that the format takes this one argument and has at most two digits in each number.
     static func format(_ format: String, _ argument: some CVarArg) -> [UInt8] {
         // The longest is 1e308 with 99 decimals.

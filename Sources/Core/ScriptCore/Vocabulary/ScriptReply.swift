@@ -19,6 +19,11 @@ package enum ScriptReply: Sendable, Equatable {
     /// Each key is followed by its value.
     case map([ScriptReply])
     case set([ScriptReply])
+
+    /// How Redis writes a double in a reply. Unlike in an argument, zero has a sign and NaN has none.
+    package static func digits(of number: Double) -> [UInt8] {
+        number == 0 ? Numbers.text(number) : Numbers.argument(number.isNaN ? .nan : number)
+    }
 }
 
 /// Why `ScriptMachine.run` has returned.
