@@ -29,7 +29,7 @@ struct LimitTests {
             "local t = {('x'):rep(1e4)} for i = 1, 12 do t = {t, t} end return cjson.encode(t)",
             "local t = {('x'):rep(1e4)} for i = 1, 12 do t = {t, t} end return cmsgpack.pack(t)",
             "return cjson.decode('[' .. ('[],'):rep(2e4) .. '1]')",
-            "local s = ('x'):rep(1e4) while true do loadstring('return 1', s) end",
+            "local s, t = ('x'):rep(1e4), {} while true do t[#t + 1] = loadstring('return 1', s) end",
         ]
     )
     func growth(body: String) {
@@ -55,6 +55,24 @@ struct LimitTests {
             return {sum, kept.tag, KEYS[1]}
             """
         #expect(host.eval(source) == #"[105000, "m1", "k1"]"#)
+    }
+
+    @Test("loaded code and its strings are garbage once none of its functions is in use")
+    func loadedCode() {
+        let source = """
+            local kept, sum, padding = {}, 0, ('x'):rep(400)
+            for i = 1, 4000 do
+              local inner = loadstring(('return function() return %d, "%s" end'):format(i, padding .. i))()
+              if i % 100 == 0 then kept[i] = inner end
+            end
+            for i, inner in pairs(kept) do
+              local number, text = inner()
+              assert(number == i and text == padding .. i)
+              sum = sum + number
+            end
+            return sum
+            """
+        #expect(host.eval(source) == "82000")
     }
 
     @Test("a long chain of tables is marked and freed without recursion")

@@ -95,6 +95,23 @@ struct SliceTests {
         #expect(slices > 50 && advance().event == .finished(.bulk(Array("S1".utf8))))
     }
 
+    @Test("loaded code is collected in slices, and the run may be dropped after any", arguments: [5, 20])
+    func loadedCode(slices: Int) throws {
+        let source = """
+            local t, long = {}, loadstring('return {' .. ('1,'):rep(3e4) .. '"last"}')
+            for i = 1, 2000 do t[i] = loadstring('return ' .. i) end
+            redis.log(0, '') t = t[7] collectgarbage() redis.log(0, '')
+            return t() .. long()[30001]
+            """
+        try start(source)
+        _ = advance()
+        for _ in 0..<slices { guard machine.run(steps: Self.steps) == .paused else { break } }
+        try start(source)
+        _ = advance()
+        #expect(advance().longest < 10 * Self.steps && machine.constants.count < 31_000)
+        #expect(advance().event == .finished(.bulk(Array("7last".utf8))))
+    }
+
     @Test("a long string is built in one slice and stored in the next")
     func longString() throws {
         try start("return #('x'):rep(2^20 + 1)")

@@ -3,7 +3,7 @@
 /// A collection of garbage by marking and sweeping. It begins between instructions, when every value in use can be
 /// reached from the stack. The script is paused until it ends, so writes need no barrier.
 struct Collector: Chore {
-    private enum Phase { case stack, constants, objects, strings, tables, closures, upvalues, done }
+    private enum Phase { case stack, objects, strings, tables, closures, upvalues, chunks, done }
 
     private var phase = Phase.stack
     /// The next place in the list or the table that is being searched.
@@ -11,12 +11,18 @@ struct Collector: Chore {
     private var table: Handle?
     private var unsearched: [Value] = []
     private var liveBytes = 0
+    /// The constants of the chunks in use move here. One list for all chunks spares each run an allocation.
+    private var liveConstants: [Value]
+    /// The constants of the chunk that was found last, as far as they have yet to move.
+    private var unmoved = 0..<0
 
     init(_ lua: ScriptMachine) {
+        liveConstants = Array(lua.constants[..<lua.chunks[0].chunk.constants.count])
         lua.strings.pool.clearMarks()
         lua.tables.clearMarks()
         lua.closures.clearMarks()
         lua.upvalues.clearMarks()
+        lua.chunks.clearMarks()
         for frame in lua.frames { mark(.closure(frame.closure), lua) }
         for name in [lua.library.keys, lua.library.arguments] { mark(lua.rawGet(lua.library.globals, name), lua) }
         for handle in lua.openUpvalues { _ = lua.upvalues.mark(handle) }
@@ -31,9 +37,6 @@ struct Collector: Chore {
             for slot in take(of: lua.stack.count, lua) {
                 if slot < end { mark(lua.stack[slot], lua) } else { lua.stack[slot] = .none }
             }
-            if position == 0 { phase = .constants }
-        case .constants:
-            for index in take(of: lua.constants.count, lua) { mark(lua.constants[index], lua) }
             if position == 0 { phase = .objects }
         case .objects:
             let floor = lua.fuel - ScriptLimits.piece
@@ -41,9 +44,16 @@ struct Collector: Chore {
         case .strings: if lua.strings.sweep(counting: &liveBytes, fuel: &lua.fuel) { phase = .tables }
         case .tables: if lua.tables.sweep(counting: &liveBytes, fuel: &lua.fuel) { phase = .closures }
         case .closures: if lua.closures.sweep(counting: &liveBytes, fuel: &lua.fuel) { phase = .upvalues }
-        case .upvalues: if lua.upvalues.sweep(counting: &liveBytes, fuel: &lua.fuel) { phase = .done }
+        case .upvalues: if lua.upvalues.sweep(counting: &liveBytes, fuel: &lua.fuel) { phase = .chunks }
+        case .chunks:
+            if lua.chunks.sweep(counting: &liveBytes, fuel: &lua.fuel) {
+                phase = .done
+            } else {
+                // A chunk has many arrays to free, where other objects have one or two.
+                lua.fuel -= ScriptLimits.piece * Cost.allocation
+            }
         case .done:
-            lua.finishCollection(liveBytes: liveBytes)
+            lua.finishCollection(liveBytes: liveBytes, liveConstants: liveConstants)
             return true
         }
         return false
@@ -71,6 +81,7 @@ struct Collector: Chore {
             if position == 0 { self.table = nil }
             return
         }
+        guard unmoved.isEmpty else { return moveConstants(lua) }
         switch unsearched.popLast() {
         case .table(let handle):
             if let metatable = lua.tables[handle].metatable { mark(.table(metatable), lua) }
@@ -80,10 +91,23 @@ struct Collector: Chore {
                 mark(lua.upvalues[upvalue].value, lua)
             }
             lua.fuel -= 1 + lua.closures[handle].upvalues.count
+            let chunk = lua.closures[handle].chunk
+            guard lua.chunks.mark(chunk) else { return }
+            let start = exchange(&lua.chunks[chunk].constants, with: liveConstants.count)
+            unmoved = start..<start + lua.chunks[chunk].chunk.constants.count
         default:
             lua.strings.beginSweep()
             phase = .strings
         }
+    }
+
+    private mutating func moveConstants(_ lua: ScriptMachine) {
+        let piece = lua.constants[unmoved.prefix(ScriptLimits.piece)]
+        for constant in piece { mark(constant, lua) }
+        liveConstants.reserveAhead(piece.count)
+        liveConstants += piece
+        unmoved.removeFirst(piece.count)
+        lua.fuel -= 1 + piece.count / 2
     }
 
     private mutating func mark(_ value: Value, _ lua: ScriptMachine) {

@@ -18,7 +18,7 @@ struct Destination {
 /// A function of Lua that has been called and has not returned.
 struct Frame {
     var closure: Handle
-    var chunk: Int
+    var chunk: Handle
     /// Where the constants of its chunk begin.
     var constants: Int
     /// The instruction after the one that is running.
@@ -38,16 +38,19 @@ struct Frame {
     var isBuiltIn: Bool { chunk == 0 }
 }
 
-struct LoadedChunk {
+struct LoadedChunk: Pooled {
     var shared: SharedChunk
-    /// Where its constants begin among those of the machine.
+    /// Where its constants begin among those of the machine. A collection moves them.
     var constants: Int
 
     var chunk: Chunk { @inline(__always) _read { yield shared.chunk } }
+
+    static var vacant: LoadedChunk { LoadedChunk(shared: Prelude.chunk, constants: 0) }
+    var byteCount: Int { shared.byteCount }
 }
 
 struct Closure: Pooled {
-    var chunk = 0
+    var chunk: Handle = 0
     var prototype = Prototype()
     var upvalues: [Handle] = []
 

@@ -17,11 +17,9 @@ extension ScriptMachine {
         tables.reset(leaving: &remains)
         closures.reset(leaving: &remains)
         upvalues.reset(leaving: &remains)
-        chunks.removeLast(chunks.count - 1)
+        chunks.reset(leaving: &remains)
         constants.removeLast(constants.count - chunks[0].chunk.constants.count)
-        if chunks.capacity > Self.keptSlots || constants.capacity > 16 * Self.keptSlots {
-            (chunks, constants) = (chunks.map { $0 }, constants.map { $0 })
-        }
+        if constants.capacity > 16 * Self.keptSlots { constants = constants.map { $0 } }
         if stack.count == Self.keptSlots {
             stack.withUnsafeMutableBufferPointer { $0.update(repeating: .none) }
         } else {

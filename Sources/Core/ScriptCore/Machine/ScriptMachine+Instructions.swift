@@ -3,10 +3,13 @@
 extension ScriptMachine {
     /// Runs instructions until the steps are used up, the script has returned, or a library function has to wait.
     func execute() throws {
-        var chunk = -1
+        var chunk: Handle = -1
         var code: [Instruction] = []
         while fuel > 0, var frame = frames.last {
-            if usedMemory > collectionThreshold, try !collectGarbage() { return }
+            if usedMemory > collectionThreshold {
+                guard try collectGarbage() else { return }
+                frame.constants = chunks[frame.chunk].constants
+            }
             if frame.chunk != chunk { (chunk, code) = (frame.chunk, chunks[frame.chunk].chunk.code) }
             var instruction: Instruction
             var isDone: Bool

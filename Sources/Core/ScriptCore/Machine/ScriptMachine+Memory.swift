@@ -81,17 +81,17 @@ extension ScriptMachine {
         return .closure(closures.add(closure))
     }
 
-    /// Returns the function that the chunk is. Its code and constants stay until the run ends.
+    /// Returns the function that the chunk is. Its code and constants stay as long as one of its closures does.
     func load(_ shared: SharedChunk) throws -> Value {
         try charge(shared.byteCount)
-        chunks.append(LoadedChunk(shared: shared, constants: constants.count))
+        let chunk = chunks.add(LoadedChunk(shared: shared, constants: constants.count))
         for constant in shared.chunk.constants {
             switch constant {
             case .plain(let value): constants.append(value)
             case .string(let bytes, let hash): constants.append(try makeString(bytes, hash: hash))
             }
         }
-        return try makeClosure(Closure(chunk: chunks.count - 1, prototype: shared.chunk.prototypes.last!))
+        return try makeClosure(Closure(chunk: chunk, prototype: shared.chunk.prototypes.last!))
     }
 
     // MARK: Garbage
@@ -109,10 +109,11 @@ extension ScriptMachine {
         return try attend(to: collector)
     }
 
-    func finishCollection(liveBytes: Int) {
+    func finishCollection(liveBytes: Int, liveConstants: [Value]) {
         usedMemory = liveBytes + (stack.count - Self.keptSlots) * Self.bytesPerSlot
-        for loaded in chunks.dropFirst() { usedMemory += loaded.shared.byteCount }
-        fuel -= chunks.count
+        constants = liveConstants
+        for index in frames.indices { frames[index].constants = chunks[frames[index].chunk].constants }
+        fuel -= frames.count
         planCollection()
     }
 }

@@ -22,8 +22,8 @@ package final class ScriptMachine {
     /// Garbage is collected when the used memory exceeds this.
     var collectionThreshold = 0
 
-    /// The prelude comes first, then the script, then what it has loaded.
-    var chunks: [LoadedChunk] = []
+    /// The prelude comes first, and is the only permanent one.
+    var chunks = Pool<LoadedChunk>()
     var constants: [Value] = []
     var stack: [Value] = []
     /// The end of a list of values whose length only the run knows.
@@ -76,6 +76,7 @@ package final class ScriptMachine {
         tables.makePermanent()
         closures.makePermanent()
         upvalues.makePermanent()
+        chunks.makePermanent()
         reset()
     }
 
