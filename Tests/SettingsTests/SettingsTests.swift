@@ -287,6 +287,24 @@ struct SettingsTests {
         #expect(settings.dataDirectory == "/é // \"#\"" && settings.clusterID?.first == 0x12)
     }
 
+    @Test(
+        "a key counts in any letter case, and its value keeps its own",
+        arguments: [
+            "CLIENT_PORT = 9001 # why\nData.Dir = /Data", #"{"Client": {"PORT": 9001}, "DATA-DIR": "/Data"}"#,
+        ]
+    )
+    func letterCase(text: String) throws {
+        let settings = try resolve(file: text)
+        #expect(settings.clientPort == 9001 && settings.dataDirectory == "/Data")
+    }
+
+    @Test("a key that comes again in another letter case is a repeated key")
+    func repeatedInAnotherCase() throws {
+        #expect(problems(file: "shards = 4\nSHARDS = 5").map(\.cause) == ["SHARDS is set on line 1 as well"])
+        let entries = try SettingsFile(path: "s.json", text: #"{"Shards": 4, "SHARDS": 5}"#).entries()
+        #expect(entries.map(\.value) == ["4"] && entries[0].doubt != nil)
+    }
+
     @Test("of a name that one JSON object has twice the first counts, and that is told")
     func repeatedNames() throws {
         let text =

@@ -127,8 +127,8 @@ struct SettingsEntry: Equatable {
         self.line = line
     }
 
-    /// `written` in the table's spelling, words joined by dashes.
-    var key: String { written.replacing(".", with: "-").replacing("_", with: "-") }
+    /// `written` in the table's spelling, lower-case words joined by dashes.
+    var key: String { written.lowercased().replacing(".", with: "-").replacing("_", with: "-") }
 
     /// Drops a comment behind the value and quotes, unless the value may have them: a folder can be called `data #1`.
     fileprivate mutating func takeOffExtras(_ text: String, _ kind: SettingKind) {

@@ -102,9 +102,9 @@ struct SettingsJSON {
             guard reader.accept(":") else { throw reader.failure("a colon is missing after a name") }
             try reader.skipBlanks()
             let key = prefix.isEmpty ? name : "\(prefix).\(name)"
-            guard let first = read[name] else {
+            guard let first = read[name.lowercased()] else {
                 try reader.value(key, depth: depth)
-                return read[name] = count..<reader.entries.count
+                return read[name.lowercased()] = count..<reader.entries.count
             }
             // Nodes run with such files, and have always taken the first.
             let wasSkipping = reader.isSkipping
