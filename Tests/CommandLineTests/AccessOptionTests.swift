@@ -30,7 +30,7 @@ struct AccessOptionTests {
         #expect(throws: ValidationError.self) { try addresses([], ["SYNCLINE_TLS": "maybe"]) }
     }
 
-    @Test("an address may be a URL without a path or a password")
+    @Test("an address may be a URL without a password")
     func urls() {
         let good = ["rediss://a", "HTTPS://[::1]", "https://a:1/"].map { Endpoint(argument: $0)?.description }
         #expect(good == ["a:7700", "[::1]:443", "a:1"])
@@ -41,7 +41,7 @@ struct AccessOptionTests {
 
     @Test(
         "a token is not sent in the clear because a setting cannot be read",
-        arguments: [["SYNCLINE_ENDPOINTS": "rediss://a:1/0"], ["SYNCLINE_CONFIG": "/no/such/file"]]
+        arguments: [["SYNCLINE_ENDPOINTS": "rediss://a:1/x"], ["SYNCLINE_CONFIG": "/no/such/file"]]
     )
     func unreadable(environment: [String: String]) throws {
         let (http, connection) = try (HTTPOptions.parse(["--http", "a:1"]), ConnectionOptions.parse([]))

@@ -39,7 +39,7 @@ struct CacheCommandTests {
     private static func answer(_ words: [String]) -> Answer {
         switch words[0] {
         case "GET": .bulk("x")
-        case "SET", "FLUSHALL": .ok
+        case "SET", "SELECT": .ok
         case "SCAN": .bytes("*2\r\n$1\r\n0\r\n*1\r\n$1\r\na\r\n")
         case "LINE": .bytes(line)
         case "CACHE.STATS":
@@ -74,6 +74,35 @@ struct CacheCommandTests {
             let (sent, error) = try await run(arguments + ["--output", format], answer: Self.answer)
             #expect(sent == expected && error == nil, "\(String(describing: error))")
         }
+    }
+
+    @Test(
+        "each command that concerns keys selects its database first, and stops if that is refused",
+        arguments: ["get k", "set k v", "del k", "incr k", "commit get k", "scan", "line k"]
+    )
+    func database(line: String) async throws {
+        let arguments: [String] = "\(line) --db 3".split(separator: " ").map { String($0) }
+        let (sent, _) = try await run(arguments, answer: Self.answer)
+        #expect(sent.count == 2 && sent.first == "SELECT 3")
+        let (refused, error) = try await run(arguments) { _ in .error("ERR DB index is out of range") }
+        #expect(refused == ["SELECT 3"] && error as? Status == .failure)
+    }
+
+    @Test("without --db, a URL's path names the database, or else the variable")
+    func defaultDatabase() async throws {
+        let options = try ConnectionOptions.parse([])
+        func chosen(_ endpoints: String, _ variable: String) -> Int? {
+            try? options.database(environment: ["SYNCLINE_ENDPOINTS": endpoints, "SYNCLINE_DB": variable])
+        }
+        #expect(chosen("", "") == 0)
+        #expect(chosen("redis://a/", "15") == 15)
+        #expect(chosen("a,rediss://[::1]:1/2", "3") == 2)
+        for bad in ["redis://a/16", "redis://a/x", "http://a/1", "redis://a/1,redis://b/2"] {
+            #expect(chosen(bad, "") == nil)
+        }
+        for bad in ["16", "-1", "x"] { #expect(chosen("", bad) == nil) }
+        let bench = try ConnectionOptions.parse(["--endpoint", "redis://a/1"])
+        await #expect(throws: ValidationError.self) { _ = try await bench.endpoints(serving: .cache) }
     }
 
     @Test("no such key, a condition that does not hold, and a stale token have statuses of their own")
@@ -195,7 +224,7 @@ struct CacheCommandTests {
             ["set", "k", "v", "--ttl", "0s"], ["set", "k", "v", "--ttl", "forever"],
             ["set", "k", "v", "--ttl", "1s", "--keep-ttl"], ["set", "k", "v", "--durability", "none"],
             ["set", "k", "v", "--lock", "l"], ["set", "k", "v", "--namespace", "n"], ["incr", "k", "--by", "x"],
-            ["scan", "--limit", "0"],
+            ["scan", "--limit", "0"], ["get", "k", "--db", "16"], ["get", "k", "--db=-1"],
         ]
     )
     func wrong(arguments: [String]) {

@@ -91,7 +91,7 @@ struct CacheTests {
         let words = try await sent { words in
             switch words[0] {
             case "INCRBY": .integer(-7)
-            case "FLUSHALL": .ok
+            case "FLUSHDB": .ok
             default: .integer(words[1] == "a" ? 1 : 0)
             }
         } _: { cache async throws in
@@ -105,7 +105,7 @@ struct CacheTests {
         #expect(
             words == [
                 ["DEL", "a"], ["DEL", "b"], ["INCRBY", "n", "-8"], ["PEXPIRE", "a", "1000"], ["PERSIST", "b"],
-                ["FLUSHALL"],
+                ["FLUSHDB"],
             ]
         )
     }

@@ -227,7 +227,7 @@ extension SynclineError {
 
     /// Whether a node has decided on the request.
     private var isVerdict: Bool {
-        !isTransient && !isDenial && code != .notServed
+        !isTransient && !isDenial && code != .notServed && code != .noDatabase
             && ![.timeout, .unreachable, .tlsFailed, .keyMissing, .badSeal, .cancelled, .closed, .staleSequence]
                 .contains(code)
     }

@@ -20,7 +20,7 @@ struct ConnectionFailure: Error {
     var wasSent = false
     /// Whether the machine said at once that nobody listens at the address.
     var isRefusal = false
-    /// Set if the cause is TLS or the login.
+    /// Set if the cause is TLS, the login or the database.
     var code: SynclineError.Code?
 
     static func from(_ error: any Error) -> Self {
@@ -101,6 +101,23 @@ final class Connection: Sendable {
         let reply = try await send(Command("HELLO", "3").encoded(), timeout: timeout)
         if case .error(let text) = reply { throw SynclineError(serverText: text) }
         return reply
+    }
+
+    /// Closes the connection unless the node agrees, so that no command can reach database 0 instead.
+    func select(database: Int, timeout: Duration) async throws(ConnectionFailure) {
+        let reply: RESPValue
+        do {
+            reply = try await send(Command("SELECT", "\(database)").encoded(), timeout: timeout)
+        } catch {
+            close()
+            let failure = ConnectionFailure.from(error)
+            throw ConnectionFailure(message: failure.message, code: failure.code)
+        }
+        guard case .error(let text) = reply else { return }
+        close()
+        let refusal = SynclineError(serverText: text)
+        let code: SynclineError.Code = refusal.isDenial || refusal.isTransient ? refusal.code : .noDatabase
+        throw ConnectionFailure(message: "\(endpoint) refused database \(database): \(refusal.message)", code: code)
     }
 
     /// Returns nil if the node takes the requests of this service.

@@ -8,6 +8,8 @@ public struct Endpoint: Sendable, Hashable, CustomStringConvertible {
     public let port: Int
     /// TLS and the token travel with an address, so that no other address is ever sent the token.
     package private(set) var access: Access?
+    /// The path of a URL on the command line. The client itself goes by its configuration alone.
+    package var database: Int?
 
     public init(host: String, port: Int) {
         self.host = host

@@ -45,7 +45,7 @@ final class EndpointSelector: Sendable {
         let (all, chosen) = (endpoints.shuffled(), choice(for: service))
         for endpoint in all.filter({ $0 == chosen }) + all.filter({ $0 != chosen }) where !Task.isCancelled {
             let deadline = ContinuousClock.now + configuration.requestTimeout
-            guard let connection = try? await follower.open(endpoint, deadline: deadline) else { continue }
+            guard let connection = try? await open(endpoint, for: service, deadline: deadline) else { continue }
             let isStaying = !connection.isLeaving.load(ordering: .relaxed)
             if isStaying, connection.refusal(of: service) == nil {
                 current.withLock { $0[service.rawValue] = endpoint }
@@ -62,12 +62,15 @@ final class EndpointSelector: Sendable {
         deadline: ContinuousClock.Instant,
         onPush: @escaping @Sendable ([RESPValue]) -> Void = { _ in }
     ) async throws(SynclineError) -> Connection {
+        if service == .cache, !SynclineClient.Configuration.databases.contains(configuration.database) {
+            throw SynclineError(code: .invalid, message: "database \(configuration.database) is not between 0 and 15")
+        }
         let began = ContinuousClock.now
         var failures = 0
         // Endpoints in a row that refused the connection.
         var refusals = 0
         var lastMessage = "no endpoint was tried"
-        // A failure of TLS or of the login says more than that of a node that is down.
+        // A failure of TLS, the login or the database says more than that of a node that is down.
         var rejection: (error: SynclineError, since: ContinuousClock.Instant)?
         var failuresAtRejection = 0
         var notServing: Set<Endpoint> = []
@@ -82,7 +85,7 @@ final class EndpointSelector: Sendable {
                 throw SynclineError(code: .unreachable, message: "no node answers at \(names) (\(lastMessage))")
             }
             do throws(ConnectionFailure) {
-                let connection = try await follower.open(endpoint, deadline: deadline, onPush: onPush)
+                let connection = try await open(endpoint, for: service, deadline: deadline, onPush: onPush)
                 notServed = connection.refusal(of: service)
                 if notServed == nil {
                     hasConnected.store(true, ordering: .relaxed)
@@ -119,9 +122,25 @@ final class EndpointSelector: Sendable {
         throw SynclineError(code: .unreachable, message: "the client was given no endpoint")
     }
 
+    /// Only the cache's connections select the database, so that locks and queues work even where it is refused.
+    private func open(
+        _ endpoint: Endpoint,
+        for service: Service,
+        deadline: ContinuousClock.Instant,
+        onPush: @escaping @Sendable ([RESPValue]) -> Void = { _ in }
+    ) async throws(ConnectionFailure) -> Connection {
+        let connection = try await follower.open(endpoint, deadline: deadline, onPush: onPush)
+        if service == .cache, configuration.database != 0, connection.refusal(of: service) == nil {
+            let timeout = min(max(deadline - .now, .milliseconds(1)), configuration.connectTimeout)
+            try await connection.select(database: configuration.database, timeout: timeout)
+        }
+        return connection
+    }
+
     /// A client that was never let in is set up wrongly. Any other may be in the middle of a rotation, but it does not
     /// offer a revoked token for the whole length of a wait.
     private func isFinal(_ rejection: SynclineError, since: ContinuousClock.Instant) -> Bool {
+        if rejection.code == .noDatabase { return true }
         guard hasConnected.load(ordering: .relaxed) else { return !rejection.isTransient }
         return rejection.isDenial && since.duration(to: .now) >= configuration.attemptTimeout
     }

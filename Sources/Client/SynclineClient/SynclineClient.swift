@@ -48,6 +48,12 @@ public final class SynclineClient: Sendable {
             set { loopsBox = newValue.map { Box($0) } }
         }
         private var loopsBox: Box<any EventLoopGroup>?
+        /// The database of the cache, from 0 to 15. Locks and queues have no databases.
+        ///
+        /// The cache's calls fail with ``SynclineError/Code/invalid`` for any other number, and with
+        /// ``SynclineError/Code/noDatabase`` if the nodes refuse it. They never fall back to database 0.
+        public var database = 0
+        package static let databases: ClosedRange<Int> = 0...15
         /// How long one attempt to connect to a node may take.
         public var connectTimeout: Duration = .seconds(2)
         /// How long the client waits for a node's answer before it tries another node.

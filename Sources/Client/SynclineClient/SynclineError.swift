@@ -47,6 +47,8 @@ public struct SynclineError: Error, Sendable, Equatable, CustomStringConvertible
         public static let memoryDown = Code(rawValue: "BACKENDDOWN")
         /// The cache's memory is full.
         public static let outOfMemory = Code(rawValue: "OOM")
+        /// The nodes refused the configured database. Older versions have only database 0.
+        public static let noDatabase = Code(rawValue: "NODATABASE")
         /// There is no queue of this name.
         public static let noQueue = Code(rawValue: "NOQUEUE")
         /// The queue exists with other settings.

@@ -63,7 +63,8 @@ extension LockMode: ExpressibleByArgument {}
 extension Cache.Durability: ExpressibleByArgument {}
 
 extension Endpoint: ExpressibleByArgument {
-    /// An address may also be a URL, but one without a password, because `ps` shows arguments.
+    /// An address may also be a URL, but one without a password, because `ps` shows arguments. The path of a
+    /// Redis URL names the database.
     public init?(argument: String) {
         guard !argument.contains("@") else { return nil }
         guard let mark = argument.firstRange(of: "://") else {
@@ -72,12 +73,16 @@ extension Endpoint: ExpressibleByArgument {
         }
         let scheme = argument[..<mark.lowerBound].lowercased()
         let ports = ["redis": Self.defaultPort, "rediss": Self.defaultPort, "http": 80, "https": 443]
-        let address = argument[mark.upperBound...].dropLast(argument.hasSuffix("/") ? 1 : 0)
+        let rest: Substring = argument[mark.upperBound...]
+        let address: Substring = rest.prefix { $0 != "/" }
+        let path: Substring = rest[address.endIndex...].dropFirst()
+        guard path.isEmpty || (scheme.hasPrefix("redis") && Int(path) != nil) else { return nil }
         let hasPort = address.contains(":") && !address.hasSuffix("]")
         guard let port = ports[scheme], let plain = Endpoint(hasPort ? "\(address)" : "\(address):\(port)") else {
             return nil
         }
         self = plain.with(["rediss", "https"].contains(scheme) ? Access(tls: .systemRoots) : nil)
+        self.database = Int(path)
     }
 
     fileprivate static func parse(_ text: String, variable: String, form: String) throws -> Endpoint {
@@ -122,13 +127,30 @@ package struct ConnectionOptions: ParsableArguments {
     }
 
     /// Leaves out the nodes that do not serve this. If none does, all are kept, so that their refusal is shown.
-    package func endpoints(serving service: Service) async throws -> [Endpoint] {
+    /// Callers connect by themselves and select no database, so a named one is refused unless they use no keys.
+    package func endpoints(serving service: Service, usesKeys: Bool = true) async throws -> [Endpoint] {
+        if service == .cache, usesKeys, try database() != 0 {
+            throw ValidationError("this command works only in database 0; remove SYNCLINE_DB or the URL's path")
+        }
         let all = try endpoints()
         var serving: [Endpoint] = []
         for endpoint in all where all.count > 1 {
             if await endpoint.probe(for: service, timeout: .seconds(2))?.code != .notServed { serving.append(endpoint) }
         }
         return serving.isEmpty ? all : serving
+    }
+
+    /// The database in the endpoints' URLs, else the one in the environment, else 0.
+    package func database(environment: [String: String] = ProcessInfo.processInfo.environment) throws -> Int {
+        let range = SynclineClient.Configuration.databases
+        let paths: [Int] = try named(environment)?.compactMap(\.database) ?? []
+        guard Set(paths).count <= 1 else { throw ValidationError("the endpoints' URLs name different databases") }
+        try check("the database in an endpoint's URL", paths.first, in: range)
+        if let number = paths.first { return number }
+        guard let text = environment["SYNCLINE_DB"], !text.isEmpty else { return 0 }
+        guard let number = Int(text) else { throw ValidationError("SYNCLINE_DB: '\(text)' is not a number") }
+        try check("SYNCLINE_DB", number, in: range)
+        return number
     }
 
     /// Nil when nothing says which nodes are meant.
@@ -145,9 +167,14 @@ package struct ConnectionOptions: ParsableArguments {
     }
 
     /// Only a command that runs for long needs to follow the members. The others ask the nodes that were named.
-    package func client(requestTimeout: Duration = .seconds(10), followsNodes: Bool = false) throws -> SynclineClient {
+    package func client(
+        requestTimeout: Duration = .seconds(10),
+        followsNodes: Bool = false,
+        database: Int = 0
+    ) throws -> SynclineClient {
         var configuration = SynclineClient.Configuration()
         (configuration.requestTimeout, configuration.followsNodes) = (requestTimeout, followsNodes)
+        configuration.database = database
         // Somebody sits and waits for the answer.
         configuration.refusalTimeout = .seconds(1)
         return SynclineClient(endpoints: try endpoints(), configuration: configuration)

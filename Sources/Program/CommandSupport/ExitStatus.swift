@@ -105,6 +105,7 @@ package enum Failure {
         case .unauthenticated, .wrongToken: "give a valid token with --auth-token-file FILE or SYNCLINE_AUTH_TOKEN"
         case .forbidden: "use another token, or have the grant added with: syncline token update"
         case .notServed: "add a node that serves it to --endpoint or SYNCLINE_ENDPOINTS"
+        case .noDatabase: "upgrade all nodes and then the cluster (syncline cluster upgrade), or use database 0"
         case .keyMissing: "give every node the same cache-keys and cache-sealed"
         case .badSeal: "set the value again or delete it, and check that all nodes have the same cache-sealed"
         case .unavailable, .timeout, .loading: "a majority of the nodes must be up; check with: syncline cluster status"
@@ -117,7 +118,8 @@ package enum Failure {
         case .paused: "resume publishing with: syncline queue resume NAME publish"
         case .tooLarge: "store the data elsewhere and publish its location, or raise max-message-bytes"
         case .stale: "a message whose delivery has ended is redelivered automatically; a longer --lease gives more time"
-        case .outOfMemory: "remove keys, let them expire (--ttl), or raise the nodes' cache-store-bytes"
+        case .outOfMemory:
+            "remove keys, let them expire (--ttl), or raise the nodes' cache-store-bytes or set cache-store-policy"
         case .partlyDone: "the completed part is kept; run the command again to do the rest"
         case .memoryDown: "try again when the cache's backing store is up"
         case .fenced: "acquire the lock again and use the new token"

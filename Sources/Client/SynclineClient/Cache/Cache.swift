@@ -2,7 +2,7 @@
 import SynclineRESP
 
 extension SynclineClient {
-    /// The cluster's coherent cache.
+    /// The cluster's coherent cache, with the keys of the configuration's `database`.
     public var cache: Cache { Cache(client: self) }
 }
 
@@ -188,14 +188,14 @@ public struct Cache: Sendable {
         return (items.compactMap { Reply.bytes($0) }, next)
     }
 
-    /// Returns how many keys the cluster has.
+    /// Returns how many keys the client's database has.
     public func count() async throws(SynclineError) -> Int {
         try await client.values.count(Command("DBSIZE"))
     }
 
-    /// Removes every key of the cluster.
+    /// Removes every key of the client's database, and none of the other databases.
     public func removeAll() async throws(SynclineError) {
-        _ = try await client.values.call(Command("FLUSHALL"), repeatable: .no)
+        _ = try await client.values.call(Command("FLUSHDB"), repeatable: .no)
     }
 
     // MARK: The node

@@ -3,7 +3,7 @@ import ArgumentParser
 import SynclineClient
 import SynclineCommandSupport
 
-struct CacheCommitCommand: ClientSubcommand {
+struct CacheCommitCommand: KeySubcommand {
     static let configuration = CommandConfiguration(
         commandName: "commit",
         abstract: "Test, read and change several keys in one atomic step.",
@@ -18,6 +18,7 @@ struct CacheCommitCommand: ClientSubcommand {
     @Argument(help: "The words of the steps.")
     var steps: [String]
 
+    @OptionGroup var database: DatabaseOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run(client: SynclineClient) async throws {

@@ -3,7 +3,7 @@ import ArgumentParser
 import SynclineClient
 import SynclineCommandSupport
 
-struct CacheScan: ClientSubcommand {
+struct CacheScan: KeySubcommand {
     static let configuration = CommandConfiguration(
         commandName: "scan",
         abstract: "List keys in no particular order.",
@@ -14,6 +14,7 @@ struct CacheScan: ClientSubcommand {
     var match: String?
 
     @OptionGroup var paging: Paging
+    @OptionGroup var database: DatabaseOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run(client: SynclineClient) async throws {
@@ -30,7 +31,7 @@ struct CacheScan: ClientSubcommand {
     }
 }
 
-struct CacheLineCommand: ClientSubcommand {
+struct CacheLineCommand: KeySubcommand {
     static let configuration = CommandConfiguration(
         commandName: "line",
         abstract: "Show the state of a key at every node.",
@@ -43,6 +44,7 @@ struct CacheLineCommand: ClientSubcommand {
     @Argument(help: "The key.")
     var key: String
 
+    @OptionGroup var database: DatabaseOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run(client: SynclineClient) async throws {
@@ -61,7 +63,7 @@ struct CacheStatistics: AsyncParsableCommand {
 
     func run() async throws {
         try await Failure.reporting {
-            let endpoints = try await connection.endpoints(serving: .cache)
+            let endpoints = try await connection.endpoints(serving: .cache, usesKeys: false)
             var found: [(endpoint: Endpoint, stats: CacheStats)] = []
             var failures: [(endpoint: Endpoint, error: SynclineError)] = []
             for endpoint in endpoints {

@@ -14,6 +14,32 @@ struct CacheTool: AsyncParsableCommand {
     )
 }
 
+/// A command that concerns keys, and so works in one database.
+protocol KeySubcommand: ClientSubcommand {
+    var database: DatabaseOptions { get }
+}
+
+extension KeySubcommand {
+    func run() async throws {
+        let number = try database.db ?? connection.database()
+        try await Failure.reporting {
+            try await connection.client(database: number).closing(after: run(client:))
+        }
+    }
+}
+
+struct DatabaseOptions: ParsableArguments {
+    @Option(
+        help: .number(
+            "The database, from 0 to 15. The default is the path of an endpoint's URL (redis://host/1), or else "
+                + "SYNCLINE_DB, or else 0."
+        )
+    )
+    var db: Int?
+
+    func validate() throws { try check("--db", db, in: SynclineClient.Configuration.databases) }
+}
+
 /// The lock that guards a write.
 struct FenceOptions: ParsableArguments {
     @Option(help: "The lock whose latest token --token must be for the write to happen.")

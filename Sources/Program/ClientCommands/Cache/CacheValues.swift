@@ -3,7 +3,7 @@ import ArgumentParser
 import SynclineClient
 import SynclineCommandSupport
 
-struct CacheGet: ClientSubcommand {
+struct CacheGet: KeySubcommand {
     static let configuration = CommandConfiguration(
         commandName: "get",
         abstract: "Print a key's value. A pipe or a file gets it unchanged.",
@@ -13,6 +13,7 @@ struct CacheGet: ClientSubcommand {
     @Argument(help: "The key.")
     var key: String
 
+    @OptionGroup var database: DatabaseOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run(client: SynclineClient) async throws {
@@ -28,7 +29,7 @@ struct CacheGet: ClientSubcommand {
     }
 }
 
-struct CacheSet: ClientSubcommand {
+struct CacheSet: KeySubcommand {
     static let configuration = CommandConfiguration(
         commandName: "set",
         abstract: "Set a key's value.",
@@ -73,6 +74,7 @@ struct CacheSet: ClientSubcommand {
 
     @OptionGroup var fence: FenceOptions
 
+    @OptionGroup var database: DatabaseOptions
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
@@ -106,7 +108,7 @@ struct CacheSet: ClientSubcommand {
     }
 }
 
-struct CacheDelete: ClientSubcommand {
+struct CacheDelete: KeySubcommand {
     static let configuration = CommandConfiguration(
         commandName: "del",
         abstract: "Remove keys, one after another.",
@@ -117,6 +119,7 @@ struct CacheDelete: ClientSubcommand {
     @Argument(help: "The keys.")
     var keys: [String]
 
+    @OptionGroup var database: DatabaseOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run(client: SynclineClient) async throws {
@@ -157,7 +160,7 @@ struct CacheRemovalReport: SnakeCaseReport {
     }
 }
 
-struct CacheIncrement: ClientSubcommand {
+struct CacheIncrement: KeySubcommand {
     static let configuration = CommandConfiguration(
         commandName: "incr",
         abstract: "Add to a number and print the result. A missing key counts as 0."
@@ -169,6 +172,7 @@ struct CacheIncrement: ClientSubcommand {
     @Option(parsing: .unconditional, help: .number("The amount to add, which may be negative."))
     var by: Int64 = 1
 
+    @OptionGroup var database: DatabaseOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run(client: SynclineClient) async throws {
