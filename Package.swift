@@ -245,7 +245,8 @@ let outer: [Target] = [
     module(
         "Sources/Program/Node",
         nio + [
-            "Primitives", "AccessCore", "PlacementCore", "Replica", "Secrets", "Telemetry", "TLS", "HTTPServer", "Wire",
+            "Primitives", "CacheCore", "AccessCore", "PlacementCore", "Replica", "Secrets", "Telemetry", "TLS",
+            "HTTPServer", "Wire",
             "Storage", "Transport", "BackingStore", "Ports", "Settings", "Engine", "Services", "RESPFrontEnd",
             "HTTPFrontEnd", logging,
         ]

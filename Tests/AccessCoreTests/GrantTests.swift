@@ -32,6 +32,7 @@ struct GrantTests {
         "a mistake is refused with its reason",
         arguments: [
             ("", "neither"), ("read cache", "neither"), (":", "service"), ("read disk:x", "service"),
+            ("read cache/16:x", "database"), ("read cache/:x", "database"), ("read queue/1:x", "database"),
             ("cache:x", "verbs"), ("all cache:x", "verbs"), ("read cache:", "no name"), ("read cache:a*b", "star"),
             ("read cache:**", "star"), ("read node:node-0", "node:*"), ("write lock:invoices", "namespace"),
             ("read cache:" + String(repeating: "x", count: 502), "512"),
@@ -65,5 +66,17 @@ struct GrantTests {
             #expect((permissions + [.all]).filter(grant.meets) == [permission])
         }
         #expect((permissions + [.all]).allSatisfy { Grant.all.meets($0) })
+    }
+
+    @Test("a grant opens only the database that it names, which is 0 if it names none")
+    func databases() throws {
+        let texts = ["read cache:*", "read cache/15:*", "read cache/*:*", "all"]
+        let grants = try texts.map { try Grant($0) }
+        let opened = grants.map { grant in (0..<16).filter { grant.meets(Permission(.read, .cache, [1], database: $0)) }
+        }
+        #expect(opened == [[0], [15], Array(0..<16), Array(0..<16)])
+        #expect(grants.map(\.description) == texts)
+        let wider = grants.map { grant in grants.indices.filter { grant.isWithin([grants[$0]]) } }
+        #expect(wider == [[0, 2, 3], [1, 2, 3], [2, 3], [3]])
     }
 }

@@ -72,6 +72,7 @@ private struct BackingStoreWorld {
         case .invalidate(let key, let gid), .recall(let key, let gid, _, _): pendingAcks.append((key, gid))
         case .refused(_, let number, _, let reason): wrong.append("\(number) was refused: \(reason)")
         case .setsDone: wrong.append("no SET came in the short form")
+        case .changes: wrong.append("nobody has subscribed")
         case .putDone, .synchronise: break
         }
     }
@@ -165,7 +166,7 @@ private struct BackingStoreWorld {
         guard !pendingFills.isEmpty else { return }
         let (key, number) = pendingFills.remove(at: Int(random.below(UInt64(pendingFills.count))))
         var effects = HomeEffects()
-        let current = state.current(found: memory[key], stamp: 1_000)
+        let current = state.current(key, found: memory[key], stamp: 1_000)
         home.filled(key, number: number, current, context, into: &effects)
         carry(effects)
     }
@@ -294,9 +295,10 @@ struct BackingStoreHomeTests {
         let version = CacheKeyVersion(Self.key, CacheVersion(index: 7))
         _ = apply(&state, .flushed([version]), 8)
         _ = apply(&state, .released([version]), 9)
-        #expect(state.current(found: nil, stamp: 2_000).version == version.version)
+        #expect(state.current(Self.key, found: nil, stamp: 2_000).version == version.version)
         #expect(
-            state.current(found: LineData(value: [1], version: version.version, remaining: 0), stamp: 1).value == nil
+            state.current(Self.key, found: LineData(value: [1], version: version.version, remaining: 0), stamp: 1).value
+                == nil
         )
     }
 
@@ -304,15 +306,18 @@ struct BackingStoreHomeTests {
     func cleared() throws {
         var state = CacheState(isWrittenBack: true)
         let old = LineData(value: [1], version: CacheVersion(index: 3))
-        #expect(state.current(found: old, stamp: 1).value == [1])
-        _ = apply(&state, .removeAll, 5)
-        #expect(state.isBackingStoreToClear && state.current(found: old, stamp: 1).value == nil)
+        #expect(state.current(Self.key, found: old, stamp: 1).value == [1])
+        _ = apply(&state, .removeAll(.zero), 5)
+        #expect(state.isBackingStoreToClear && state.current(Self.key, found: old, stamp: 1).value == nil)
         let new = LineData(value: [2], version: CacheVersion(index: 6), remaining: 70)
-        #expect(state.current(found: new, stamp: 1) == CacheCurrent(value: [2], version: new.version, expiresAt: 71))
+        #expect(
+            state.current(Self.key, found: new, stamp: 1)
+                == CacheCurrent(value: [2], version: new.version, expiresAt: 71)
+        )
         _ = apply(&state, .backingStoreCleared(CacheVersion(index: 4)), 7)
         #expect(state.isBackingStoreToClear)
         _ = apply(&state, .backingStoreCleared(CacheVersion(index: 5)), 8)
-        #expect(!state.isBackingStoreToClear && state.current(found: old, stamp: 1).value == nil)
+        #expect(!state.isBackingStoreToClear && state.current(Self.key, found: old, stamp: 1).value == nil)
 
         _ = apply(&state, .backingStoreChanged(BackingStoreMark(epoch: 9, runID: [7])), 9)
         var writer = ByteWriter(capacity: 64)
@@ -320,7 +325,7 @@ struct BackingStoreHomeTests {
         var reader = ByteReader(writer.bytes)
         let copy = try CacheState(decoding: &reader)
         try reader.expectEnd()
-        #expect(copy.digest == state.digest && copy.backingStore == state.backingStore && copy.clearedThrough == 5)
+        #expect(copy.digest == state.digest && copy.backingStore == state.backingStore && copy.clearings[.zero] == 5)
         #expect(copy.backingStoreChanges == 1)
     }
 

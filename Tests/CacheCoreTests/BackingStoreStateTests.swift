@@ -17,7 +17,7 @@ struct BackingStoreStateTests {
         apply(.write(key, set, data: nil, token: 0), 10, &state)
         apply(.flushed([written]), 11, &state)
         apply(.released([written]), 12, &state)
-        apply(.removeAll, 20, &state)
+        apply(.removeAll(.zero), 20, &state)
         return state
     }
 

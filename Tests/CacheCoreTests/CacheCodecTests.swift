@@ -94,6 +94,33 @@ struct CacheCodecTests {
         #expect(throws: DecodingError.invalidValue(what: "lifetime")) { try PlainSet(decoding: &reader) }
     }
 
+    @Test("the forms of peer version 10 come back up to their bounds, and no further")
+    func evictionAndFeeds() throws {
+        var samples = CacheSamples(seed: 14)
+        func comesBack<Value: ByteCodable & Equatable>(_ value: Value) throws {
+            try check(value, &samples, encode: { $0.encode(into: &$1) }, decode: Value.init(decoding:))
+        }
+        func bounded<Value: ByteCodable & Equatable>(by limit: Int, _ make: (Int) -> Value) throws {
+            try comesBack(make(2))
+            for count in [limit, limit + 1] {
+                var writer = ByteWriter()
+                writer.put(make(count))
+                var reader = ByteReader(writer.bytes)
+                #expect((try? Value(decoding: &reader)) == (count == limit ? make(count) : nil))
+            }
+        }
+        let key = CacheKey("k", in: 1)
+        try comesBack(HomeRequest.synchronised(view: CacheView(), policies: .max - 2))
+        try comesBack(CacheCommand.removeAll(DatabaseSet(rawValue: 0x8002)))
+        try bounded(by: 1_024) { CacheCommand.evict(Array(repeating: CacheKeyVersion(key, .zero), count: $0)) }
+        try bounded(by: 2_048) { HomeRequest.uses(Array(repeating: KeyTag(key.hash), count: $0)) }
+        try bounded(by: 64) { HomeRequest.subscribe(.init(number: 3, prefixes: Array(repeating: [1], count: $0))) }
+        try bounded(by: 64) { HomeRequest.subscribe(.init(number: 3, prefixes: [Array(repeating: 1, count: $0)])) }
+        try bounded(by: 256) {
+            CacheNotice.changes(.init(subscription: 3, sequence: 4, keys: Array(repeating: key, count: $0)))
+        }
+    }
+
     @Test("a lock's token stands for one operation: several under one are refused, in a command and in a request")
     func tokenOfSeveral() throws {
         func decodes(_ earlier: [CacheOperation], token: UInt64) throws -> (command: Bool, request: Bool) {

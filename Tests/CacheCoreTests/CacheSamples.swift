@@ -101,7 +101,7 @@ struct CacheSamples {
         case 1: .write(key(), earlier: earlier(), operation(), data: bool() ? data() : nil, token: 0)
         case 2: .persist((0..<below(4)).map { _ in CacheKeyData(key(), data()) })
         case 3: .expire(versions())
-        case 4: .removeAll
+        case 4: .removeAll(.zero)
         case 5: .flushed(versions())
         case 6: .released(versions())
         case 7: bool() ? .join(member()) : .remove(member())

@@ -4,75 +4,11 @@ import Testing
 
 @testable import SynclineCacheCore
 
-/// A home whose log is applied only when the test says so.
-private struct ExpiryWorld {
-    static let member = CacheMember(node: NodeID(1), incarnation: 1)
-
-    var home = CacheHome()
-    var state: CacheState
-    var stamp: UInt64 = 1_000
-    var index: UInt64 = 0
-    var unapplied: [(index: UInt64, command: CacheCommand)] = []
-    var isLogFull = false
-
-    var context: HomeContext { HomeContext(store: state.store, now: .zero + .milliseconds(stamp), stamp: stamp) }
-
-    init(isWrittenBack: Bool = false) {
-        state = CacheState(isWrittenBack: isWrittenBack)
-        lead()
-    }
-
-    mutating func lead() {
-        let view = CacheView(version: 1, members: [Self.member])
-        home.lead(term: home.epoch.term + 1)
-        step { $0.membership(view, own: Self.member, leaseEnd: .distantFuture, now: $1.now, into: &$2) }
-        step { $0.confirmed($0.ticket, $1, into: &$2) }
-        step { $0.receive(Self.member, .synchronised(view: view), $1, into: &$2) }
-    }
-
-    mutating func step(_ body: (inout CacheHome, HomeContext, inout HomeEffects) -> Void) {
-        var effects = HomeEffects()
-        body(&home, context, &effects)
-        home.proposeGathered(into: &effects)
-        for proposal in effects.proposals {
-            index += 1
-            if !isLogFull { unapplied.append((index, proposal.command)) }
-            home.placed(proposal, at: isLogFull ? nil : index, context, into: &effects)
-        }
-    }
-
-    mutating func tick() { step { $0.tick($1, into: &$2) } }
-
-    mutating func settle() {
-        while !unapplied.isEmpty {
-            let (index, command) = unapplied.removeFirst()
-            var changes = CacheEffects()
-            let response = state.apply(command, index: LogIndex(index), stamp: stamp, into: &changes)
-            for (key, expiresAt) in changes.expiries { home.noteExpiry(key, expiresAt, context) }
-            step { $0.applied(index, response, $1, into: &$2) }
-        }
-    }
-
-    mutating func apply(_ command: CacheCommand) {
-        index += 1
-        unapplied.append((index, command))
-        settle()
-    }
-
-    mutating func set(_ key: Int, _ expiry: ExpiryChange) {
-        write(key, .set(value: [1], expiry: expiry, condition: .always, wantsOld: false))
-    }
-
-    mutating func write(_ key: Int, _ operation: CacheOperation) {
-        apply(.write(CacheKey("k\(key)"), WritePayload(operation)))
-    }
-}
-
 @Suite("Expiry at the home")
 struct ExpiryTests {
     @Test("a key has one timer however often it is written, and ends at the time that was set last")
     func oneTimer() {
-        var world = ExpiryWorld()
+        var world = LoneHome()
         for life: Int64 in [500, 900, 300, 700] {
             for key in 0..<50 { world.set(key, .after(life + Int64(key * 7 % 50))) }
         }
@@ -88,7 +24,7 @@ struct ExpiryTests {
 
     @Test("a timer goes with its key or its time to live", arguments: [false, true])
     func timersGo(isWrittenBack: Bool) {
-        var world = ExpiryWorld(isWrittenBack: isWrittenBack)
+        var world = LoneHome(isWrittenBack: isWrittenBack)
         for key in 0..<4 { world.set(key, .after(1_000)) }
         let last = CacheKeyVersion(CacheKey("k3"), CacheVersion(index: world.index))
         world.set(0, .never)
@@ -104,7 +40,7 @@ struct ExpiryTests {
 
     @Test("keys that end at once share entries, and only one entry's worth waits in the log")
     func massExpiry() {
-        var world = ExpiryWorld()
+        var world = LoneHome()
         let limit = world.home.configuration.maxRemovals
         for key in 0..<2 * limit + 1 { world.set(key, .after(10)) }
         #expect(!world.home.isBehind(now: world.context.now))
@@ -121,7 +57,7 @@ struct ExpiryTests {
 
     @Test("removals that the log did not take are proposed again")
     func refusedRemovals() {
-        var world = ExpiryWorld()
+        var world = LoneHome()
         for key in 0..<world.home.configuration.maxRemovals { world.set(key, .after(10)) }
         for isLogFull in [true, false] {
             world.isLogFull = isLogFull
@@ -134,7 +70,7 @@ struct ExpiryTests {
 
     @Test("a new epoch finds the expiring keys in slices, and hands on the timers of the last one to be freed")
     func slices() {
-        var world = ExpiryWorld()
+        var world = LoneHome()
         let count = world.home.configuration.maxSlice * 3 / 2
         for key in 0..<count { world.set(key, .after(10)) }
         world.lead()
@@ -146,10 +82,28 @@ struct ExpiryTests {
 
     @Test("FLUSHALL hands on the old store to be freed")
     func discardedStore() {
-        var world = ExpiryWorld()
+        var world = LoneHome()
         for key in 0..<3 { world.set(key, .never) }
         var changes = CacheEffects()
-        _ = world.state.apply(.removeAll, index: LogIndex(9), stamp: world.stamp, into: &changes)
+        _ = world.state.apply(.removeAll(.zero), index: LogIndex(9), stamp: world.stamp, into: &changes)
         #expect(world.state.store.count == 0 && changes.discarded.map { ($0 as? CacheStore)?.count } == [3])
+    }
+
+    @Test("a key gets its timer only when its end is near, and ends on time, also after another database's FLUSHDB")
+    func horizon() {
+        var world = LoneHome()
+        for (key, life) in [(0, 100_000), (1, 10), (1, 200_000), (2, 900_000)] { world.set(key, .after(Int64(life))) }
+        #expect(world.home.expiries.count == 1)
+        world.step { _ = $0.removeAll($1, in: DatabaseSet(rawValue: 2), into: &$2) }
+        world.settle()
+        world.step { $0.receive(LoneHome.member, .synchronised(view: CacheView()), $1, into: &$2) }
+        for (stamp, timers, keys) in [
+            (1_000, 1, 3), (100_999, 2, 3), (101_000, 1, 2), (201_000, 0, 1), (901_000, 0, 0),
+        ] {
+            world.stamp = UInt64(stamp)
+            world.tick()
+            world.settle()
+            #expect([world.home.expiries.count, world.state.store.count] == [timers, keys], "at \(stamp)")
+        }
     }
 }

@@ -54,15 +54,6 @@ struct JoinedSetsTests {
         #expect(joined((1...5).map { write($0, Self.set(bytes: PlainSet.maxValueBytes)) }) == [4, 1])
     }
 
-    @Test("a SET keeps no more room than its value needs")
-    func spareRoom() throws {
-        var value: [UInt8] = [1]
-        value.reserveCapacity(4_096)
-        let request = write(1, .set(value: value, expiry: .never, condition: .always, wantsOld: false))
-        guard case .write(let key, let write) = request else { return }
-        #expect(try #require(PlainSet(key, write)).value.capacity < 64)
-    }
-
     @Test("gathered writes reach their own shard's requestor once, and are full at their limits")
     func gathered() {
         func call(bytes: Int) -> CacheCall {

@@ -133,7 +133,7 @@ final class LinePair {
     private func deliver(_ effects: HomeEffects) {
         for (key, number) in effects.fills {
             var later = HomeEffects()
-            let found = state.current(found: memory[key], stamp: time)
+            let found = state.current(key, found: memory[key], stamp: time)
             home.filled(key, number: number, found, context, into: &later)
             deliver(later)
         }

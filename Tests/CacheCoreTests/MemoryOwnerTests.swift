@@ -71,7 +71,7 @@ private struct OwnerWorld {
     /// The backing store has nothing: it has expired there.
     mutating func answerFills() {
         while let fill = fills.popLast() {
-            let current = state.current(found: nil, stamp: 1_000)
+            let current = state.current(Self.key, found: nil, stamp: 1_000)
             step { $0.filled(fill.key, number: fill.number, current, $1, into: &$2) }
         }
     }

@@ -189,6 +189,8 @@ final class RequestorTable {
             case .put(_, _, let reason, _): "put to \(["evict", "flush", "restore"][Int(reason.rawValue)])"
             case .ack(_, _, let data, let isKept): "ack\(data == nil ? "" : " with data")\(isKept ? ", kept" : "")"
             case .synchronised: "synchronised"
+            case .uses: "uses"
+            case .subscribe: "subscribe"
             }
         }
         let answers = effects.completed.map { completed in

@@ -32,6 +32,9 @@ struct SmallWorldPlan {
     var patient: [Int] = []
     /// Whether plain SETs take their short form. What the home gathers then waits for the end of its turn.
     var sharesEntries = false
+    var policy = StorePolicy.noEviction
+    /// The node that is set to evict nothing.
+    var dissenter: Int?
 
     init(_ name: String, _ clients: [Client], _ change: (inout SmallWorldPlan) -> Void = { _ in }) {
         self.name = name
@@ -98,6 +101,10 @@ struct SmallWorldBudget: Hashable {
     var hours = 0
     /// Nodes that end without warning, and come back with nothing but their journal.
     var crashes = 0
+    /// Moments at which the home finds its store too full.
+    var squeezes = 0
+    /// Requests of the last node to hear of all changes.
+    var subscriptions = 0
 }
 
 enum SmallWorldEvent: Equatable {
@@ -129,6 +136,8 @@ enum SmallWorldEvent: Equatable {
     /// The log does not take the next proposal. Its sender is told so, or hears nothing, as when leadership moves.
     case refuse(isTold: Bool)
     case clear(home: Int)
+    case squeeze(home: Int)
+    case subscribe
     case hour
 }
 
@@ -254,6 +263,8 @@ struct SmallWorld {
     /// Nothing more goes wrong, and nobody waits for a turn.
     var isEnding = false
     var history = WorldHistory()
+    /// The epoch whose home owes its subscriber the report of a change.
+    var owesReport: CacheEpoch?
     var fault: String?
     /// For the report of a fault; nil: nobody wants one.
     var diary: [String]?
@@ -271,17 +282,19 @@ struct SmallWorld {
         clients = plan.clients.map { _ in WorldClient() }
         let members = plan.members.map { CacheMember(node: Self.id($0), incarnation: 1) }
         views = [CacheView(), CacheView(version: 1, members: members)]
+        let policies = StorePolicies(plan.policy.rawValue) ?? .none
         for node in 0..<3 {
             var configuration = RequestorConfiguration(origin: UInt64(node) + 1)
             configuration.resendInterval = .zero
             configuration.plantedBug = plan.bug
+            if node != plan.dissenter { configuration.storePolicies = policies }
             let isMember = plan.members.contains(node)
             let box = RequestorBox(CacheRequestor(configuration: configuration))
             nodes.append(
                 WorldNode(box: box, isLeased: isMember, isGranted: isMember, view: isMember ? 1 : 0)
             )
         }
-        var state = CacheState(isWrittenBack: false)
+        var state = CacheState(isWrittenBack: false, policies: policies)
         if let first = plan.first {
             var effects = CacheEffects()
             let set = CacheOperation.set(value: first, expiry: .never, condition: .always, wantsOld: false)

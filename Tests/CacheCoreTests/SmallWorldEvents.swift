@@ -22,6 +22,7 @@ extension SmallWorld {
         if budget.refusals > 0, refusesNext == nil { events.append(.refuse(isTold: true)) }
         if budget.silences > 0, refusesNext == nil { events.append(.refuse(isTold: false)) }
         if budget.hours > 0 { events.append(.hour) }
+        if budget.subscriptions > 0 { events.append(.subscribe) }
         return events
     }
 
@@ -54,6 +55,7 @@ extension SmallWorld {
         if budget.homeTicks > 0, here.box.home.phase != .idle { events.append(.tickHome(home)) }
         if here.kept != nil { events.append(.stop(home: home)) }
         if budget.clearings > 0, here.box.home.phase == .active { events.append(.clear(home: home)) }
+        if budget.squeezes > 0, here.replica.state.store.count > 0 { events.append(.squeeze(home: home)) }
     }
 
     private func addNode(_ node: Int, _ events: inout [SmallWorldEvent]) {
@@ -141,6 +143,10 @@ extension SmallWorld {
             if isAtRest { break }
         }
         guard isAtRest else { return "no end: \(unfinished)" }
+        if homes[leader].box.home.evictor.pendingBytes != 0 { return "an eviction has not ended" }
+        if owesReport == homes[leader].box.home.epoch, homes[leader].box.home.wantsChanges {
+            return "a change is not reported"
+        }
         return readEverywhere()
     }
 

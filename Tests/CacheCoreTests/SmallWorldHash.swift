@@ -78,6 +78,7 @@ extension CacheRequestor {
         }
         for (_, gid) in hints { hash.add(gid) }
         hash.add(callCount)
+        hash.add(recentHits.tags.count << 1 | (subscriber.isIdle ? 1 : 0))
         if let slot = lines.find(SmallWorld.key) {
             let fields = lines.fields(slot)
             hash.add(UInt64(fields.state.rawValue) << 32 | UInt64(fields.flags.rawValue))
@@ -130,6 +131,9 @@ extension CacheHome {
         hash.add(lastApplied)
         hash.add(restoring)
         hash.add(expiries.count)
+        hash.add(horizon)
+        hash.add(evictor.pendingBytes << 16 | gatheredEvictions.count << 8 | dissenters.count)
+        for feed in feeds.feeds { hash.add(feed.sequence) }
         hash.add(expiries.earliest?.nanoseconds ?? 0)
         hash.add(clearing == .no ? 0 : clearing == .proposed ? 1 : 2 as UInt64)
         hash.add(history.lastWriter(SmallWorld.key.hash)?.rawValue ?? 0)
@@ -199,6 +203,7 @@ extension WorldHash {
         }
         add(lineOperation.data)
         add(lineOperation.giver)
+        add(lineOperation.hasUntoldChange)
     }
 
     mutating func add(_ work: HomeWork) {
@@ -216,6 +221,9 @@ extension WorldHash {
             add(UInt64(reason.rawValue))
             add(data)
         case .expire: add(4 as UInt64)
+        case .evict(let version):
+            add(5 as UInt64)
+            add(version)
         case .group, .prepared: invariantFailure("this world has no commits")
         }
     }
@@ -262,6 +270,7 @@ extension SmallWorld {
         hash.add(hours)
         history.add(to: &hash)
         hash.add(budget.hashBits)
+        hash.add(budget.squeezes << 8 | budget.subscriptions << 1 | (owesReport == nil ? 0 : 1))
         return hash
     }
 }

@@ -184,11 +184,14 @@ extension SmallWorld {
                 base = CacheCurrent(value: data.value, version: data.version, expiresAt: end)
             }
             carriedOut(payload.earlier + [payload.operation], on: base, entry, index, new)
+        case .evict:
+            if plan.dissenter != nil || plan.policy != .allKeysLRU && old.expiresAt == 0 { fail("the key had to stay") }
+            if let wrong = history.create(new.version, nil, after: old.version) { fail(wrong) }
         case .expire, .removeAll:
             // FLUSHALL takes everything, what was not logged yet included.
-            let base = entry.proposal.command == .removeAll ? history.latest : old.version
+            let base = entry.proposal.command == .removeAll(.zero) ? history.latest : old.version
             if let wrong = history.create(new.version, new.value, after: base) { fail(wrong) }
-            if entry.proposal.command == .removeAll { history.clearing = new.version }
+            if entry.proposal.command == .removeAll(.zero) { history.clearing = new.version }
         case .sets: fail("SETs are checked one by one")
         case .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join, .remove,
             .commit:

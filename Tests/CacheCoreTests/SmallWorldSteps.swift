@@ -36,6 +36,8 @@ extension SmallWorld {
         case .clear(let home):
             budget.clearings -= 1
             onHome(home) { machine, context, effects in _ = machine.removeAll(context, into: &effects) }
+        case .squeeze(let home): squeeze(home)
+        case .subscribe: subscribe()
         case .hour:
             budget.hours -= 1
             hours += 1
@@ -189,7 +191,7 @@ extension SmallWorld {
         var effects = RequestorEffects()
         body(&box.requestor, now(node), &effects)
         noteRequests(node)
-        if plan.sharesEntries { effects.joinSets() }
+        if plan.sharesEntries { effects.adapt(toPeerVersion: RuleSet.newest.peerVersion) }
         for request in effects.send {
             guard let home = box.requestor.home, let member = box.requestor.member else {
                 fail("node \(node) asks a home that it does not know")
@@ -343,6 +345,7 @@ extension SmallWorld {
             let wanted = effects
             effects.removeAll()
             for (member, notice) in wanted.send {
+                if case .changes(let report) = notice, !report.keys.isEmpty { reported(by: home) }
                 send(.notice(notice), member, machine.epoch, homes[home].node, Int(member.node.rawValue) - 1)
             }
             for proposal in wanted.proposals {
@@ -383,11 +386,13 @@ extension SmallWorld {
         }
         var replica = homes[home].replica
         let response = carryOut(entry, index, &replica, isNew: isNew)
+        let changed = changes(at: home, replica, entry)
         homes[home].replica = replica
         onHome(home) { machine, context, effects in
             if let current = replica.state.current(Self.key), current.expiresAt != 0 {
                 machine.noteExpiry(Self.key, current.expiresAt, context)
             }
+            machine.noteChanges(changed, into: &effects)
             machine.applied(UInt64(index), response, context, into: &effects)
         }
     }

@@ -24,7 +24,8 @@ struct SmallWorldTests {
 }
 
 extension SmallWorldPlan: CustomTestStringConvertible {
-    static let usual = calm + opened + tokens + faulty + silent + journalled + grouped + pipelined
+    static let usual: [SmallWorldPlan] =
+        calm + opened + tokens + faulty + silent + journalled + grouped + pipelined + evicting + subscribed
 
     var testDescription: String { name }
 }

@@ -65,6 +65,8 @@ struct SmallWorldWalk {
             plan.budget.hours = 0
             plan.budget.crashes = some(3)
         }
+        if seed % 5 < 2 { (plan.policy, plan.budget.squeezes) = (seed % 5 == 0 ? .allKeysLRU : .volatileTTL, 6) }
+        if seed % 7 < 2 { plan.budget.subscriptions = 2 }
         self.random = random
         world = SmallWorld(plan)
         world.diary = []

@@ -53,7 +53,7 @@ struct StoreModel {
 
     /// Keys in the store's order.
     var ordered: [CacheKey] {
-        entries.keys.sorted { $0.hash == $1.hash ? $0 < $1 : $0.hash < $1.hash }
+        entries.keys.sorted { ($0.database.number, $0.hash, $0) < ($1.database.number, $1.hash, $1) }
     }
 }
 
@@ -86,6 +86,10 @@ enum StoreKeys {
     static func plain(_ count: Int) -> [CacheKey] { (0..<count).map { CacheKey("key:\($0)") } }
 }
 
+extension CacheKey {
+    init(_ name: String, in database: Int) { self.init(Array(name.utf8), in: CacheDatabase.all[database]) }
+}
+
 extension CacheStore {
     @discardableResult
     mutating func put(_ key: CacheKey, _ value: [UInt8], _ index: UInt64, expiresAt: UInt64 = 0) -> Bool {
@@ -103,9 +107,9 @@ extension CacheStore {
         return writer.bytes
     }
 
-    static func decoded(_ bytes: [UInt8]) throws -> CacheStore {
+    static func decoded(_ bytes: [UInt8], policies: StorePolicies = .none) throws -> CacheStore {
         var reader = ByteReader(bytes)
-        let store = try CacheStore(decoding: &reader)
+        let store = try CacheStore(decoding: &reader, policies: policies)
         try reader.expectEnd()
         return store
     }

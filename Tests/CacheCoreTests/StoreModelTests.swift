@@ -7,7 +7,16 @@ import Testing
 @Suite("Store against a dictionary")
 struct StoreModelTests {
     /// Some keys share a hash, so that runs of equal ones are searched, split and mended.
-    static let keys = StoreKeys.plain(300) + StoreKeys.colliding(40) + StoreKeys.colliding(7, group: 5) + [CacheKey("")]
+    static let keys: [CacheKey] = [
+        StoreKeys.plain(200), StoreKeys.colliding(40), StoreKeys.colliding(7, group: 5), [CacheKey("")],
+        (0..<60).map { StoreKeys.key(hash: $0) },
+        (0..<60).map { CacheKey("key:\($0)", in: 1) }, [CacheKey("key:1", in: 15)],
+        (0..<20).map { (number: Int) -> CacheKey in
+            let length: Int = CacheLimits.keyBytes - number / 2 * 400
+            return CacheKey(String(repeating: "k", count: length), in: number % 2)
+        },
+    ].flatMap { $0 }
+    static let policies = StorePolicies("volatile-lru,key:1=allkeys-lru") ?? .none
 
     /// One random change of both; returns what each says it did.
     static func change(
@@ -23,8 +32,10 @@ struct StoreModelTests {
         let version = random.chance(1, in: 6) ? CacheVersion(index: held.index) : fresh
         switch random.below(10) {
         case 0...4:
+            // Values of more than 512 bytes lie outside their slabs.
+            let length = random.chance(1, in: 3) ? 510 + random.below(6) : random.below(40)
             let effect = CacheEffect.store(
-                Array(repeating: UInt8(truncatingIfNeeded: step), count: Int(random.below(40))),
+                Array(repeating: UInt8(truncatingIfNeeded: step), count: Int(length)),
                 expiresAt: random.chance(1, in: 3) ? random.below(1_000) : 0
             )
             return (
@@ -55,7 +66,19 @@ struct StoreModelTests {
         #expect(all.map(\.key) == model.ordered)
         let expiring = all.filter { $0.value != nil && $0.expiresAt != 0 }
         #expect(store.expiringCount == expiring.count)
-        #expect(store.expirySum == expiring.reduce(0) { $0 + UInt128($1.expiresAt) })
+        for database in CacheDatabase.all {
+            let (figures, live) = (
+                store.figures(of: database), all.filter { $0.key.database == database && $0.value != nil }
+            )
+            #expect(figures.count == live.count)
+            #expect(figures.expirySum == live.reduce(0) { $0 + UInt128($1.expiresAt) })
+            #expect(store.scan(cursor: 0, count: .max, now: 0, in: database).keys == live.map(\.key))
+        }
+        let evictable = all.filter { $0.expiresAt != 0 || $0.key.name.starts(with: "key:1".utf8) }
+        let costs = evictable.map { entry -> Int in
+            entry.key.bytes.count + (entry.value ?? []).count + CacheEntry.overhead
+        }
+        #expect(store.evictableBytes == (model.isWrittenBack ? 0 : costs.reduce(0, +)))
         for entry in all {
             let held = StoreModel.Entry(
                 value: entry.value,
@@ -71,7 +94,7 @@ struct StoreModelTests {
     func model(isWrittenBack: Bool) throws {
         for seed in 0..<8 {
             var random = SeededRandom(seed: UInt64(seed))
-            var store = CacheStore(isWrittenBack: isWrittenBack)
+            var store = CacheStore(isWrittenBack: isWrittenBack, policies: Self.policies)
             var model = StoreModel(isWrittenBack: isWrittenBack)
             for step in 1...3_000 {
                 let (did, should) = Self.change(&store, &model, &random, step: UInt64(step))
@@ -85,9 +108,14 @@ struct StoreModelTests {
                 #expect(store.entry(key, hash: key.hash)?.isDirty == held?.isDirty)
                 if step % 300 == 0 {
                     Self.expectSame(store, model)
-                    let copy = try CacheStore.decoded(store.encoded)
+                    let copy = try CacheStore.decoded(store.encoded, policies: Self.policies)
                     Self.expectSame(copy, model)
                     #expect(copy.digest == store.digest)
+                }
+                if step == 1_799 {
+                    let database = CacheDatabase.all[seed % 2]
+                    store.removeAll(in: DatabaseSet(only: database), at: CacheVersion(index: 1_800))
+                    (model.entries, model.floor) = (model.entries.filter { $0.key.database != database }, 1_800)
                 }
                 if step == 2_400, seed == 0 {
                     store.markAllDirty()
@@ -120,7 +148,7 @@ struct StoreModelTests {
             #expect(store.get(key, hash: hash &+ 1) == nil)
             #expect(store.get(key, hash: hash &- 1) == nil)
         }
-        // Hashes that all begin with the same bits: the guess is wrong for every one of them.
+        // Hashes that all begin with the same bits share a bucket.
         var skewed = CacheStore()
         let keys = (0..<UInt64(2_000)).map { StoreKeys.key(hash: $0 * $0) }
         for (number, key) in keys.enumerated() {

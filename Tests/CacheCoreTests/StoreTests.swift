@@ -158,7 +158,7 @@ struct StoreTests {
 
     // MARK: Copies
 
-    @Test("a copy is not touched by later changes, and each of them copies at most one bucket")
+    @Test("a copy is not touched by later changes, and each of them copies at most one slab")
     func copyOnWrite() {
         var store = CacheStore()
         let keys = StoreKeys.plain(20_000)
@@ -166,10 +166,8 @@ struct StoreTests {
         let copy = store
         let digest = copy.digest
         let encoded = copy.encoded
-        func places(_ store: CacheStore) -> [UnsafePointer<CacheEntry>?] {
-            (0..<CacheBucket.number).map { index in
-                store.buckets[index].entries.withUnsafeBufferPointer { $0.baseAddress }
-            }
+        func places(_ store: CacheStore) -> [UnsafeRawPointer?] {
+            store.tables[0].buckets.joined().map { $0.bytes.withUnsafeBytes(\.baseAddress) }
         }
         var before = places(store)
         for (number, key) in [keys[1], keys[2], CacheKey("new"), keys[3], keys[1]].enumerated() {
@@ -183,15 +181,23 @@ struct StoreTests {
         #expect(store.digest != digest)
     }
 
-    @Test("a bucket gives its room back when its entries go")
+    @Test("slabs stay short, and are joined and give their room back when their entries go")
     func shrink() {
         var store = CacheStore()
         let crowd = StoreKeys.colliding(4_000)
         for (number, key) in crowd.enumerated() { store.put(key, [], UInt64(number + 1)) }
-        let index = CacheBucket.index(crowd[0].hash)
-        #expect(store.buckets[index].entries.capacity >= 4_000)
+        var rooms: [Int] { store.tables[0].buckets.joined().map(\.bytes.capacity) }
+        #expect(rooms.count > 50 && rooms.allSatisfy { $0 < StoreSlab.maxBytes + 64 })
         for (number, key) in crowd.dropFirst(10).enumerated() { store.remove(key, 10_000 + UInt64(number)) }
-        #expect(store.buckets[index].entries.capacity <= 64)
+        #expect(rooms.count <= 3 && rooms.reduce(0, +) <= store.bytes)
         #expect(store.count == 10)
+    }
+
+    @Test("a value keeps no more room than it needs, although it stays outside its slab")
+    func spareRoom() throws {
+        var (store, value) = (CacheStore(), [UInt8](repeating: 1, count: 600))
+        value.reserveCapacity(4_096)
+        store.put(Self.key, value, 1)
+        #expect(try #require(store.current(Self.key)?.value).capacity < 664)
     }
 }

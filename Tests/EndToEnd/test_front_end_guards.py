@@ -38,7 +38,7 @@ def test_the_cache_takes_no_commands_after_a_refused_select(node, way_back):
     refused = ["GET kept", "SET kept 2", "SET kept 2 DURABILITY volatile", "DEL kept", "FLUSHDB", "FLUSHALL", "KEYS *",
                "CACHE.EVICT kept", "EVAL \"return redis.call('DEL', 'kept')\" 0"]
     # The write is still under way when the commands behind the SELECT arrive.
-    answers = pipeline(client, "SET kept 1", "GET kept", "SELECT 1", *refused)
+    answers = pipeline(client, "SET kept 1", "GET kept", "SELECT 16", *refused)
     same(answers[:3], ["OK", "1", "ERR DB index is out of range"])
     for answer in answers[3:] + [pipeline(client, line)[0] for line in [*refused, "WATCH kept"]]:
         assert answer.startswith(NO_DATABASE), answer
@@ -49,7 +49,7 @@ def test_the_cache_takes_no_commands_after_a_refused_select(node, way_back):
 
 def test_a_select_in_a_transaction_decides_about_the_commands_behind_it(node):
     client = node.resp()
-    done = pipeline(client, "MULTI", "SET order 1", "SELECT 1", "SET order 2", "EXEC")[-1]
+    done = pipeline(client, "MULTI", "SET order 1", "SELECT 16", "SET order 2", "EXEC")[-1]
     assert done[0] == "OK" and done[2].startswith(NO_DATABASE), done
     assert pipeline(client, "MULTI", "SELECT 0", "DISCARD", "GET order")[-1].startswith(NO_DATABASE)
     done = pipeline(client, "MULTI", "DEL order", "SELECT 0", "GET order", "EXEC")[-1]
@@ -58,7 +58,7 @@ def test_a_select_in_a_transaction_decides_about_the_commands_behind_it(node):
 
 def test_a_script_that_overlooks_a_refused_select_changes_nothing(node):
     client = node.resp()
-    assert client("EVAL", "redis.pcall('SELECT', 1) redis.call('SET', 'page', 1)", 0).startswith(NO_DATABASE)
+    assert client("EVAL", "redis.pcall('SELECT', 16) redis.call('SET', 'page', 1)", 0).startswith(NO_DATABASE)
     same(client("GET", "page"), None)
 
 

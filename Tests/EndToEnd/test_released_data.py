@@ -15,10 +15,12 @@ ARCHIVES = sorted(path.name for path in RELEASED.glob("data-*"))
 WITHOUT_BACKUP = [f"data-{commit}.tar.xz" for commit in ("51e23a5", "c75f07f", "f8239c2", "85d7c6d")]
 # A restore ends sessions and deliveries, and the key `onlocal` was written after the backup.
 NOT_RESTORED = {"tokens held", "x is taken", "update lock", "leader", "jobs", "receipt", "local", "count"}
+# Archives from before there were databases have no key in another, and their grants open none.
+ONLY_DATABASE_0 = {"databases": {}, "access to database 1": []}
 
 
 def check_state(cluster, kept, wanted):
-    wrong = {}
+    wrong, wanted = {}, ONLY_DATABASE_0 | wanted
 
     def agrees():
         found = state(cluster, kept)

@@ -77,7 +77,9 @@ struct TrackerTableTests {
         let notices = table.take(.everything)
         #expect(Self.told(notices, first) == [] && Self.told(notices, watcher) == [])
         #expect(Self.told(notices, second) == nil, "it has nothing")
-        #expect(table.take(.key(CacheKey("a"))).map(\.tracker).contains { $0 === watcher })
+        #expect(Self.told(table.take(.unknownChanges), watcher) == [])
+        #expect(table.take(.key(CacheKey("a"))).isEmpty, "a line that leaves is no change")
+        #expect(table.take(.change(CacheKey("a"))).map(\.tracker).contains { $0 === watcher })
     }
 
     @Test("who has gone is told nothing")

@@ -261,7 +261,7 @@ struct CacheCommandTests {
                 + "%5/$4/node/$6/node-1/$9/reachable/:0/$5/state/$1/I/$7/version/_/$8/lease_ms/_/"
         )
         let figures = try talk.say("CACHE.STATS")
-        #expect(figures.hasPrefix("%41/$10/hits_total/:5/$12/misses_total/:0/"))
+        #expect(figures.hasPrefix("%42/$10/hits_total/:5/$12/misses_total/:0/"))
         #expect(figures.hasSuffix("$5/lines/%4/$1/I/:0/$1/S/:0/$1/E/:0/$1/M/:2/$11/transitions/%1/$2/SM/:7/"))
         #expect(try talk.say("CACHE.FLUSH") == ":4/")
         #expect(try talk.say("CACHE.FLUSH all") == ":9/")
@@ -292,7 +292,11 @@ struct CacheCommandTests {
             world.cache.refusal = refusal
             #expect(try talk.say("SET a 1") == "-" + Problem(refusal).line + "/")
         }
-        #expect(Problem(CacheRefusal.outOfMemory).line == "OOM command not allowed when used memory > 'maxmemory'.")
+        let full = Problem(CacheRefusal.outOfMemory).line
+        #expect(
+            full.hasPrefix("OOM command not allowed when used memory > 'maxmemory'.")
+                && full.contains("cache-store-policy")
+        )
         #expect(Problem(CacheRefusal.fenced).firstWord == "FENCED")
         #expect(Problem(CacheRefusal.tooDirty).firstWord == "BUSY")
         #expect(Problem(CacheRefusal.backingStoreDown).firstWord == "BACKENDDOWN")
@@ -320,7 +324,7 @@ struct CacheCommandTests {
             try talk.say("DEL a b c d e")
                 == "-UNKNOWN 2 of 5 keys were carried out (1 removed); "
                 + "unknown, read them to see: 'b', 'c' (no answer); "
-                + "not done: 'd' (OOM command not allowed when used memory > 'maxmemory'.)/"
+                + "not done: 'd' (\(Problem(CacheRefusal.outOfMemory).line))/"
         )
         #expect(try talk.say("EXISTS a b c") == ":1/")
         // Where all failed alike and certainly, it is as with one key.

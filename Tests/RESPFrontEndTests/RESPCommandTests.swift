@@ -195,7 +195,7 @@ struct RESPCommandTests {
             ("LOCK.CHECK a TOKEN -1", "ERR value of TOKEN is out of range"),
             ("LOCK.LIST COUNT 1001", "ERR value of COUNT is out of range"),
             ("LOCK.WATCH a", "ERR LOCK.WATCH pushes messages, which needs RESP3; say HELLO 3 first"),
-            ("SELECT 1", "ERR DB index is out of range"), ("HELLO 4", "NOPROTO unsupported protocol version"),
+            ("SELECT 16", "ERR DB index is out of range"), ("HELLO 4", "NOPROTO unsupported protocol version"),
             ("HELLO 3 AUTH u p", "WRONGPASS invalid username-password pair"), ("AUTH p", "ERR AUTH <password>"),
             ("AUTH u p", "WRONGPASS invalid username-password pair"), ("AUTH default p x", "ERR syntax error"),
             ("CLIENT MAINT_NOTIFICATIONS ON", "ERR unknown subcommand 'MAINT_NOTIFICATIONS' of CLIENT"),

@@ -50,11 +50,11 @@ struct ServerInfoTests {
         var status = await FakeAdministration().status()
         status.shards = shards.map { figures in
             var shard = status.shards[0]
-            shard.keys = figures
+            shard.keys = figures.map { [$0] }
             return shard
         }
         let facts = ServerInfo.Facts(services: CacheWorld().services, protocolPort: 1, cache: nil, now: .now())
-        return ServerInfo.info([section], facts, status, keys: keys)
+        return ServerInfo.info([section], facts, status, keys: keys.map { [$0] } ?? [])
     }
 
     @Test("INFO keyspace tells how many keys there are, how many of them expire, and when on average")

@@ -68,6 +68,23 @@ struct SnapshotTests {
         }
     }
 
+    @Test("A shortened tail keeps what a fed follower still needs")
+    func shortenedTail() {
+        for (acknowledged, first) in [(50, 39), (30, 31)] as [(UInt64, UInt64)] {
+            var solo = Solo { $0.compactionTailEntries = 20 }
+            solo.lead()
+            for _ in 0..<49 { _ = solo.propose(flush: false) }
+            _ = solo.flush()
+            _ = solo.persist()
+            _ = solo.acknowledge(2, 50)
+            _ = solo.acknowledge(3, acknowledged)
+            _ = solo.step(.snapshotTaken(metadata(40, 1)))
+            var raft = solo.raft
+            raft.shortenTail(toBytes: 2 * 33)
+            #expect(solo.raft.firstIndex == LogIndex(21) && raft.firstIndex == LogIndex(first))
+        }
+    }
+
     @Test("A follower that needs dropped entries is asked how far it has come, then sent a window of chunks from there")
     func sendsFromWhereTheFollowerIs() {
         var solo = leaderWithSnapshot()

@@ -141,7 +141,7 @@ struct BackingStoreReplicaTests {
         shard.backingStore(.stored([version]))
         shard.backingStore(.released([version]))
         #expect(shard.entry == nil)
-        let count = try #require(shard.solo.ask(.cache(.count)).backingStoreWalks.first)
+        let count = try #require(shard.solo.ask(.cache(.count(.zero))).backingStoreWalks.first)
         #expect(shard.backingStore(.walked(count, .count(1))).answers == [.answer(.cache(.count(2)))])
         let page = shard.solo.ask(.cache(.scan(cursor: 0, count: 10))).answers
         #expect(page == [.answer(.cache(.page([CacheKey("held")], next: CacheQuery.backingStoreCursor)))])
@@ -171,7 +171,7 @@ struct BackingStoreReplicaTests {
     func dirtyBound() throws {
         var solo = try SoloReplica {
             $0.limits.isCacheWrittenBack = true
-            $0.maxDirtyCacheBytes = 300
+            $0.maxDirtyCacheBytes = 200
             $0.maxCacheBytes = 1
         }
         let view = CacheView(version: 1, members: [BackingStoreShard.member])

@@ -17,7 +17,8 @@ struct ProposedCommandsTests {
     func roundTrip() throws {
         let table = try PlacementPlanner.initial(members: ["a", "b", "c"], shards: 4, replicas: 2)
         let commands: [ShardCommand] = [
-            .lock(.closeSession(SessionID("s"))), .cache(.removeAll), .placement(table), .rules(.newest), .date(.max),
+            .lock(.closeSession(SessionID("s"))), .cache(.removeAll(.zero)), .placement(table), .rules(.newest),
+            .date(.max),
             .clock(ClockEntry(date: .max, isAgreed: true, pause: .max)),
             .queue(.publish(Publish(queue: "q", messages: [PublishMessage(body: [1])], lanes: 3))),
             .queue(.receive(Receive(queue: "q", lanes: .max))),

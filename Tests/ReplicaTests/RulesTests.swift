@@ -25,6 +25,9 @@ struct RulesTests {
         pair.connect(version: RuleSet.fourth.peerVersion - 1)
         for _ in 0..<20 { pair.pass(milliseconds: 50) }
         for replica in pair.replicas { #expect(replica.state.rules == .third) }
+        pair.connect(version: RuleSet.fifth.peerVersion - 1)
+        for _ in 0..<20 { pair.pass(milliseconds: 50) }
+        for replica in pair.replicas { #expect(replica.state.rules == .fourth) }
         pair.connect(version: RuleSet.newest.peerVersion)
         for _ in 0..<20 { pair.pass(milliseconds: 50) }
         for replica in pair.replicas { #expect(replica.state.rules == .newest && replica.halted == nil) }

@@ -135,7 +135,8 @@ struct TransactionReplicaTests {
         var solo = try SoloReplica.serving()
         solo.commit(prepare)
         #expect(
-            solo.ask(.cache(.count)).replies.isEmpty && solo.ask(.cache(.scan(cursor: 0, count: 9))).replies.isEmpty
+            solo.ask(.cache(.count(.zero))).replies.isEmpty
+                && solo.ask(.cache(.scan(cursor: 0, count: 9))).replies.isEmpty
         )
         let later = [TransactionStep(CacheKey("b"), [.add(1)])]
         #expect(solo.commit(.prepare(TransactionID(origin: 5, number: 2), decider: other, later)) == ["done"])
@@ -148,11 +149,11 @@ struct TransactionReplicaTests {
     func waitingListings() throws {
         var solo = try SoloReplica.serving()
         solo.commit(prepare)
-        let answered = (0..<4_096).count { _ in !solo.ask(.cache(.count)).replies.isEmpty }
+        let answered = (0..<4_096).count { _ in !solo.ask(.cache(.count(.zero))).replies.isEmpty }
         #expect(answered == 0)
-        #expect(solo.ask(.cache(.count)).words == ["busy"])
+        #expect(solo.ask(.cache(.count(.zero))).words == ["busy"])
         solo.pass(milliseconds: 3_000)
-        #expect(solo.ask(.cache(.count)).replies.isEmpty)
+        #expect(solo.ask(.cache(.count(.zero))).replies.isEmpty)
         #expect(solo.commit(.finish(id, isCommitted: true)).sorted() == ["cache", "ended"])
     }
 
@@ -160,7 +161,7 @@ struct TransactionReplicaTests {
     func deposed() throws {
         var solo = try SoloReplica.serving()
         solo.commit(prepare)
-        #expect(solo.ask(.cache(.count)).replies.isEmpty)
+        #expect(solo.ask(.cache(.count(.zero))).replies.isEmpty)
         #expect(solo.commit(.commit(TransactionID(origin: 6, number: 1), steps, waits: true)).isEmpty)
         let heartbeat = Heartbeat(term: Term(9), commit: .zero, round: 1)
         #expect(solo.step(.message(from: NodeID(2), .heartbeat(heartbeat))).words == ["interrupted", "interrupted"])
@@ -170,7 +171,7 @@ struct TransactionReplicaTests {
     func removeAll() throws {
         var solo = try SoloReplica.serving()
         solo.commit(prepare)
-        solo.ask(.cache(.removeAll))
+        solo.ask(.cache(.removeAll(.zero)))
         let next = TransactionID(origin: 5, number: 2)
         #expect(solo.commit(.prepare(next, decider: other, [TransactionStep(CacheKey("b"))])) == ["crowded"])
         #expect(solo.commit(.finish(id, isCommitted: true)) == ["ended"] && solo.value == [49])

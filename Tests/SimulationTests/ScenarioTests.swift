@@ -155,6 +155,19 @@ struct ScenarioTests {
         for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
     }
 
+    @Test(
+        "an eviction is a removal like any other, of a key that may go",
+        .slow,
+        arguments: [
+            ("cache-eviction", [Probe.cacheHit, .cacheSilentWrite]),
+            ("commits-eviction", [.commitDecided, .commitFlushed]),
+        ]
+    )
+    func eviction(_ name: String, _ expected: [Probe]) throws {
+        let probes = try run(name, seeds: 1..<11)
+        for probe in expected + [.storeEvicted, .snapshotInstalled] { #expect(probes[probe] > 0, "never: \(probe)") }
+    }
+
     @Test("crowded commits all end, although no time limit helps", .slow)
     func commitsCalm() throws {
         let probes = try run("commits-calm", seeds: 1..<5)
@@ -265,6 +278,7 @@ struct ScenarioTests {
             "tokens", "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
             "commits-lag", "commits-redis", "commits-moving", "commits-upgrade", "copied-disks", "forgotten-log",
             "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones", "convoys",
+            "cache-eviction", "commits-eviction",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
+import SynclineCacheCore
 import SynclinePrimitives
 import SynclineReplica
 import SynclineWire
@@ -73,7 +74,7 @@ struct PartsTests {
             return .request(RoutedRequest(shard: ShardID(1), id: id, acknowledgedBelow: 1, request: request))
         }
         #expect(heartbeat(1).isUrgent && request(.renewConsumer("c")).isUrgent)
-        #expect(!append(1, bytes: 1).isUrgent && !digest(1).isUrgent && !request(.cache(.removeAll)).isUrgent)
+        #expect(!append(1, bytes: 1).isUrgent && !digest(1).isUrgent && !request(.cache(.removeAll(.zero))).isUrgent)
     }
 
     @Test("silence is met with a ping, then with the end of the link; a stalled loop blames no one")

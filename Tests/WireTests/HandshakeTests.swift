@@ -46,7 +46,7 @@ import Testing
 
     @Test("a known node of the same cluster is let in, at the highest common version") func accepted() throws {
         var hello = Samples.hello
-        hello.maxVersion = 9
+        hello.maxVersion = HandshakePolicy.maxVersion + 1
         #expect(try policy.check(hello) == HandshakePolicy.maxVersion)
     }
 

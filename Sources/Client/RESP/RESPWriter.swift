@@ -123,18 +123,10 @@ package struct RESPWriter {
         }
     }
 
-    package mutating func double(_ value: Double) {
-        let text: String
-        if value.isNaN {
-            text = "nan"
-        } else if value.isInfinite {
-            text = value < 0 ? "-inf" : "inf"
-        } else {
-            text = value == value.rounded() && abs(value) < 1e15 ? "\(Int(value))" : "\(value)"
-        }
-        guard version == .three else { return bulk(text) }
+    package mutating func double(digits: [UInt8]) {
+        guard version == .three else { return bulk(digits) }
         byte(",")
-        buffer.writeString(text)
+        buffer.writeBytes(digits)
         endLine()
     }
 

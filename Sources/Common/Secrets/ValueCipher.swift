@@ -49,13 +49,14 @@ package final class ValueCipher: Sendable {
     /// Whether the keys in the file are not the ones in force. Each call reads the file.
     package var isBehindFile: Bool { file.map { (try? KeyRing($0.read()))?.ids != ring.ids } ?? false }
 
-    package func seal(_ value: [UInt8], name: [UInt8]) throws(Failure) -> [UInt8] {
-        if let key = ring.writingKey(name, prefixes) { return key.seal(value, place: cluster + name) }
+    /// - Parameter place: What the value is bound to, if that is more than its name.
+    package func seal(_ value: [UInt8], name: [UInt8], place: [UInt8]? = nil) throws(Failure) -> [UInt8] {
+        if let key = ring.writingKey(name, prefixes) { return key.seal(value, place: cluster + (place ?? name)) }
         guard !EncryptionKey.looksEncrypted(value) else { throw .ambiguous }
         return value
     }
 
-    package func open(_ stored: [UInt8], name: [UInt8]) throws(Failure) -> [UInt8] {
+    package func open(_ stored: [UInt8], name: [UInt8], place: [UInt8]? = nil) throws(Failure) -> [UInt8] {
         guard EncryptionKey.looksEncrypted(stored) else {
             guard ring.readsPlain(name, prefixes) else { throw .notSealed }
             return stored
@@ -64,7 +65,7 @@ package final class ValueCipher: Sendable {
         guard let key = ring.keys.first(where: { $0.id[...] == id }) else {
             throw .keyMissing(id: id.hexadecimal)
         }
-        guard let value = key.open(stored, place: cluster + name) else { throw .damaged }
+        guard let value = key.open(stored, place: cluster + (place ?? name)) else { throw .damaged }
         return value
     }
 

@@ -43,6 +43,10 @@ package struct CacheMetrics: Sendable {
             },
             Figure("cache_evictions_total", "The number of lines evicted to make room.") { $0.evictions },
             Figure("cache_expirations_total", "The number of keys removed because they expired.") { $0.expirations },
+            Figure("cache_evicted_keys_total", "The number of keys evicted from the store.") { $0.evictedKeys },
+            Figure("cache_policy_conflicts", "The number of led shards whose nodes differ in `cache-store-policy`.") {
+                $0.disputedShards
+            },
             Figure("cache_fills_total", "The number of lines filled after a miss.") { $0.fills },
             Figure("cache_write_backs_total", "The number of values written back to the log.") { $0.writeBacks },
             Figure("cache_bytes", "The memory that the lines take, including their overhead.") { $0.bytes },

@@ -13,8 +13,10 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
     case third = 3
     /// A shard remembers what its latest transactions replaced.
     case fourth = 4
+    /// Keys can be evicted from the store.
+    case fifth = 5
 
-    package static let newest: RuleSet = .fourth
+    package static let newest: RuleSet = .fifth
 
     /// The first version of the peer protocol whose nodes know these rules.
     package var peerVersion: UInt16 {
@@ -22,6 +24,7 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
         case .first, .second: UInt16(rawValue)
         case .third: 7
         case .fourth: 9
+        case .fifth: 10
         }
     }
 

@@ -22,12 +22,17 @@ extension Raft {
         persistence.snapshotDurable(through: taken.index)
         effects.persist.append(.snapshot(taken))
         persistence.handedSnapshot()
-        log.compact(through: compactionPoint(taken.index))
+        log.compact(through: compactionPoint(taken.index, tailBytes: .max))
+    }
+
+    /// Keeps less than usual of the log before the snapshot, as far as no connected follower needs it.
+    package mutating func shortenTail(toBytes bytes: Int) {
+        log.compact(through: compactionPoint(snapshotIndex, tailBytes: bytes))
     }
 
     /// The last entry that need not stay in memory. A short tail before the snapshot always stays; a longer one, up to
     /// four times as long, while a follower that is being fed still needs it.
-    private func compactionPoint(_ snapshotIndex: LogIndex) -> LogIndex {
+    private func compactionPoint(_ snapshotIndex: LogIndex, tailBytes: Int) -> LogIndex {
         var needed = snapshotIndex
         for follower in followers where follower.connected {
             needed = min(needed, max(follower.match, follower.transfer?.snapshot.index ?? .zero))
@@ -38,7 +43,9 @@ extension Raft {
         while point > log.baseIndex {
             entries += 1
             bytes += log.cost(point, through: point)
-            let short = entries <= configuration.compactionTailEntries && bytes <= configuration.compactionTailBytes
+            let short =
+                entries <= configuration.compactionTailEntries
+                && bytes <= min(tailBytes, configuration.compactionTailBytes)
             let bounded =
                 (entries - 1) / 4 < configuration.compactionTailEntries
                 && (bytes - 1) / 4 < configuration.compactionTailBytes

@@ -112,7 +112,8 @@ struct RaftLog: Sendable {
     mutating func compact(through index: LogIndex) {
         guard index > baseIndex, let term = term(at: index) else { return }
         bytes -= cost(firstIndex, through: index)
-        entries.removeFirst(Int(clamping: index - baseIndex))
+        // An array never gives room back by itself.
+        entries = Array(entries.dropFirst(Int(clamping: index - baseIndex)))
         memberships.removeFirst(memberships.lastIndex { $0.index <= index } ?? 0)
         baseIndex = index
         baseTerm = term

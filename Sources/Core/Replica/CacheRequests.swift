@@ -9,11 +9,11 @@ package enum CacheQuery: Sendable, Equatable {
     /// To the system shard: a member that renews its lease and does not answer a home.
     case suspect(CacheMember)
     /// Keys of the shard, those that have lapsed included until they are removed.
-    case count
+    case count(CacheDatabase)
     /// - Parameter cursor: zero begins; below two to the power of `cursorBits`.
-    case scan(cursor: UInt64, count: UInt32)
-    /// FLUSHALL, for this shard.
-    case removeAll
+    case scan(cursor: UInt64, count: UInt32, in: CacheDatabase = .zero)
+    /// FLUSHALL or FLUSHDB, for this shard.
+    case removeAll(DatabaseSet)
     /// Answered once the backing store (Redis) has this version of the key, or a later one.
     case stored(CacheKey, CacheVersion)
     /// To the system shard: the asker's own member has released everything, and its lease with it.
@@ -24,6 +24,15 @@ package enum CacheQuery: Sendable, Equatable {
     /// All cursors are below two to this.
     package static let cursorBits = CacheStore.cursorBits + 1
     package static let maxScanCount: UInt32 = 10_000
+
+    /// Whether only nodes of feature level 5 understand it.
+    package var needsDatabases: Bool {
+        switch self {
+        case .count(let database), .scan(_, _, let database): database != .zero
+        case .removeAll(let databases): databases != .zero
+        case .lease, .suspect, .stored, .leave: false
+        }
+    }
 }
 
 package enum CacheInformation: Sendable, Equatable {
@@ -40,11 +49,14 @@ extension CacheQuery: ByteCodable {
         switch self {
         case .lease(let member): writer.put(Byte(1), member)
         case .suspect(let member): writer.put(Byte(2), member)
-        case .count: writer.u8(3)
-        case .scan(let cursor, let count):
-            writer.put(Byte(4), cursor)
+        case .count(.zero): writer.u8(3)
+        case .count(let database): writer.put(Byte(8), database)
+        case .scan(let cursor, let count, let database):
+            writer.put(Byte(database == .zero ? 4 : 9), cursor)
             writer.u32(count)
-        case .removeAll: writer.u8(5)
+            if database != .zero { writer.put(database) }
+        case .removeAll(.zero): writer.u8(5)
+        case .removeAll(let databases): writer.put(Byte(10), databases)
         case .stored(let key, let version): writer.put(Byte(6), key, version)
         case .leave(let member): writer.put(Byte(7), member)
         }
@@ -54,15 +66,17 @@ extension CacheQuery: ByteCodable {
         switch try reader.u8() {
         case 1: self = try .lease(reader.read())
         case 2: self = try .suspect(reader.read())
-        case 3: self = .count
-        case 4:
+        case 3: self = .count(.zero)
+        case let tag where tag == 4 || tag == 9:
             let cursor = try reader.varint()
             let count = try reader.u32()
             guard count <= Self.maxScanCount else { throw .limitExceeded(what: "scanned keys") }
-            self = .scan(cursor: cursor, count: count)
-        case 5: self = .removeAll
+            self = .scan(cursor: cursor, count: count, in: tag == 4 ? .zero : try reader.read())
+        case 5: self = .removeAll(.zero)
         case 6: self = try .stored(reader.read(), reader.read())
         case 7: self = try .leave(reader.read())
+        case 8: self = try .count(reader.read())
+        case 10: self = try .removeAll(reader.read())
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
     }

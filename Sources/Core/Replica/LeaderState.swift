@@ -32,7 +32,7 @@ package struct LeaderState: Sendable {
     var heldRenewals: [(session: SessionID, id: RequestID, from: NodeID)] = []
     var heldConsumerRenewals: [(consumer: Name, id: RequestID, from: NodeID)] = []
     /// The callers of FLUSHALL.
-    var clearCallers: [(id: RequestID, node: NodeID)] = []
+    var clearCallers: [(id: RequestID, node: NodeID, databases: DatabaseSet)] = []
     /// The callers who wait for the backing store to have a write (mode through).
     var storeWaiters: [StoreWaiter] = []
     var transactionCallers = TransactionCallers()
@@ -100,7 +100,7 @@ package struct LeaderState: Sendable {
         home.stopLeading()
         homeEffects.removeAll()
         resolver = TransactionResolver(configuration: configuration.home)
-        for (id, node) in clearCallers { interrupt(id, node) }
+        for (id, node, _) in clearCallers { interrupt(id, node) }
         for waiter in storeWaiters { interrupt(waiter.id, waiter.node) }
         for (id, caller) in transactionCallers.callers { interrupt(id, caller.call.from) }
         for (id, listing) in listings { interrupt(id, listing.node) }

@@ -6,10 +6,12 @@ import SynclineRaftCore
 
 extension Replica {
     /// A replica that knows no tokens halts at the first access command in the log. That entry must therefore make a
-    /// principal, and it waits until every replica knows tokens. Later commands need only a quorum.
+    /// principal, and it waits until every replica knows tokens. Later commands need only a quorum, unless
+    /// they name a database, which every node must be able to read.
     ///
     /// This is mutating only in name, as `reply` is.
     mutating func refusalAsFirst(_ command: AccessCommand) -> AccessRefusal? {
+        if command.needsDatabases, state.cluster.map?.level ?? 0 < ClusterMap.databaseLevel { return .olderNode }
         guard state.access.isUnused else { return nil }
         var trial = AccessState()
         if case .refused(let refusal) = trial.apply(command) { return refusal }

@@ -7,6 +7,7 @@ import SynclineRaftCore
 
 extension Replica {
     mutating func apply(_ entries: [Entry], _ now: Instant, _ effects: inout ReplicaEffects) {
+        shardEffects.cache.wantsChanges = leadership.home.wantsChanges
         shardEffects.isAnswering = leadership.callers.count > 0
         defer {
             effects.events.take(from: &shardEffects.locks.events)
@@ -56,7 +57,10 @@ extension Replica {
     /// On each tick. Only a snapshot releases what the last one holds.
     mutating func freeRoom(_ now: Instant, _ effects: inout ReplicaEffects) {
         let (minimum, isDiskFull) = (configuration.snapshotLogBytes, shortage == .space)
-        guard snapshots.hasShrunk(state, minimumBytes: minimum, isDiskFull: isDiskFull, now: now) else { return }
+        guard
+            snapshots.hasShrunk(state, minimumBytes: minimum, isDiskFull: isDiskFull, now: now)
+                || snapshots.holdsCopy(of: state.cache.store.bytes, logBytes: raft.bytesSinceSnapshot, now: now)
+        else { return }
         takeSnapshot(now, &effects)
     }
 

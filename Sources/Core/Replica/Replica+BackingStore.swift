@@ -13,7 +13,7 @@ extension Replica {
             guard fill.epoch == leadership.home.epoch else { return }
             let current: CacheCurrent? =
                 switch fetch {
-                case .found(let data): state.cache.current(found: data, stamp: clock.stamp(at: now))
+                case .found(let data): state.cache.current(fill.key, found: data, stamp: clock.stamp(at: now))
                 case .unreachable: nil
                 }
             leadership.home.filled(
@@ -34,7 +34,8 @@ extension Replica {
         case .walked(let walk, let result):
             let response: Response
             switch result {
-            case .count(let count): response = .cache(.count(UInt64(state.cache.store.count) &+ count))
+            case .count(let count):
+                response = .cache(.count(UInt64(state.cache.store.figures(of: walk.database).count) &+ count))
             case .page(let keys, let next):
                 let fresh = keys.filter { !state.cache.holds($0) }
                 response = .cache(.page(fresh, next: next == 0 ? 0 : CacheQuery.backingStoreCursor + next))
@@ -155,4 +156,5 @@ package struct BackingStoreWalk: Sendable, Equatable {
     package var id: RequestID
     package var node: NodeID
     package var kind: Kind
+    package var database = CacheDatabase.zero
 }

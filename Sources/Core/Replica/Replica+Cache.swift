@@ -13,7 +13,9 @@ extension Replica {
             stamp: clock.stamp(at: now),
             maxBytes: configuration.maxCacheBytes,
             maxDirtyBytes: configuration.maxDirtyCacheBytes,
-            sharesEntries: nextRules >= .fourth
+            sharesEntries: nextRules >= .fourth,
+            knowsEviction: nextRules >= .fifth,
+            index: state.applied.rawValue
         )
     }
 
@@ -72,7 +74,8 @@ extension Replica {
     }
 
     private mutating func clear(_ now: Instant) {
-        _ = leadership.home.removeAll(homeContext(now), into: &leadership.homeEffects)
+        let databases = DatabaseSet(leadership.clearCallers.map(\.databases))
+        _ = leadership.home.removeAll(homeContext(now), in: databases, into: &leadership.homeEffects)
     }
 
     mutating func homeIsConfirmed(_ ticket: HomeTicket, _ now: Instant, _ effects: inout ReplicaEffects) {
@@ -90,6 +93,9 @@ extension Replica {
         guard !shardEffects.cache.isEmpty else { return }
         for (key, expiresAt) in shardEffects.cache.expiries {
             leadership.home.noteExpiry(key, expiresAt, homeContext(now))
+        }
+        if !shardEffects.cache.changed.isEmpty {
+            leadership.home.noteChanges(shardEffects.cache.changed, into: &leadership.homeEffects)
         }
         for (index, response) in shardEffects.cache.responses {
             leadership.home.applied(index, response, homeContext(now), into: &leadership.homeEffects)
@@ -113,6 +119,7 @@ extension Replica {
         for (member, notice) in leadership.homeEffects.send {
             // The node may have come back as an older program since it asked.
             if case .setsDone = notice, peerVersions[member.node] ?? .max < RuleSet.fourth.peerVersion { continue }
+            if case .changes = notice, peerVersions[member.node] ?? .max < RuleSet.fifth.peerVersion { continue }
             effects.cacheNotices.append(CacheNoticeEnvelope(to: member, epoch: leadership.home.epoch, notice: notice))
         }
         for member in leadership.homeEffects.suspects { effects.suspects.append(member) }
@@ -120,9 +127,11 @@ extension Replica {
             effects.cacheFills.append(CacheFill(key: key, number: number, epoch: leadership.home.epoch))
         }
         for (id, answer) in leadership.homeEffects.answers { answerCommit(id, answer, &effects) }
-        if leadership.homeEffects.isCleared {
-            for (id, node) in leadership.clearCallers { reply(.answer(.cache(.done)), id, to: node, &effects) }
-            leadership.clearCallers.removeAll()
+        if case let cleared = leadership.homeEffects.cleared, !cleared.isEmpty {
+            for (id, node, databases) in leadership.clearCallers where cleared.contains(databases) {
+                reply(.answer(.cache(.done)), id, to: node, &effects)
+            }
+            leadership.clearCallers.removeAll { cleared.contains($0.databases) }
         }
         leadership.homeEffects.removeAll()
     }
@@ -181,9 +190,9 @@ extension Replica {
         case .suspect(let member):
             leadership.cacheTimekeeper.suspect(member)
             reply(.answer(.cache(.done)), id, to: from, &effects)
-        case .removeAll:
+        case .removeAll(let databases):
             leadership.clearCallers.removeAll { $0.id == id }
-            leadership.clearCallers.append((id, from))
+            leadership.clearCallers.append((id, from, databases))
             if !leadership.home.isClearing {
                 clear(now)
                 emitHome(now, &effects)
@@ -230,16 +239,27 @@ extension Replica {
             if member.node == from { leadership.cacheTimekeeper.giveBack(member, now: now) }
             removeMembers(now, &effects)
             reply(.answer(.cache(.done)), id, to: from, &effects)
-        case .count where state.cache.store.isWrittenBack:
-            effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: .count))
-        case .count: reply(.answer(.cache(.count(UInt64(state.cache.store.count)))), id, to: from, &effects)
-        case .scan(let cursor, let count)
+        case .count(let database) where state.cache.store.isWrittenBack:
+            effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: .count, database: database))
+        case .count(let database):
+            reply(
+                .answer(.cache(.count(UInt64(state.cache.store.figures(of: database).count)))),
+                id,
+                to: from,
+                &effects
+            )
+        case .scan(let cursor, let count, let database)
         where cursor >= CacheQuery.backingStoreCursor && state.cache.store.isWrittenBack:
             let kind = BackingStoreWalk.Kind.scan(cursor: cursor - CacheQuery.backingStoreCursor, count: Int(count))
-            effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: kind))
+            effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: kind, database: database))
         case .stored(let key, let version): awaitStore(StoreWaiter(id, from, key, version, since: now), &effects)
-        case .scan(let cursor, let count):
-            let page = state.cache.store.scan(cursor: cursor, count: Int(count), now: clock.stamp(at: now))
+        case .scan(let cursor, let count, let database):
+            let page = state.cache.store.scan(
+                cursor: cursor,
+                count: Int(count),
+                now: clock.stamp(at: now),
+                in: database
+            )
             // After the keys that are held come those that only the backing store has.
             let isLast = page.next == 0 && state.cache.store.isWrittenBack
             let next = isLast ? CacheQuery.backingStoreCursor : page.next

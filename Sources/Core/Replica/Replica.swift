@@ -126,6 +126,10 @@ package struct Replica: Sendable {
         case .snapshotTaken(let metadata):
             snapshots.succeeded()
             drive(.snapshotTaken(metadata), now, &effects)
+            if case let held = state.cache.store.bytes, held > SnapshotSchedule.copyBytes {
+                // Whoever misses more than this is sent the snapshot, which then costs little more.
+                raft.shortenTail(toBytes: (held + Int(clamping: state.queues.bodyBytes)) / 32)
+            }
         case .snapshotChunkRead(let to, let metadata, let offset, let bytes, let checksum):
             drive(
                 .snapshotChunkRead(to: to, metadata, offset: offset, bytes: bytes, checksum: checksum),

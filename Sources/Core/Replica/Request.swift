@@ -59,9 +59,11 @@ package enum Request: Sendable, Equatable {
     /// A node must speak this version of the peer protocol to read the request.
     var peerVersion: UInt16 {
         switch self {
+        case .access(let command) where command.needsDatabases: ClusterMap.databasePeerVersion
         case .access, .accessTable: AccessState.peerVersion
         // An older leader would call the upgrade finished, although it is among the nodes that lack it.
-        case .cluster(.finishUpgrade): ClusterMap.zonePeerVersion
+        case .cluster(.finishUpgrade): ClusterMap.databasePeerVersion
+        case .cache(let query) where query.needsDatabases: ClusterMap.databasePeerVersion
         case .cluster: ClusterMap.peerVersion
         case .commit: ClusterMap.transactionPeerVersion
         case .queueQuery(.page, _), .cache(.leave): RuleSet.second.peerVersion

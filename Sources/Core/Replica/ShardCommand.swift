@@ -137,6 +137,8 @@ package struct ShardLimits: Sendable, Equatable {
     package var queues = QueueLimits()
     /// The cache's backing store is Redis: the state holds what is to be written back.
     package var isCacheWrittenBack = false
+    /// This node's policies. Applying the log does not depend on them.
+    package var cachePolicies = StorePolicies.none
     #if PLANTED_BUGS
         private(set) var plantedBug: PlantedClusterBug?
 

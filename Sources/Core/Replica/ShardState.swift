@@ -37,7 +37,7 @@ package struct ShardState: Sendable {
     package init(shard: ShardID, limits: ShardLimits, index: IndexLayout = IndexLayout()) {
         locks = LockState(limits: limits.locks)
         queues = QueueState(shard: shard, limits: limits.queues, index: index)
-        cache = CacheState(isWrittenBack: limits.isCacheWrittenBack)
+        cache = CacheState(isWrittenBack: limits.isCacheWrittenBack, policies: limits.cachePolicies)
         queues.rules = rules
         #if PLANTED_BUGS
             plantedBug = limits.plantedBug
@@ -305,7 +305,7 @@ extension ShardState {
         locks = try LockState(decoding: &reader, limits: limits.locks)
         queues = try QueueState(decoding: &reader, limits: limits.queues, index: index, applied: applied)
         guard queues.shard == shard else { throw .invalidValue(what: "shard") }
-        cache = try CacheState(decoding: &reader)
+        cache = try CacheState(decoding: &reader, policies: limits.cachePolicies)
         guard cache.store.isWrittenBack == limits.isCacheWrittenBack else {
             throw .invalidValue(what: "memory of the cache")
         }

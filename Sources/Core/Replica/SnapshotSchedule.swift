@@ -9,13 +9,17 @@ struct SnapshotSchedule: Sendable {
     struct Holdings: Sendable {
         var messages: Int
         var bytes: Int
+        var cacheBytes: Int
 
         init(_ state: ShardState) {
             messages = state.queues.messageCount
             bytes = Int(clamping: state.queues.bodyBytes) + state.cache.store.bytes
+            cacheBytes = state.cache.store.bytes
         }
     }
 
+    /// The least second copy of values that is worth a snapshot.
+    static let copyBytes = 512 << 10
     private static let sweptMessages = 100_000
     private static let lookInterval = Interval.milliseconds(250)
     private static let shortestPause = Interval.milliseconds(1_000)
@@ -28,6 +32,8 @@ struct SnapshotSchedule: Sendable {
     private var nextLook = Instant.zero
     private var pause = Interval.zero
     private var pauseEnd = Instant.zero
+    /// The log's size when it was last compared, and the time of the next comparison.
+    private var lastLog = (bytes: 0, next: Instant.zero)
 
     init(_ state: ShardState) {
         stored = Holdings(state)
@@ -46,6 +52,18 @@ struct SnapshotSchedule: Sendable {
             || (stored.bytes > minimumBytes && held.bytes < stored.bytes / 2)
     }
 
+    /// Whether the log in memory is a second copy of so much of the cache that a snapshot should release it early:
+    /// while the store grows, or when the log has all but stopped growing and so will not reach its limit soon.
+    mutating func holdsCopy(of store: Int, logBytes: Int, now: Instant) -> Bool {
+        let worth = max(Self.copyBytes, store / 8)
+        guard store > Self.copyBytes, logBytes > worth else { return false }
+        if store - stored.cacheBytes > 2 * worth { return true }
+        guard now >= lastLog.next else { return false }
+        // A large store takes long to write, so it is looked at less often.
+        defer { lastLog = (logBytes, now + .milliseconds(5_000 + UInt64(store >> 12))) }
+        return logBytes - lastLog.bytes < logBytes / 8
+    }
+
     /// What a full disk had no room for is tried again at once when most of the messages are gone.
     func mayBegin(_ state: ShardState, now: Instant) -> Bool {
         !isInProgress && (now >= pauseEnd || state.queues.messageCount < attempted.messages / 2)
@@ -53,7 +71,9 @@ struct SnapshotSchedule: Sendable {
 
     mutating func began(_ state: ShardState) { (isInProgress, attempted) = (true, Holdings(state)) }
 
-    mutating func succeeded() { (isInProgress, stored, pause, pauseEnd) = (false, attempted, .zero, .zero) }
+    mutating func succeeded() {
+        (isInProgress, stored, pause, pauseEnd) = (false, attempted, .zero, .zero); lastLog.bytes = 0
+    }
 
     /// Encoding the whole state again at once would only heat the machine.
     mutating func failed(_ now: Instant) {

@@ -17,11 +17,11 @@ package enum CommandID: UInt8, Sendable, CaseIterable {
     case queueAck, queueNack, queueReturn, queueReject, queueExtend, queuePeek, queueGet, queueCancel
     case queueRedrive, queueRedriveCancel, queueConsumer
     case get, set, setnx, setex, psetex, getset, getdel, getex, mget, mset, msetnx, del, delIfEqual, unlink, exists
-    case touch, rename, renamenx, copy
+    case touch, rename, renamenx, copy, move, memory, object
     case eval, evalSHA, evalReadOnly, evalSHAReadOnly, script
     case expire, pexpire, expireAt, pexpireAt, expireTime, pexpireTime, persist, ttl, pttl
     case incr, decr, incrBy, decrBy, incrByFloat, append, strlen, getRange, substr, setRange, type
-    case dbsize, scan, keys, flushAll, flushDB, line, cacheStats, cacheFlush, cacheEvict, cacheCommit
+    case dbsize, scan, keys, randomKey, flushAll, flushDB, wait, line, cacheStats, cacheFlush, cacheEvict, cacheCommit
 
     package var isQueue: Bool { rawValue >= CommandID.queueDeclare.rawValue && !isCache }
 

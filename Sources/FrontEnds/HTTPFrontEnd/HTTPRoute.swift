@@ -40,8 +40,9 @@ final class HTTPRoute: Sendable {
         let hasBody = method != .get && method != .delete
         query = hasBody ? [] : others
         body = hasBody && operation.bodySize != .value ? others : []
-        // The fields that RESP lacks are other ways to write the body.
-        raw = operation.rawBody.map { body in others.filter { $0.id != body.id && $0.isInRESP } } ?? []
+        // Where the body may be JSON, the fields that RESP lacks are other ways to write it.
+        let isValue = operation.bodySize == .value
+        raw = operation.rawBody.map { body in others.filter { $0.id != body.id && ($0.isInRESP || isValue) } } ?? []
     }
 
     var size: BodySize { operation.bodySize }

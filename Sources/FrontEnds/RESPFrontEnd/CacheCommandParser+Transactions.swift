@@ -10,7 +10,8 @@ extension CacheCommandParser {
     static func parse(
         _ id: CommandID,
         _ words: [[UInt8]],
-        clock: @escaping @Sendable () -> Int64
+        clock: @escaping @Sendable () -> Int64,
+        database: CacheDatabase
     ) throws(RedisError) -> ParsedCacheCommand {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(words.reduce(0) { $0 + $1.count })
@@ -20,33 +21,38 @@ extension CacheCommandParser {
         }
         return try bytes.withUnsafeBytes { bytes in
             Result { () throws(RedisError) in
-                try Self(id: id, arguments: RESPArguments(bytes: bytes, slots: slots), clock: clock).call()
+                try Self(id: id, arguments: RESPArguments(bytes: bytes, slots: slots), clock: clock, database: database)
+                    .call()
             }
         }.get()
     }
 
-    static func requireFirstDatabase(_ index: [UInt8]) throws(RedisError) {
+    static func database(_ index: [UInt8]) throws(RedisError) -> CacheDatabase {
         guard let number = StrictInteger.parse(index) else { throw .notInteger }
-        guard number == 0 else { throw .other("ERR DB index is out of range") }
+        guard let database = CacheDatabase(number) else { throw .other("ERR DB index is out of range") }
+        return database
     }
 
-    /// Parses RENAME, RENAMENX and `COPY source destination [DB index] [REPLACE]`.
+    /// Parses RENAME, RENAMENX, MOVE and `COPY source destination [DB index] [REPLACE]`.
     func move() throws(RedisError) -> ParsedCacheCommand {
         var replaces = id == .rename
+        var destination = id == .move ? try Self.database(bytes(2)) : database
         var place = 3
         while place < arguments.count {
             if Argument.equals(arguments[place], "REPLACE") {
                 replaces = true
             } else if Argument.equals(arguments[place], "DB"), place + 1 < arguments.count {
                 place += 1
-                try Self.requireFirstDatabase(bytes(place))
+                destination = try Self.database(bytes(place))
             } else {
                 throw .syntax
             }
             place += 1
         }
-        let (source, target) = (try key(1), try key(2))
-        guard id != .copy || source != target else { throw .other("ERR source and destination objects are the same") }
+        let (source, target) = (try key(1), CacheKey(try key(id == .move ? 1 : 2).name, in: destination))
+        guard id == .rename || id == .renamenx || source != target else {
+            throw .other("ERR source and destination objects are the same")
+        }
         let move = CacheMove(source: source, target: target, keepsSource: id == .copy, replacesTarget: replaces)
         return .init(.move(move), id == .rename ? .ok : .isDone)
     }
@@ -60,12 +66,13 @@ extension CacheCommandParser {
             throw .other("ERR Number of keys can't be greater than number of args")
         }
         guard count >= 0 else { throw .other("ERR Number of keys can't be negative") }
-        let call = ScriptCall(
+        var call = ScriptCall(
             body: isDigest ? .digest(Self.digest(arguments[1])) : .source(bytes(1)),
             keys: (3..<3 + Int(count)).map(bytes),
             arguments: (3 + Int(count)..<arguments.count).map(bytes),
             isReadOnly: id == .evalReadOnly || id == .evalSHAReadOnly
         )
+        call.database = database
         return .init(.script(call), .plain)
     }
 

@@ -59,6 +59,7 @@ struct CacheCommandParser {
     let arguments: RESPArguments
     /// The clock gives milliseconds since 1970.
     let clock: @Sendable () -> Int64
+    let database: CacheDatabase
 
     /// Error texts have the name in lower case.
     var name: String { CommandTable.shared[id].name.lowercased() }
@@ -94,7 +95,8 @@ struct CacheCommandParser {
         case .mset, .msetnx, .del, .unlink: return try several()
         case .expire, .pexpire, .expireAt, .pexpireAt, .persist: return try expiry()
         case .setnx, .setex, .psetex, .getset, .getdel, .getex, .delIfEqual: return try whole()
-        case .rename, .renamenx, .copy: return try move()
+        case .rename, .renamenx, .copy, .move: return try move()
+        case .memory, .object: return try introspection()
         case .eval, .evalSHA, .evalReadOnly, .evalSHAReadOnly: return try script()
         default: return try node()
         }
@@ -235,7 +237,7 @@ struct CacheCommandParser {
     func key(_ index: Int) throws(RedisError) -> CacheKey {
         let bytes = arguments[index]
         guard bytes.count <= CacheLimits.keyBytes else { throw .keyTooLong }
-        return CacheKey([UInt8](bytes))
+        return CacheKey(bytes, in: database)
     }
 
     func keys(_ start: Int) throws(RedisError) -> [CacheKey] {

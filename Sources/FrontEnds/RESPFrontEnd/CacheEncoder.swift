@@ -16,6 +16,8 @@ enum CacheShape: Equatable {
     /// Both ends are included, and negative ones count from the end.
     case range(Int64, Int64)
     case type
+    case encoding, references
+    case usage(keyBytes: Int)
     /// The answer is the time that is left, -1 for a key that never expires, or -2 for no key.
     case timeToLive(isSeconds: Bool)
     /// The answer is the expiry in Unix time, or -1 or -2 as above.
@@ -33,6 +35,9 @@ enum CacheShape: Equatable {
     case old
     // Of several writes.
     case sum
+
+    // Of a list of keys.
+    case oneKey
 
     var showsValues: Bool {
         switch self {
@@ -73,6 +78,7 @@ struct CacheEncoder {
             writer.array(2)
             writer.bulk(Array(String(page.next).utf8))
             keys(page.keys, into: &writer)
+        case .keys(let found) where shape == .oneKey: bulk(found.first?.name, into: &writer)
         case .keys(let found): keys(found, into: &writer)
         case .count(let count): writer.integer(Int(clamping: count))
         case .removedAll: writer.simple("OK")
@@ -89,6 +95,12 @@ struct CacheEncoder {
         switch shape {
         case .length: writer.integer(read.value?.count ?? 0)
         case .type: writer.simple(read.value == nil ? "none" : "string")
+        case .usage(let keyBytes) where read.value != nil:
+            writer.integer(keyBytes + (read.value?.count ?? 0) + CacheEntry.overhead)
+        case .references where read.value != nil: writer.integer(1)
+        case .encoding:
+            let word = read.value.map { StrictInteger.parse($0) != nil ? "int" : $0.count <= 44 ? "embstr" : "raw" }
+            bulk(word.map { Array($0.utf8) }, into: &writer)
         case .range(let start, let end):
             writer.bulk(read.value.map { Array(Self.range($0, start, end)) } ?? [])
         case .timeToLive(let isSeconds): writer.integer(lifetime(read, from: 0, isSeconds))
@@ -158,6 +170,6 @@ struct CacheEncoder {
 
     private func keys(_ keys: [CacheKey], into writer: inout some ReplySink) {
         writer.array(keys.count)
-        for key in keys { writer.bulk(key.bytes) }
+        for key in keys { writer.bulk(key.name) }
     }
 }

@@ -14,6 +14,7 @@ final class ClientEntry: Sendable {
         var library = ""
         var libraryVersion = ""
         var protocolVersion: UInt8 = 2
+        var database = 0
         var lastCommand: CommandID?
         var lastActivity: NIODeadline
         var isBlocked = false
@@ -58,7 +59,7 @@ final class ClientEntry: Sendable {
             + (seen.isTracking ? "t" : "") + (seen.queuedCommands != nil ? "x" : "")
         let command = seen.lastCommand.map { CommandTable.shared[$0].name.lowercased() } ?? "NULL"
         return "id=\(id) addr=\(address) laddr=\(localAddress) fd=-1 name=\(seen.name) age=\(age) idle=\(idle) "
-            + "flags=\(flags.isEmpty ? "N" : flags) db=0 sub=\(seen.watches) psub=0 ssub=0 "
+            + "flags=\(flags.isEmpty ? "N" : flags) db=\(seen.database) sub=\(seen.watches) psub=0 ssub=0 "
             + "multi=\(seen.queuedCommands ?? -1) watch=\(seen.watchedKeys) qbuf=\(seen.inputBytes) qbuf-free=0 "
             + "argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=\(seen.outputBytes) oll=0 omem=\(seen.outputBytes) "
             + "tot-mem=\(seen.inputBytes + seen.outputBytes) events=r cmd=\(command) user=\(seen.user) "

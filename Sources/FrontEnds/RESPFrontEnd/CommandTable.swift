@@ -61,12 +61,14 @@ struct CommandKeys: Sendable, Equatable {
     var step = 1
 
     static let two = CommandKeys(syntax: "key newkey")
+    static let second = CommandKeys(syntax: "subcommand key")
 
     init(syntax: Substring) {
         switch syntax {
         case "key [key …]": last = -1
         case "key value [key value …]": (last, step) = (-1, 2)
         case "key newkey": last = 2
+        case "subcommand key": (first, last) = (2, 2)
         default: if !syntax.hasPrefix("key") { (first, last, step) = (0, 0, 0) }
         }
     }

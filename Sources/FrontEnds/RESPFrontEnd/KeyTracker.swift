@@ -13,6 +13,10 @@ final class KeyTracker: CacheTracker {
     private let budget: TrackingBudget
     private var tracking: ClientTracking
     private var hasEnded = false
+    /// Whether the client may have copies, which it has not before its first `BCAST` is answered.
+    private var hasBegun = false
+    /// The answer to a `BCAST` that waits for the homes, until the connection takes it.
+    var pendingAnswer: EventLoopFuture<String>?
 
     init(_ connection: RESPConnectionHandler, _ cache: CacheCaller) {
         (self.connection, self.cache, budget) = (connection, cache, connection.services.tracking)
@@ -115,7 +119,7 @@ final class KeyTracker: CacheTracker {
     // MARK: Invalidations
 
     func invalidate(_ key: CacheKey) {
-        guard !hasEnded else { return }
+        guard !hasEnded, !terms.isBroadcast || cache.mayRead(key) else { return }
         if !terms.isBroadcast {
             guard tracking.remove(key) else { return }
             budget.giveBack(1)
@@ -125,7 +129,7 @@ final class KeyTracker: CacheTracker {
     }
 
     func invalidateAll() {
-        guard !hasEnded else { return }
+        guard !hasEnded, !terms.isBroadcast || hasBegun else { return }
         budget.giveBack(tracking.removeAllKeys())
         announce(nil)
     }
@@ -187,10 +191,30 @@ final class KeyTracker: CacheTracker {
             guard terms.prefixes.count + new.count <= RequestLimits.watches else {
                 throw .other("LIMIT a connection may track \(RequestLimits.watches) prefixes")
             }
-            do { try cache.track(prefixes: new, self) } catch { throw .other(error.line) }
+            do { try follow(new) } catch { throw .other(error.line) }
             changed.prefixes = (terms.prefixes + new).sorted { $0.lexicographicallyPrecedes($1) }
         }
         (tracking.terms, tracking.isRedirectBroken) = (changed, false)
+    }
+
+    private static let longestWaitForHomes = TimeAmount.seconds(1)
+
+    /// The command is answered when all homes report their changes. If one is late, the client is answered all the
+    /// same, and told to drop its copies when that home has come.
+    private func follow(_ prefixes: [[UInt8]]) throws(Problem) {
+        guard !prefixes.isEmpty, let loop = connection.context?.eventLoop else { return }
+        var (isAnswered, promise): (Bool, EventLoopPromise<String>?) = (false, nil)
+        func answer() {
+            (isAnswered, hasBegun) = (true, true)
+            promise.take()?.succeed("OK")
+        }
+        try cache.track(prefixes: prefixes, in: connection.database, self) {
+            if isAnswered { self.invalidateAll() } else { answer() }
+        }
+        guard !isAnswered else { return }
+        promise = loop.makePromise()
+        pendingAnswer = promise?.futureResult
+        loop.assumeIsolated().scheduleTask(in: Self.longestWaitForHomes) { answer() }
     }
 
     func end() {

@@ -14,6 +14,10 @@ extension RESPConnectionHandler {
 
     // MARK: Straight from the input
 
+    func parser(_ id: CommandID, _ arguments: RESPArguments, in database: CacheDatabase) -> CacheCommandParser {
+        CacheCommandParser(id: id, arguments: arguments, clock: services.wallClock, database: database)
+    }
+
     func notePlainCommands() {
         isPlainRead = cache != nil && !lacksDatabase && (tracker == nil || tracker?.terms.isBroadcast == true)
     }
@@ -23,7 +27,8 @@ extension RESPConnectionHandler {
     /// What is no such command or no hit stays in the input.
     func takePlainCommands() {
         guard isPlainRead, replies.isEmpty, !isConfined, transaction == nil, !replyMode.silences(headNumber),
-            let fresh = input.parser.freshInput, let hits = cache?.hits, budget.hasRoom(for: RequestBudget.unit)
+            let fresh = input.parser.freshInput, let hits = cache?.hits(in: database),
+            budget.hasRoom(for: RequestBudget.unit)
         else {
             return
         }
@@ -86,7 +91,7 @@ extension RESPConnectionHandler {
                 let value = command.value, command.key.count <= CacheLimits.keyBytes,
                 value.count <= CacheLimits.valueBytes
             else { return nil }
-            return (CacheKey([UInt8](command.key)), [UInt8](value), command.end)
+            return (CacheKey(command.key, in: database), [UInt8](value), command.end)
         }
         guard let (key, value, end) = found ?? nil else { return false }
         input.parser.drop(end)

@@ -33,7 +33,7 @@ extension RESPConnectionHandler {
             case "OFF": endTracking()
             default: throw .syntax
             }
-            writer.simple("OK")
+            if tracker?.pendingAnswer == nil { writer.simple("OK") }
         } catch {
             writeError(error.line)
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
+import SynclineCacheCore
 import SynclineCatalogue
 import SynclineLoopSupport
 import SynclineRESP
@@ -24,8 +25,9 @@ private final class Execution {
 
     let number: UInt64
     var transaction: RequestTransaction
-    /// A SELECT is carried out after the transaction, but it decides about the commands behind it.
-    var lacksDatabase: Bool
+    /// A SELECT is carried out after the transaction, but it decides about the commands behind it. After
+    /// one that is refused there is no database.
+    var database: CacheDatabase?
     var parts: ArraySlice<Part> = []
     var results: ArraySlice<CacheResult> = []
     var output = LongOutput(ByteBuffer())
@@ -36,8 +38,8 @@ private final class Execution {
     /// The loop's turns and all results of a long transaction, which take too long to free at once.
     var leftovers: (turns: LoopTurns, results: [CacheResult])?
 
-    init(number: UInt64, checks: [CacheCheck], lacksDatabase: Bool) {
-        (self.number, self.lacksDatabase) = (number, lacksDatabase)
+    init(number: UInt64, checks: [CacheCheck], database: CacheDatabase?) {
+        (self.number, self.database) = (number, database)
         transaction = RequestTransaction(checks: checks, requests: [])
         transaction.readsOnlyValues = true
     }
@@ -62,17 +64,15 @@ extension RESPConnectionHandler {
             return answer(number, .error("EXECABORT Transaction discarded because of previous errors."))
         }
         guard !watched.isBroken else { return answer(number, .written(nilArray)) }
-        plan(Execution(number: number, checks: watched.checks, lacksDatabase: lacksDatabase), queued)
+        plan(Execution(number: number, checks: watched.checks, database: lacksDatabase ? nil : database), queued)
     }
 
     private func plan(_ execution: Execution, _ queued: QueuedTransaction) {
         var slice = Slice()
         while let (id, command) = queued.takeFirst() {
             slice.count(bytes: command.buffer.readableBytes)
-            if id == .select { execution.lacksDatabase = !command.selectsFirstDatabase }
-            let isRefused = execution.lacksDatabase && id.isCache && id != .script
-            let part = isRefused ? .mistake(Problem.noDatabase.line) : part(id, command, &execution.transaction)
-            execution.parts.append(part)
+            if id == .select { execution.database = try? command.selectedDatabase() }
+            execution.parts.append(part(id, command, in: execution.database, &execution.transaction))
             guard slice.isFull, let context else { continue }
             execution.leftovers = (budget.turns(on: context.eventLoop), [])
             return takeTurn { self.plan(execution, queued) }
@@ -94,15 +94,21 @@ extension RESPConnectionHandler {
     }
 
     /// Commands are parsed only now, because a moment that one names becomes the time that is left until then.
-    private func part(_ id: CommandID, _ command: RESPCommand, _ transaction: inout RequestTransaction)
+    private func part(
+        _ id: CommandID,
+        _ command: RESPCommand,
+        in database: CacheDatabase?,
+        _ transaction: inout RequestTransaction
+    )
         -> Execution.Part
     {
         // An EVALSHA further on may need the script.
         if id == .script, command.count == 3, command.text(1).uppercased() == "LOAD" { _ = try? load(command) }
         guard id.isCache, id != .script else { return .local(id, command) }
+        guard let database else { return .mistake(Problem.noDatabase.line) }
         do {
             let call = try command.withArguments { arguments throws(RedisError) in
-                try CacheCommandParser(id: id, arguments: arguments, clock: services.wallClock).call()
+                try parser(id, arguments, in: database).call()
             }
             guard !call.request.isAboutAllKeys else { return .aboutAll(id, call) }
             switch call.shape {
@@ -155,7 +161,7 @@ extension RESPConnectionHandler {
                 if id.isReport { execution.reportBytes += execution.output.count - before }
                 execution.isWaiting = pending != nil
                 pending?.assumeIsolated().whenComplete { result in
-                    finish { self.capture(&execution.output) { self.write(SlotReply(result)) } }
+                    finish { self.capture(&execution.output) { self.write(SlotReply(result, to: id)) } }
                 }
             case .aboutAll(let id, let call):
                 execution.isWaiting = true

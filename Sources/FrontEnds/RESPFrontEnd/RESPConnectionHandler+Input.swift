@@ -74,7 +74,7 @@ extension RESPConnectionHandler {
         if transaction != nil || !id.isCache, try acceptTransactional(id, command, arguments) { return }
         guard let form = try table.operation(id, arguments) else {
             guard id.isCache, id != .script else { return acceptLocal(id, command) }
-            return accept(id, try CacheCommandParser(id: id, arguments: arguments, clock: services.wallClock).call())
+            return accept(id, try parser(id, arguments, in: database).call())
         }
         if id == .queuePublish, arguments.count == 3 {
             return accept(id, try PublishOperations.plain(command), .plain(form))
@@ -88,7 +88,7 @@ extension RESPConnectionHandler {
         case .queue(.settle(let settle)): accept(id, .settle(settle), .settle(form, settle))
         case .queue(let operation): accept(id, operation, .plain(form))
         case .token(let request): append(id, input.lastActivity, .token(request, form))
-        case .cache(let request): accept(id, ParsedCacheCommand(request, .catalogued(id)))
+        case .cache(let request): accept(id, ParsedCacheCommand(request.moved(to: database), .catalogued(id)))
         }
     }
 
@@ -104,6 +104,7 @@ extension RESPConnectionHandler {
 
     private func acceptLocal(_ id: CommandID, _ command: RESPCommand) {
         input.lastCommand = id
+        if id == .select || id == .reset { selectionEnd = replies.endNumber + 1 }
         guard replies.isEmpty else { return append(id, input.lastActivity, .local(command)) }
         replies.skip(1)
         startLocal(Slot(id: id, arrived: input.lastActivity, state: .inFlight(nil)), command)
@@ -150,7 +151,9 @@ extension RESPConnectionHandler {
         let name = command.text(0).unlessToken
         let arguments = (1..<min(command.count, 5)).map { "'\(command.text($0).unlessToken)' " }.joined()
         var text = "ERR unknown command '\(name)', with args beginning with: \(arguments)"
-        if let near = Suggestion.nearest(to: name, among: table.commands.lazy.map(\.name)) {
+        if let feature = MissingFeature.of(name) {
+            text += "; Syncline has no \(feature)"
+        } else if let near = Suggestion.nearest(to: name, among: table.commands.lazy.map(\.name)) {
             text += "; did you mean '\(near)'?"
         }
         return text

@@ -42,7 +42,7 @@ extension RESPConnectionHandler {
             }
             guard let key else { return writer.null() }
             writer.array(1)
-            writer.bulk(key.bytes)
+            writer.bulk(key.name)
         }
     }
 

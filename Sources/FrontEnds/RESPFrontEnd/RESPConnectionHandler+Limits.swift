@@ -10,7 +10,9 @@ import SynclineTelemetry
 extension RESPConnectionHandler {
     /// True while the client must be made to wait: too much is unanswered or unread.
     var isPushingBack: Bool {
-        if gate.isHolding || replies.count >= services.configuration.pipelineDepth { return true }
+        if gate.isHolding || headNumber < selectionEnd || replies.count >= services.configuration.pipelineDepth {
+            return true
+        }
         if writer.buffer.readableBytes > services.configuration.outboundBytes { return true }
         return !isWritable
     }

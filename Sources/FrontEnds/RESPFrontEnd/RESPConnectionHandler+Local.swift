@@ -47,7 +47,9 @@ extension RESPConnectionHandler {
             writer.simple("OK")
         case .script: script(command)
         case .hello: hello(command)
-        case .client: client(command)
+        case .client:
+            client(command)
+            return tracker?.pendingAnswer.take()
         case .command: describeCommands(command)
         case .config: config(command)
         case .slowLog: slowLog(command)
@@ -78,11 +80,12 @@ extension RESPConnectionHandler {
     }
 
     private func select(_ command: RESPCommand) {
-        lacksDatabase = !command.selectsFirstDatabase
-        switch Int(command.text(1)) {
-        case 0: writer.simple("OK")
-        case .some: writeError("ERR DB index is out of range")
-        case nil: writeError("ERR value is not an integer or out of range")
+        do {
+            (database, lacksDatabase) = (try command.selectedDatabase(), false)
+            writer.simple("OK")
+        } catch {
+            lacksDatabase = true
+            writeError(error.line)
         }
     }
 
@@ -91,7 +94,7 @@ extension RESPConnectionHandler {
         becomeAnonymous()
         watched = WatchedKeys()
         replyMode.turnOn()
-        lacksDatabase = false
+        (database, lacksDatabase) = (.zero, false)
         writer.version = .two
         entry?.description.withLock {
             $0.name = ""
@@ -174,15 +177,16 @@ extension RESPConnectionHandler {
         }
         let configuration = services.configuration
         let known: [(String, String)] = [
-            ("appendfsync", "always"), ("appendonly", "yes"), ("databases", "1"),
+            ("appendfsync", "always"), ("appendonly", "yes"), ("databases", String(CacheDatabase.count)),
             ("maxclients", String(configuration.maximumClients)),
+            ("maxmemory", String(configuration.store.bytes)), ("maxmemory-policy", configuration.store.policy.rawValue),
             ("proto-max-bulk-len", String(CacheLimits.valueBytes)), ("save", ""),
             ("slowlog-log-slower-than", String(slowThreshold.nanoseconds / 1_000)),
             ("slowlog-max-len", String(configuration.slowLog.capacity)),
             ("timeout", String((configuration.idleTimeout?.nanoseconds ?? 0) / 1_000_000_000)),
         ]
-        let wanted = (2..<command.count).map { command.text($0).lowercased() }
-        let found = known.filter { pair in wanted.contains { $0 == "*" || $0 == pair.0 } }
+        let wanted = (2..<command.count).map { KeyPattern(Array(command.text($0).prefix(64).lowercased().utf8)) }
+        let found = known.filter { pair in wanted.contains { $0.matches(Array(pair.0.utf8)) } }
         writer.map(found.count)
         for pair in found { writer.pair(pair.0, pair.1) }
     }
@@ -214,9 +218,11 @@ extension RESPConnectionHandler {
             case .failure(let error): promise.fail(error)
             case .success(let status):
                 guard ServerInfo.hasKeyspace(sections) else {
-                    return promise.succeed(ServerInfo.info(sections, facts, status, keys: nil))
+                    return promise.succeed(ServerInfo.info(sections, facts, status, keys: []))
                 }
-                self.countKeys(status) { promise.succeed(ServerInfo.info(sections, facts, status, keys: $0)) }
+                self.countKeys(status, isAsked: sections.contains("keyspace")) {
+                    promise.succeed(ServerInfo.info(sections, facts, status, keys: $0))
+                }
             }
         }
         return promise.futureResult
@@ -225,21 +231,27 @@ extension RESPConnectionHandler {
     /// Many clients ask for `INFO` before anything else: it does not wait for nodes that are away.
     private static let longestCount = TimeAmount.milliseconds(200)
 
-    /// Returns nil where Redis has the keys, or a shard that has no replica on this node does not answer.
-    private func countKeys(_ status: NodeStatus, _ completion: @escaping (UInt64?) -> Void) {
-        let known = status.shards.compactMap { $0.keys?.count }
-        guard let cache, known.count == status.shards.count else { return completion(nil) }
-        let own = known.count < caller.shardCount ? nil : known.reduce(0, +)
-        guard own == nil || status.shards.contains(where: { $0.keys?.isChanging == true }) else {
-            return completion(own)
+    /// Counts each database. It answers nothing where Redis has the keys, and zero if a shard that has no replica on
+    /// this node does not answer.
+    /// - Parameter isAsked: Whether other nodes are also asked for the databases of which this one has no key.
+    private func countKeys(_ status: NodeStatus, isAsked: Bool, _ completion: @escaping ([UInt64]) -> Void) {
+        let known = status.shards.compactMap(\.keys)
+        guard let cache, known.count == status.shards.count else { return completion([]) }
+        let own = CacheDatabase.all.map { database in known.reduce(0) { $0 + $1[database.number].count } }
+        let isWhole = known.count >= caller.shardCount
+        guard !isWhole || known.contains(where: { $0[0].isChanging }) else { return completion(own) }
+        let wanted = CacheDatabase.all.filter { isAsked || $0 == .zero || $0 == database || own[$0.number] > 0 }
+        var (counts, open) = (own.map { isWhole ? $0 : 0 }, wanted.count)
+        context?.eventLoop.assumeIsolated().scheduleTask(in: Self.longestCount) {
+            if exchange(&open, with: 0) > 0 { completion(counts) }
         }
-        var isDone = false
-        func finish(_ count: UInt64?) {
-            if !isDone { completion(count ?? own) }
-            isDone = true
+        for database in wanted {
+            cache.perform(.count(database), as: "INFO") { result in
+                if case .count(let count) = result { counts[database.number] = count }
+                open -= 1
+                if open == 0 { completion(counts) }
+            }
         }
-        context?.eventLoop.assumeIsolated().scheduleTask(in: Self.longestCount) { finish(nil) }
-        cache.perform(.count, as: "INFO") { if case .count(let count) = $0 { finish(count) } else { finish(nil) } }
     }
 
     private func status<Value: Sendable>(_ body: @escaping @Sendable (NodeStatus) -> Value) -> EventLoopFuture<Value>? {
@@ -252,12 +264,14 @@ extension RESPConnectionHandler {
 extension Problem {
     static let noDatabase = Problem(
         .invalid,
-        "SELECT was refused, because there is only database 0; the cache takes no commands until SELECT 0, "
-            + "so nothing was done"
+        "SELECT was refused, because there are only databases 0 to 15; the cache takes no commands until one of them "
+            + "is selected, so nothing was done"
     )
 }
 
 extension RESPCommand {
     /// Ask this only of a SELECT.
-    var selectsFirstDatabase: Bool { Int(text(1)) == 0 }
+    func selectedDatabase() throws(RedisError) -> CacheDatabase {
+        try CacheCommandParser.database([UInt8](buffer: argument(1)))
+    }
 }

@@ -145,10 +145,12 @@ extension RESPConnectionHandler {
         reply { pending = runLocal(slot.id, command) }
         guard let pending else { return finish(slot) }
         let number = replies.putBackInFlight(slot)
-        pending.assumeIsolated().whenComplete { self.answer(number, SlotReply($0)) }
+        pending.assumeIsolated().whenComplete { self.answer(number, SlotReply($0, to: slot.id)) }
     }
 
-    func mayStart(_ next: Ordering) -> Bool { hasRoomForAnswers && replies.admits(next) }
+    func mayStart(_ next: Ordering) -> Bool {
+        hasRoomForAnswers && replies.admits(next) && !(replies.hasInFlight && services.configuration.isPipelineStrict)
+    }
 
     /// Submits the first command that waits. It may be answered before `submit` returns.
     func start(_ request: Request, _ order: Ordering, _ shape: RESPOperation) {

@@ -30,7 +30,8 @@ extension RESPConnectionHandler {
 
     /// What ends or removes the scripts of others is administration.
     func permissions(ofScript command: RESPCommand) -> [Permission] {
-        ["FLUSH", "KILL"].contains(command.text(1).uppercased()) ? [.wholeCache] : [.someKey(caller.login)]
+        ["FLUSH", "KILL"].contains(command.text(1).uppercased())
+            ? [.wholeCache] : [.someKey(caller.login, in: database)]
     }
 
     /// Answers `SCRIPT` and its subcommands.

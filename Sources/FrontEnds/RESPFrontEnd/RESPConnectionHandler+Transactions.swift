@@ -24,6 +24,9 @@ final class QueuedTransaction {
     private var bytes = 0
     private var reservation = Reservation()
 
+    /// The database that the last queued SELECT names.
+    var selected: CacheDatabase?
+
     init(slot: UInt64) { self.slot = slot }
 
     func abort() { (isAborted, commands, reservation) = (true, [], Reservation()) }
@@ -89,12 +92,13 @@ extension RESPConnectionHandler {
         case (.exec, let queued?):
             transaction = nil
             append(id, input.lastActivity, .exec(queued))
+            if queued.selected != nil { selectionEnd = replies.endNumber }
         case (.discard, _?), (.reset, _?), (.quit, _?):
             transaction = nil
             return false
         case (.watch, nil):
             guard cache != nil else { throw RedisError.other(cacheRefusal) }
-            let keys = try CacheCommandParser(id: id, arguments: arguments, clock: services.wallClock).keys(1)
+            let keys = try parser(id, arguments, in: database).keys(1)
             accept(id, ParsedCacheCommand(.watch(keys), .ok))
         case (.watch, _?): refuse(id, "ERR WATCH inside MULTI is not allowed")
         case (_, let queued?): try enqueue(id, command, arguments, queued)
@@ -114,12 +118,13 @@ extension RESPConnectionHandler {
             return refuse(id, Self.notInTransaction)
         }
         // A mistake in the arguments is told by EXEC, in the command's place.
-        let parser = CacheCommandParser(id: id, arguments: arguments, clock: services.wallClock)
+        let parser = parser(id, arguments, in: queued.selected ?? database)
         let isChecked = services.authenticator.mode != .off
         let needsParsing = id.isCache && id != .script && (isChecked || id == .set && arguments.count > 4)
         let request = needsParsing ? try? parser.call().request : nil
         guard request?.hasWriteOptions != true else { return refuse(id, Self.notInTransaction) }
         try queued.append(id, command, from: budget)
+        if id == .select, let selected = try? command.selectedDatabase() { queued.selected = selected }
         append(id, input.lastActivity, isChecked ? .queued(queued, command, request) : .answered(.status("QUEUED")))
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 package import NIOCore
+import Synchronization
 import SynclineCacheCore
 import SynclineCatalogue
 import SynclineLoopSupport
@@ -54,7 +55,13 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     let storedReply = SlotReply.cache(.written(.done, version: .zero), .okOrNull)
     /// Whether plain commands may be answered straight from the input, if nothing is ahead of them.
     var isPlainRead: Bool
-    /// Whether the last SELECT was refused. A client that overlooks that must not work on the keys of database 0.
+    var database = CacheDatabase.zero {
+        didSet { entry?.description.withLock { [database] in $0.database = database.number } }
+    }
+    /// The number of the slot behind the last command that may change the database. Keys are made when a command is
+    /// parsed, so nothing is parsed until that one is answered.
+    var selectionEnd: UInt64 = 0
+    /// Whether the last SELECT was refused. A client that overlooks that must not work on another database's keys.
     var lacksDatabase = false { didSet { notePlainCommands() } }
     /// The commands that were read behind a MULTI, until its EXEC or DISCARD.
     var transaction: QueuedTransaction?

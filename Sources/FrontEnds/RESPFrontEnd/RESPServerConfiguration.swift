@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import NIOCore
-import SynclineCacheCore
+package import SynclineCacheCore
 package import SynclineLoopSupport
 import SynclinePorts
 package import SynclinePrimitives
@@ -20,6 +20,10 @@ package struct RESPServerConfiguration: Sendable {
     }
     /// Commands of one connection that may be unanswered before its input is left unread.
     package var pipelineDepth: Int
+    /// Whether a command waits for the answer to the one before it.
+    package var isPipelineStrict = false
+    /// The settings that Redis calls `maxmemory` and `maxmemory-policy`.
+    package var store = (bytes: 0, policy: StorePolicy.noEviction)
     /// Bytes a client may leave unread, beyond what the socket holds, before it is cut off.
     package var outboundBytes: Int
     package var budget = RequestBudget()

@@ -37,7 +37,7 @@ extension CommandTable {
         Row(.info, "INFO [section …]", "loading").does("Returns facts about this server."),
         Row(.slowLog, "SLOWLOG GET|LEN|RESET [count]", "admin loading", arity: -2)
             .does("Lists, counts or removes this node's slow operations.", .cluster),
-        Row(.select, "SELECT index", "fast").does("Selects database 0, which is the only one."),
+        Row(.select, "SELECT index", "fast").does("Selects one of the databases 0 to 15."),
         Row(.reset, "RESET", "noscript fast").does("Resets the connection's state and logs it out."),
         Row(.quit, "QUIT", "noscript fast", arity: -1).does("Closes the connection."),
         Row(.time, "TIME", "fast").does("Returns the server's wall clock in seconds and microseconds."),
@@ -95,6 +95,9 @@ extension CommandTable {
             .does("Does what RENAME does and returns 1, unless the other key exists."),
         Row(.copy, "COPY source destination [DB index] [REPLACE]", "write denyoom", keys: .two)
             .does("Copies a value and its expiry and returns 1. Without REPLACE the destination must not exist."),
+        Row(.move, "MOVE key db", "write fast").does(
+            "Moves a key to another database and returns 1, unless it exists there."
+        ),
         Row(.del, "DEL key [key …]", "write").does("Removes keys and returns how many existed."),
         Row(.delIfEqual, "DELIFEQ key value", "write fast").does("Removes a key and returns 1 if it has this value."),
         Row(.unlink, "UNLINK key [key …]", "write fast").does("Removes keys and returns how many existed."),
@@ -129,10 +132,17 @@ extension CommandTable {
         Row(.setRange, "SETRANGE key offset value", "write denyoom")
             .does("Overwrites a part of a value and returns its length."),
         Row(.type, "TYPE key", "readonly fast").does("Returns string, or none if the key does not exist."),
-        Row(.dbsize, "DBSIZE", "readonly fast").does("Returns how many keys the cluster has."),
+        Row(.memory, "MEMORY USAGE key [SAMPLES count]", "readonly", arity: -2, keys: .second)
+            .does("Returns the bytes that a key counts for in the store, or null."),
+        Row(.object, "OBJECT ENCODING|REFCOUNT key", "readonly", arity: -2, keys: .second)
+            .does("Returns what Redis says of a value that was just set, or null."),
+        Row(.randomKey, "RANDOMKEY", "readonly").does("Returns some key, or null if the database has none."),
+        Row(.wait, "WAIT numreplicas timeout", "noscript")
+            .does("Logs this node's unlogged writes, and returns how many followers surely have all writes."),
+        Row(.dbsize, "DBSIZE", "readonly fast").does("Returns how many keys the database has."),
         Row(.scan, "SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]", "readonly").does("Lists keys page by page."),
         Row(.keys, "KEYS pattern", "readonly").does("Returns all keys that match, if there are at most 100,000."),
-        Row(.flushAll, "FLUSHALL [ASYNC|SYNC]", "write").does("Removes every key of the cluster."),
-        Row(.flushDB, "FLUSHDB [ASYNC|SYNC]", "write").does("Does what FLUSHALL does, as there is one database."),
+        Row(.flushAll, "FLUSHALL [ASYNC|SYNC]", "write").does("Empties all databases that the caller may clear."),
+        Row(.flushDB, "FLUSHDB [ASYNC|SYNC]", "write").does("Removes every key of the database."),
     ]
 }

@@ -44,7 +44,7 @@ extension RESPWriter: ReplySink {
         case .status(let text): simple(text)
         case .error(let line): error(line)
         case .bool(let value): bool(value)
-        case .double(let value): double(value)
+        case .double(let value): double(digits: ScriptReply.digits(of: value))
         case .bigNumber(let digits):
             if version == .three { written(Array("(\(digits)\r\n".utf8)) } else { bulk(digits) }
         case .verbatim(_, let bytes) where version != .three: bulk(bytes)

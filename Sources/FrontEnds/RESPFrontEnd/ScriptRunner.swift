@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
+import SynclineCacheCore
 import SynclineCatalogue
 import SynclineFormats
 import SynclineScriptCore
@@ -20,12 +21,13 @@ final class ScriptRunner: ScriptRun {
     private var pending: ParsedCacheCommand?
     /// The time, which is fixed at the first look at it.
     private var time: (seconds: Int, microseconds: Int)?
-    /// The script's last SELECT was refused, and `pcall` may have hidden that.
-    private var lacksDatabase = false
+    /// The database, or nil if the script's last SELECT was refused, which `pcall` may have hidden.
+    private var database: CacheDatabase?
     private(set) var calls = 0
 
     init(_ program: ScriptProgram, _ call: ScriptCall, _ host: ScriptHost, _ services: RESPServices) {
         (self.host, clock, logger) = (host, services.wallClock, services.logger)
+        database = call.database
         machine = host.loop.takeMachine()
         isReadOnly = call.isReadOnly || program.isReadOnly
         machine.start(program, keys: call.keys, arguments: call.arguments, seed: host.loop.nextSeed())
@@ -104,11 +106,11 @@ final class ScriptRunner: ScriptRun {
         guard table[id].accepts(count: words.count) else { throw Self.wrongArguments }
         guard id.isCache else { return machine.resume(with: try answer(id, words)) }
         guard id.fitsTransaction, !id.isAboutScripts else { throw Self.notAllowed }
-        guard !lacksDatabase else { throw .other(Problem.noDatabase.line) }
+        guard let database else { throw .other(Problem.noDatabase.line) }
         guard !isReadOnly || !table[id].flags.contains("write") else {
             throw .other("ERR Write commands are not allowed from read-only scripts.")
         }
-        let command = try CacheCommandParser.parse(id, words, clock: clock)
+        let command = try CacheCommandParser.parse(id, words, clock: clock, database: database)
         guard !command.request.hasWriteOptions else { throw Self.notAllowed }
         if host.accessContext.login.kind != .unchecked {
             do {
@@ -133,9 +135,8 @@ final class ScriptRunner: ScriptRun {
             guard words.count == 2 else { throw .arity("ping") }
             return .bulk(words[1])
         case .select:
-            lacksDatabase = true
-            try CacheCommandParser.requireFirstDatabase(words[1])
-            lacksDatabase = false
+            database = nil
+            database = try CacheCommandParser.database(words[1])
             return .status("OK")
         case .time:
             let now = time ?? WallClock.now()

@@ -31,12 +31,12 @@ enum ServerInfo {
 
     static func hasKeyspace(_ wanted: [String]) -> Bool { isAll(wanted) || wanted.contains("keyspace") }
 
-    /// - Parameter keys: of the cluster; nil: not known.
-    static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus, keys: UInt64?) -> String {
+    /// - Parameter keys: The cluster's number of keys in each database, as far as known.
+    static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus, keys: [UInt64]) -> String {
         let sections: [(String, [(String, String)])] = [
             ("Server", server(facts, status)), ("Clients", clients(facts)), ("Memory", memory(facts.services)),
             ("Stats", stats(facts)), ("Replication", replication(status)), ("Cluster", cluster(status)),
-            ("Keyspace", keyspace(status, keys)),
+            ("Keyspace", keys.enumerated().flatMap { keyspace(status, $0, $1) }),
         ]
         let all = isAll(wanted)
         return
@@ -77,15 +77,15 @@ enum ServerInfo {
 
     /// As Redis, nothing of an empty database. How many keys expire is known of the shards that have a replica on this
     /// node; in the others it is taken to be the same part.
-    private static func keyspace(_ status: NodeStatus, _ keys: UInt64?) -> [(String, String)] {
-        guard let keys, keys > 0 else { return [] }
-        let known = status.shards.compactMap(\.keys)
+    private static func keyspace(_ status: NodeStatus, _ database: Int, _ keys: UInt64) -> [(String, String)] {
+        guard keys > 0 else { return [] }
+        let known = status.shards.compactMap { $0.keys?[database] }
         let count = known.reduce(0) { $0 + $1.count }
         let expiring = known.reduce(0) { $0 + $1.expiring }
         let life = known.reduce(0) { $0 + $1.life }
         let expires = count == 0 ? 0 : (Double(keys) * Double(expiring) / Double(count)).rounded()
         let average = expiring == 0 ? 0 : life / Double(expiring)
-        return [("db0", "keys=\(keys),expires=\(UInt64(expires)),avg_ttl=\(UInt64(average))")]
+        return [("db\(database)", "keys=\(keys),expires=\(UInt64(expires)),avg_ttl=\(UInt64(average))")]
     }
 
     /// What the process holds in RAM, as the kernel counts it: Linux tells the peak in KiB.
@@ -102,10 +102,11 @@ enum ServerInfo {
             ("total_system_memory", system),
             ("used_memory_lua", scripts.runningBytes.load(ordering: .relaxed)),
             ("used_memory_scripts", scripts.byteCount),
-            ("maxmemory", 0),
+            ("maxmemory", services.configuration.store.bytes),
         ]
         let others = [
-            ("maxmemory_policy", "noeviction"), ("mem_fragmentation_ratio", "1.00"), ("mem_allocator", "libc"),
+            ("maxmemory_policy", services.configuration.store.policy.rawValue), ("mem_fragmentation_ratio", "1.00"),
+            ("mem_allocator", "libc"),
             ("number_of_cached_scripts", String(scripts.count)),
             ("mem_clients_normal", String(services.configuration.budget.used)),
         ]
@@ -132,7 +133,7 @@ enum ServerInfo {
             ("total_connections_received", String(totals.accepted)), ("rejected_connections", String(totals.rejected)),
             ("total_commands_processed", String(facts.services.registry.commands.load(ordering: .relaxed))),
             ("keyspace_hits", String(cache.hits)), ("keyspace_misses", String(cache.misses)),
-            ("evicted_keys", String(cache.evictions)), ("expired_keys", String(cache.expirations)),
+            ("evicted_keys", String(cache.evictedKeys)), ("expired_keys", String(cache.expirations)),
             ("tracking_total_keys", String(facts.services.tracking.count)),
         ]
     }

@@ -55,9 +55,9 @@ enum SlotReply {
     /// Bytes that are RESP already.
     indirect case written(LongOutput)
 
-    init(_ text: Result<String, any Error>) {
+    init(_ text: Result<String, any Error>, to id: CommandID) {
         switch text {
-        case .success(let text): self = .text(text)
+        case .success(let text): self = id == .client ? .status(text) : .text(text)
         case .failure(let error): self = .error("ERR \(error.inWords)")
         }
     }

@@ -117,7 +117,7 @@ final class StageCluster {
     private func carryRequestor(_ host: StageHost) {
         if !host.cacheEffects.send.isEmpty, let from = host.requestor.member, let home = host.requestor.home {
             let epoch = host.requestor.epoch
-            Stage.begin.run { host.cacheEffects.joinSets() }
+            Stage.begin.run { host.cacheEffects.adapt(toPeerVersion: HandshakePolicy.maxVersion) }
             for request in host.cacheEffects.send {
                 if home == host.id {
                     host.replica.step(.cache(.request(from: from, epoch, request)), now: now, into: &host.gathered)

@@ -117,9 +117,10 @@ package final class RedisBackingStore: Sendable {
         _ shard: ShardID,
         cursor: BackingStoreCursor?,
         count: Int,
+        in database: CacheDatabase = .zero,
         completion: @escaping Completion<BackingStorePage>
     ) {
-        onLoop(completion) { $0.scan(shard, cursor: cursor, count: count, completion: completion) }
+        onLoop(completion) { $0.scan(shard, cursor: cursor, count: count, in: database, completion: completion) }
     }
 
     /// Deletes the shard's keys with versions up to `through` and counts them. After a failure some may be gone.
@@ -127,9 +128,12 @@ package final class RedisBackingStore: Sendable {
         _ shard: ShardID,
         epoch: UInt64,
         through: CacheVersion,
+        in databases: DatabaseSet = .all,
         completion: @escaping Completion<UInt64>
     ) {
-        onLoop(completion) { $0.removeAll(shard, epoch: epoch, through: through, completion: completion) }
+        onLoop(completion) {
+            $0.removeAll(shard, epoch: epoch, through: through, in: databases, completion: completion)
+        }
     }
 }
 

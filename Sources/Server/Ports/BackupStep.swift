@@ -16,6 +16,8 @@ package struct BackupProgress: Sendable {
     package var configuration: String = ""
     package var shardCount: Int = 0
     package var usesRedis: Bool = false
+    /// Whether a copy has keys outside database 0.
+    package var hasDatabases: Bool = false
     package var unflushedLines: Int = 0
     /// The record, which only a read fills.
     package var record: [UInt8] = []

@@ -9,6 +9,7 @@ extension CacheStatistics {
             ("owned_writes_total", ownedWrites), ("stale_reads_total", staleReads), ("bytes", bytes),
             ("limit_bytes", limitBytes), ("dirty_lines", dirtyLines), ("dirty_bytes", dirtyBytes),
             ("dirty_age_ms", dirtyAge), ("evictions_total", evictions), ("expirations_total", expirations),
+            ("evicted_keys_total", evictedKeys),
             ("invalidations_sent_total", invalidationsSent), ("invalidations_received_total", invalidationsReceived),
             ("invalidations_acknowledged_total", invalidationsAcknowledged),
             ("invalidations_expired_total", invalidationsExpired), ("recalls_total", recalls),

@@ -73,19 +73,34 @@ package protocol CachePort: AnyObject {
 
     /// Keys in no particular order. A full pass names every key that was there throughout, each at least once.
     /// - Parameter cursor: zero begins; a next cursor of zero ends.
-    func scan(cursor: UInt64, count: Int, completion: @escaping (Result<CachePage, CacheFailure>) -> Void)
+    func scan(
+        cursor: UInt64,
+        count: Int,
+        in database: CacheDatabase,
+        completion: @escaping (Result<CachePage, CacheFailure>) -> Void
+    )
+
+    /// Returns a cursor somewhere within a pass.
+    func randomCursor() -> UInt64
 
     /// DBSIZE: keys in the cluster.
-    func count(completion: @escaping (Result<UInt64, CacheFailure>) -> Void)
+    func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void)
 
-    /// FLUSHALL.
-    func removeAll(completion: @escaping (CacheFailure?) -> Void)
+    /// Whether the cluster can have keys outside database 0.
+    var hasDatabases: Bool { get }
+
+    /// The fewest nodes beside its leader that have any logged write when it is answered.
+    var confirmingReplicas: Int { get }
+
+    /// FLUSHALL and FLUSHDB.
+    func removeAll(in databases: DatabaseSet, completion: @escaping (CacheFailure?) -> Void)
 
     /// From now on `tracker` is told once when this node can no longer vouch for the key's value that it read.
     /// Call it before the read whose value the client will keep.
     func track(_ key: CacheKey, _ tracker: any CacheTracker)
-    /// All changes that this node hears of, of keys with the prefix (empty: all).
-    func trackPrefix(_ prefix: [UInt8], _ tracker: any CacheTracker)
+    /// Tells of all changes of names with these prefixes, in any database. `ready` is called once no change can be
+    /// missed any more, unless `untrack` comes first.
+    func track(prefixes: [[UInt8]], _ tracker: any CacheTracker, ready: @escaping () -> Void)
     func untrack(_ tracker: any CacheTracker)
 }
 

@@ -2,7 +2,7 @@
 package import SynclinePlacementCore
 package import SynclinePrimitives
 
-/// The counts of the cache's keys in one shard.
+/// The counts of the keys of one database in one shard.
 package struct KeyFigures: Sendable, Equatable {
     package var count: UInt64
     /// The number of keys that expire. Together they have `life` milliseconds left.
@@ -32,7 +32,7 @@ package struct ShardStatus: Sendable, Equatable {
     package var sessions: Int
     package var objects: Int
     /// The counts of the cache's keys, or nil where Redis has the keys.
-    package var keys: KeyFigures?
+    package var keys: [KeyFigures]?
     /// Whether the replica has lost data, and no leader has filled it yet.
     package var isUnfilled: Bool = false
     package private(set) var holders: [String] = []
@@ -53,7 +53,7 @@ package struct ShardStatus: Sendable, Equatable {
         appliedIndex: UInt64,
         sessions: Int,
         objects: Int,
-        keys: KeyFigures? = nil
+        keys: [KeyFigures]? = nil
     ) {
         self.shard = shard
         self.role = role

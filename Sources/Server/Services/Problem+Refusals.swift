@@ -104,7 +104,11 @@ extension Problem {
         case .notFinite: self.init(.invalid, "increment would produce NaN or Infinity")
         case .tooLong: self.init(.invalid, "string exceeds maximum allowed size (proto-max-bulk-len)")
         case .keyTooLong: self.init(.invalid, "a key may have \(CacheLimits.keyBytes) bytes; nothing was done")
-        case .outOfMemory: self.init(.oom, "command not allowed when used memory > 'maxmemory'.")
+        case .outOfMemory:
+            let text =
+                "command not allowed when used memory > 'maxmemory'. The write does not fit into its shard's share of "
+                + "cache-store-bytes beside the keys that cache-store-policy keeps (all, if the nodes differ in it)."
+            self.init(.oom, text)
         case .fenced: self.init(.fenced, "\(Self.outdated); nothing was done")
         case .tooDirty: self = .busy("too much is waiting to be written to the backing store")
         case .backingStoreDown:

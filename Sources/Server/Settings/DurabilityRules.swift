@@ -20,8 +20,9 @@ package struct DurabilityRules: Sendable {
         return found.sorted { $0.prefix.count > $1.prefix.count }
     }
 
-    package func durability(of key: some Collection<UInt8>) -> CacheDurability {
-        for (prefix, durability) in namespaces where key.starts(with: prefix) { return durability }
+    /// - Parameter key: The stored form.
+    package func durability(of key: UnsafeRawBufferPointer) -> CacheDurability {
+        for (prefix, durability) in namespaces where CacheKey.name(of: key).starts(with: prefix) { return durability }
         return standard
     }
 

@@ -98,6 +98,7 @@ package struct Settings: Sendable {
     package var sessionTTL: Interval { values.interval("session-ttl-ms") }
     package var maxClients: Int { values.integer("max-clients") }
     package var pipelineDepth: Int { values.integer("pipeline-depth") }
+    package var isPipelineStrict: Bool { values.text("pipeline-order") == "strict" }
     package var idleTimeout: Interval? {
         values.integer("idle-timeout-ms") == 0 ? nil : values.interval("idle-timeout-ms")
     }
@@ -110,6 +111,8 @@ package struct Settings: Sendable {
     package var cacheEviction: EvictionPolicy { values.text("cache-eviction") == "lru" ? .leastRecentlyUsed : .s3fifo }
     package var cacheFlush: Interval { values.interval("cache-flush-ms") }
     package var cacheStoreBytes: Int { values.integer("cache-store-bytes") }
+    package var cacheStorePolicy: String { values.text("cache-store-policy") ?? "" }
+    package var cacheStorePolicies: StorePolicies { StorePolicies(cacheStorePolicy) ?? .none }
     package var cacheDirtyBytes: Int { values.integer("cache-dirty-bytes") }
     package var redis: RedisSettings { RedisSettings(values: values) }
     var cacheNamespaces: String { values.text("cache-namespaces") ?? "" }

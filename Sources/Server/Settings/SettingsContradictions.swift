@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineBackingStore
+import SynclineCacheCore
 import SynclineFormats
 import SynclinePorts
 import SynclinePrimitives
@@ -181,7 +182,25 @@ struct SettingsContradictions {
         return steps
     }
 
+    private mutating func checkStorePolicy() {
+        guard let policies = StorePolicies(settings.cacheStorePolicy) else {
+            let words = StorePolicy.allCases.map { "`\($0.rawValue)`" }.joined(separator: ", ")
+            return add(
+                "cache-store-policy",
+                "`\(settings.cacheStorePolicy)` is not a list of the policies \(words)",
+                "write it as `allkeys-lru` or `volatile-lru,lock:=noeviction`, with each prefix once and without a star"
+            )
+        }
+        guard policies.evicts, settings.redis.isBackingStore else { return }
+        add(
+            "cache-store-policy",
+            "Redis is the backing store, and decides what to evict",
+            "leave it out, and set maxmemory-policy in Redis"
+        )
+    }
+
     private mutating func checkCache() {
+        checkStorePolicy()
         problems += settings.sealingProblems
         let namespaces = settings.cacheNamespaces
         if DurabilityRules.namespaces(namespaces) == nil {

@@ -15,7 +15,8 @@ package enum SettingsReport {
 
         `--config PATH` or `SYNCLINE_CONFIG` names the settings file. It holds either a JSON object (with nested
         objects or dotted keys) or lines of `key = value`, and it may have comments. Dots and dashes in its keys mean
-        the same. A text value, such as a directory, is everything after `=` on its line, including any `#`, so put
+        the same, and letter case does not matter.
+        A text value, such as a directory, is everything after `=` on its line, including any `#`, so put
         its comment on the line above.
 
         In the settings file, a secret's key followed by `.file`, such as `admin.token.file`, names the file that holds

@@ -173,6 +173,8 @@ extension SettingDefinition {
             ),
         Self("pipeline-depth", .integer(1...1_000_000), default: "1024")
             .advanced("The number of unanswered requests beyond which the node stops reading from a connection."),
+        Self("pipeline-order", .choice(["relaxed", "strict"]), default: "relaxed")
+            .advanced("The order of a connection's commands: side by side unless they share a key, or one at a time."),
         Self("idle-timeout-ms", .integer(0...86_400_000), default: "0")
             .advanced(
                 "The time after which the node closes a silent client connection with nothing pending. With 0 it "
@@ -210,8 +212,13 @@ extension SettingDefinition {
             .advanced("The age at which a value that was written in mode `local` or `volatile` is written back."),
         Self("cache-store-bytes", .bytes((1 << 20)...(1 << 40)), default: "1GiB")
             .common(
-                "The amount that the shards may hold as the cache's backing store. Each has an equal share and "
-                    + "refuses more. With `--memory redis` it limits what they keep beside Redis."
+                "The amount that the shards may hold as the cache's backing store. Each has an equal share. "
+                    + "With `--memory redis` it limits what they keep beside Redis."
+            ),
+        Self("cache-store-policy", .text(maximumBytes: 4096), default: "noeviction")
+            .common(
+                "The keys that a full store evicts: `noeviction`, `volatile-lru`, `allkeys-lru` or `volatile-ttl`, "
+                    + "also by prefix, as in `allkeys-lru,lock:=noeviction`. All nodes need the same."
             ),
     ]
 

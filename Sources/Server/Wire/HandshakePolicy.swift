@@ -7,7 +7,7 @@ package import SynclinePrimitives
 package struct HandshakePolicy: Sendable {
     /// Peer protocol versions that this build speaks, both inclusive.
     package static let minVersion: UInt16 = 1
-    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, ClusterMap.zonePeerVersion)
+    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, ClusterMap.databasePeerVersion)
 
     package var own: Hello
     /// The nodes of the cluster, this one included or not.

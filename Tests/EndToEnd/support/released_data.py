@@ -16,6 +16,7 @@ import time
 from harness import Cluster, eventually, exclusive, fields, run
 
 from .backups import backup
+from .cache import ask, database, pipeline, store
 from .growth import begun
 from .machine_faults import faults
 
@@ -28,6 +29,8 @@ NOTE, BACKUP, ADMIN_TOKEN, CACHE_KEYS = "noted.json", "cluster.backup", "admin.t
 STAGES = ("early", "late")
 SEALED = "sealed-marker"
 TOGETHER = 12
+# Only the recording nodes evict, so the log alone must tell later ones which keys went.
+EVICTING = ["--cache-store-bytes", "4MiB", "--cache-store-policy", "page:=allkeys-lru"]
 # From rule set 3 on, keys and delays age in an archive. So its nodes always live on this day, 1 September 2026.
 DATE = 1_788_220_800
 
@@ -57,11 +60,13 @@ def fill(cluster, admin):
     access = {}
 
     def stage(name):
+        fill_databases(cluster[1], name)
         fill_commits(three, name)
         fill_transactions(cluster[2], name)
         one.must("SET", f"sealed:{name}", f"{SEALED} {name}")
         access[name] = secrets.token_hex(24)
-        cluster[0].resp(token=admin).must("TOKEN.CREATE", name, "GRANT", "read cache:key:*", "SECRET", access[name])
+        cluster[0].resp(token=admin).must("TOKEN.CREATE", name, "GRANT", "read cache:key:*",
+                                          "GRANT", "read cache/1:key:*", "SECRET", access[name])
 
     stage("early")
     fill_cache(one)
@@ -73,6 +78,24 @@ def fill(cluster, admin):
     two.must("GET", "onlocal")
     two.must("SET", "onlocal", "2", "DURABILITY", "local")
     return kept
+
+
+def fill_databases(node, stage):
+    """Database 1 gets keys of each kind, 2 is cleared, 3 loses keys by eviction, and 15 gets one by MOVE."""
+    one, two, three = (database(node, number) for number in (1, 2, 3))
+    pages = [f"page:{stage}:{i}" for i in range(60)]
+    # These commands are short, so no snapshot takes the late evictions out of the logs.
+    for page in pages:
+        three.must("SETRANGE", page, 100_000, "x")
+    eventually("pages are evicted", lambda: three.must("EXISTS", *pages) < len(pages))
+    # The others shrink, so that eviction has ended when the state is noted.
+    pipeline(three, [("SET", page, "spared", "XX") for page in pages])
+    one.must("MSET", "key:1", "in database 1", f"sealed:{stage}", f"{SEALED} in database 1", f"moved:{stage}", stage)
+    one.must("SET", f"expiring:{stage}", "e", "PX", 30 * 24 * HOUR)
+    one.must("MOVE", f"moved:{stage}", 15)
+    store(two, [f"cleared:{i}" for i in range(12)], stage)
+    two.must("FLUSHDB")
+    two.must("SET", f"after:{stage}", stage)
 
 
 def fill_commits(client, prefix):
@@ -149,6 +172,17 @@ def state(cluster, kept):
         client = cluster[2].resp()
         return [client("AUTH", name, secret), client("GET", "key:1"), str(client("GET", "counter")).split()[0]]
 
+    def opens_database_1(name, secret):
+        return not str(ask(cluster[2].resp(), f"AUTH {name} {secret}|SELECT 1|GET key:1")[-1]).startswith("NOPERM")
+
+    def contents(number):
+        client = database(cluster[2], number)
+        keys = client("KEYS", "*")
+        if not isinstance(keys, list):
+            # The first releases stay at level 1, which has no databases, for ten minutes.
+            return None if cluster[2].http("GET", "/v1/cluster").json["level"] == 1 else keys
+        return {key: [client("GET", key), client("TTL", key) != -1] for key in keys}
+
     return {
         "tokens held": [one("LOCK.CHECK", name, "TOKEN", token) for name, token in sorted(kept["tokens"].items())],
         "x is taken": two("LOCK.ACQUIRE", "x", "SESSION", "bob"),
@@ -169,6 +203,9 @@ def state(cluster, kept):
         "transactions": two("MGET", *[f"together:{stage}:{i}" for stage in STAGES for i in range(TOGETHER)]),
         "sealed": [one("GET", f"sealed:{stage}") for stage in STAGES],
         "access": [rights(*token) for token in sorted(kept.get("access", {}).items())],
+        "databases": {str(number): found for number in range(1, 16) if (found := contents(number))},
+        "access to database 1": [token[0] for token in sorted(kept.get("access", {}).items())
+                                 if opens_database_1(*token)],
     }
 
 
@@ -186,7 +223,7 @@ def make(archive):
         set_clocks(cluster, DATE)
         wanted = {node.name: f"zone-{number}" for number, node in enumerate(cluster)}
         for node in cluster:
-            node.flags += ["--zone", wanted[node.name]]
+            node.flags += ["--zone", wanted[node.name], *EVICTING]
         cluster.start()
         begun(cluster)
         eventually("the map has the zones", lambda: all(zones(node) == wanted for node in cluster))

@@ -259,27 +259,39 @@ final class CacheModelPort: CachePort {
     }
 
     /// The cursor is a place in the order of the keys.
-    func scan(cursor: UInt64, count: Int, completion: @escaping (Result<CachePage, CacheFailure>) -> Void) {
+    var hasDatabases = true
+    var confirmingReplicas: Int { 1 }
+    /// The answers to subscriptions that the test holds back, or nil if they come at once.
+    var subscribing: [() -> Void]?
+
+    func randomCursor() -> UInt64 { UInt64(entries.count / 2) }
+
+    func scan(
+        cursor: UInt64,
+        count: Int,
+        in database: CacheDatabase,
+        completion: @escaping (Result<CachePage, CacheFailure>) -> Void
+    ) {
         let all = sorted ?? entries.keys.sorted()
         sorted = all
         let start = min(Int(clamping: cursor), all.count)
         let end = min(start + count, all.count)
-        let keys = all[start..<end].filter { current($0) != nil }
+        let keys = all[start..<end].filter { $0.database == database && current($0) != nil }
         let page = CachePage(keys: keys, next: next ?? (end == all.count ? 0 : UInt64(end)))
         let failure = failure
         deliver("scan \(cursor) \(count)") { completion(failure.map { .failure($0) } ?? .success(page)) }
     }
 
-    func count(completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
-        let count = entries.keys.count { current($0) != nil }
+    func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
+        let count = entries.keys.count { $0.database == database && current($0) != nil }
         let failure = failure
         deliver("count") { completion(failure.map { .failure($0) } ?? .success(UInt64(count))) }
     }
 
-    func removeAll(completion: @escaping (CacheFailure?) -> Void) {
+    func removeAll(in databases: DatabaseSet, completion: @escaping (CacheFailure?) -> Void) {
         let failure = failure
         if failure == nil {
-            entries = [:]
+            entries = entries.filter { !databases.has($0.key.database) }
             tellAll()
         }
         deliver("removeAll") { completion(failure) }
@@ -292,14 +304,15 @@ final class CacheModelPort: CachePort {
         trackings.append(Tracking(tracker: tracker, key: key))
     }
 
-    func trackPrefix(_ prefix: [UInt8], _ tracker: any CacheTracker) {
-        trackings.append(Tracking(tracker: tracker, prefix: prefix))
+    func track(prefixes: [[UInt8]], _ tracker: any CacheTracker, ready: @escaping () -> Void) {
+        trackings += prefixes.map { Tracking(tracker: tracker, prefix: $0) }
+        if subscribing == nil { ready() } else { subscribing?.append(ready) }
     }
 
     func untrack(_ tracker: any CacheTracker) { trackings.removeAll { $0.tracker === tracker } }
 
     private func changed(_ key: CacheKey) {
-        let told = trackings.filter { $0.key == key || $0.prefix.map { key.bytes.starts(with: $0) } == true }
+        let told = trackings.filter { $0.key == key || $0.prefix.map { key.name.starts(with: $0) } == true }
         trackings.removeAll { $0.key == key }
         for tracking in told { tracking.tracker?.invalidate(key) }
     }

@@ -40,7 +40,7 @@ extension CacheHome {
         switch work.kind {
         case .group(let id): id != asker && transactions.groups[id]?.endsByItself == false
         case .prepared(let id): transactions.prepared[id]?.isEnding != true
-        case .read, .write, .put, .expire: false
+        case .read, .write, .put, .expire, .evict: false
         }
     }
 
@@ -66,6 +66,7 @@ extension CacheHome {
             statistics.recalls += 1
             return ask(lineOperation, key, &line, &effects)
         }
+        if !wanted.isWritten, current.value != nil { noteUse(KeyTag(key.hash), context) }
         let mustClear = wanted.isWritten && !holders.isEmpty
         lineOperation.log = mustClear ? .clearing : .grouped
         if wanted.needsCurrent, context.store.isWrittenBack { lineOperation.fill = current }

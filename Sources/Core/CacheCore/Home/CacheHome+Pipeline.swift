@@ -13,7 +13,7 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) -> Bool {
         guard case .write(let write) = work.kind, line.holders.isEmpty || leavesOut(.pipelineWhileHeld),
-            line.pipelined.count < configuration.maxQueue, view.contains(work.from), context.takesAsItIs(write, key)
+            line.pipelined.count < configuration.maxQueue, view.contains(work.from), takesAsItIs(write, key, context)
         else { return false }
         // A write that its sender has given up may still wait for the turn's entry, and must not be overtaken.
         if line.pipelined.contains(where: { $0.id.origin == write.id.origin && $0.id.number < write.id.number }) {
@@ -32,7 +32,8 @@ extension CacheHome {
 
     /// Returns false, and does nothing, unless the SET is new and its key is not in the directory.
     mutating func pipeline(_ set: PlainSet, _ from: CacheMember, _ context: HomeContext) -> Bool {
-        guard phase == .active, context.sharesEntries, context.refusal(ofBytes: set.value.count) == nil,
+        guard phase == .active, context.sharesEntries,
+            refusal(ofBytes: set.bytes + CacheEntry.overhead, context) == nil,
             case .new = verdicts.lookup(set.id, floor: set.floor, from: from),
             let place = directory.insertVacant(set.key)
         else { return false }
@@ -135,16 +136,16 @@ extension CacheHome {
         }
         if let receiver { effects.send.append((receiver, .setsDone(numbers, version))) }
     }
-}
 
-extension HomeContext {
     /// Whether the write can go into the log with nothing added. One that would change nothing of the applied value
     /// does not, since it can most likely be answered without the log once the pipelined writes are applied.
-    fileprivate func takesAsItIs(_ write: CacheWrite, _ key: CacheKey) -> Bool {
+    private func takesAsItIs(_ write: CacheWrite, _ key: CacheKey, _ context: HomeContext) -> Bool {
         let payload = write.payload
-        guard payload.data == nil, payload.token == 0, refusal(payload, key, store.absent) == nil else { return false }
-        guard payload.needsCurrent else { return true }
-        guard !store.isWrittenBack, let current = store.current(key), !current.isExpired(stamp) else { return false }
-        return write.answersWithoutChange(current, stamp) == nil
+        guard payload.data == nil, payload.token == 0 else { return false }
+        guard payload.needsCurrent else { return refusal(payload, key, context.store.absent, context) == nil }
+        guard !context.store.isWrittenBack, let current = context.store.current(key), !current.isExpired(context.stamp)
+        else { return false }
+        return refusal(payload, key, current, context) == nil
+            && write.answersWithoutChange(current, context.stamp) == nil
     }
 }

@@ -71,6 +71,7 @@ extension CacheHome {
         // Moved out and in again, since a copy of all of it costs more than what is done with it.
         guard line.lineOperation?.targets.isEmpty == true, var lineOperation = line.lineOperation.take() else { return }
         open[lineOperation.gid] = nil
+        if exchange(&lineOperation.hasUntoldChange, with: false) { feeds.tell([key], into: &effects) }
         var command: CacheCommand?
         switch lineOperation.log {
         case .filling, .proposed, .grouped:
@@ -151,6 +152,8 @@ extension CacheHome {
             conclude(work)
             effects.send.append((work.from, .putDone(key, gid: gid, data.version, isStored: true)))
         case .expire: statistics.expirations += 1
+        case .evict where lineOperation.isPreparation: line.queue.insert(work, at: 0)
+        case .evict: break
         case .group: line.queue.insert(work, at: 0)
         case .prepared: break
         }
@@ -188,6 +191,9 @@ extension CacheHome {
         Self.propose(&gatheredSets, as: CacheCommand.sets, &effects) { $0.bytes }
         Self.propose(&gathered, as: CacheCommand.persist, &effects) { $0.key.bytes.count + ($0.data.value?.count ?? 0) }
         Self.propose(&gatheredRemovals, as: CacheCommand.expire, &effects) { $0.key.bytes.count }
+        if !gatheredEvictions.isEmpty {
+            Self.propose(&gatheredEvictions, as: CacheCommand.evict, &effects) { $0.key.bytes.count }
+        }
     }
 
     private static func propose<Entry>(
@@ -207,7 +213,9 @@ extension CacheHome {
         all = []
     }
 
-    package var hasGathered: Bool { !gatheredSets.isEmpty || !gathered.isEmpty || !gatheredRemovals.isEmpty }
+    package var hasGathered: Bool {
+        !gatheredSets.isEmpty || !gathered.isEmpty || !gatheredRemovals.isEmpty || !gatheredEvictions.isEmpty
+    }
 
     /// The log takes nothing more for the moment. Whoever was told to release the line may have done so; nobody is told
     /// of a change.
@@ -261,11 +269,12 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) {
         if case .group(let id) = work.kind { return turnAway(id, from: key, reason) }
+        if case .evict = work.kind { return evictor.end(key) }
         guard let reason else { return }
         switch work.kind {
         case .write(let write): refuse(write.id, key, work.from, reason, &effects)
         case .read(let number): effects.send.append((work.from, .refused(key, number: number, isWrite: false, reason)))
-        case .put, .expire, .group, .prepared: break
+        case .put, .expire, .evict, .group, .prepared: break
         }
     }
 
@@ -277,7 +286,10 @@ extension CacheHome {
         into effects: inout HomeEffects
     ) {
         lastApplied = max(lastApplied, index)
-        defer { advanceGroups(context, &effects) }
+        defer {
+            advanceGroups(context, &effects)
+            if context.evicts { evictIfDue(context, &effects) }
+        }
         guard let proposal = proposed.removeValue(forKey: index) else {
             appliedToGroups(index, response, context, &effects)
             return openIfReady(context, &effects)
@@ -299,6 +311,12 @@ extension CacheHome {
         case .expire(let entries):
             proposedRemovals -= entries.count
             for entry in entries { applied(entry.key, response, isFirst, context, &effects) }
+        case .evict(let entries):
+            statistics.evictions += UInt64(entries.count)
+            for entry in entries {
+                evictor.end(entry.key)
+                applied(entry.key, response, isFirst, context, &effects)
+            }
         default: for key in proposal.command.keys { applied(key, response, isFirst, context, &effects) }
         }
         openIfReady(context, &effects)

@@ -28,6 +28,8 @@ extension CacheHome {
             return conclude(work)
         }
         statistics.writeBacks += 1
+        // Its version keeps the index of the last logged write.
+        noteUse(KeyTag(key.hash), context)
         change(.persist([CacheKeyData(key, data)]), work, key, &line, current, context, &effects)
     }
 

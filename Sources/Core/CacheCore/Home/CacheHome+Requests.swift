@@ -1,69 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import SynclinePrimitives
-
-/// What stands around a step of a home.
-package struct HomeContext {
-    let store: CacheStore
-    let transactions: TransactionLedger
-    package let now: Instant
-    /// Cluster time of the shard, in milliseconds.
-    package let stamp: UInt64
-    /// What the shard's store may hold in bytes.
-    package let maxBytes: Int
-    /// What may wait to be written back.
-    package let maxDirtyBytes: Int
-    /// Whether every replica will be able to apply `CacheCommand.sets`.
-    let sharesEntries: Bool
-
-    package init(
-        store: CacheStore,
-        transactions: TransactionLedger = TransactionLedger(),
-        now: Instant,
-        stamp: UInt64,
-        maxBytes: Int = .max,
-        maxDirtyBytes: Int = .max,
-        sharesEntries: Bool = false
-    ) {
-        self.store = store
-        self.transactions = transactions
-        self.now = now
-        self.stamp = stamp
-        self.maxBytes = maxBytes
-        self.maxDirtyBytes = maxDirtyBytes
-        self.sharesEntries = sharesEntries
-    }
-
-    func refusal(_ payload: WritePayload, _ key: CacheKey, _ current: CacheCurrent) -> CacheRefusal? {
-        if let refusal = payload.operation.validate(key: key) { return refusal }
-        for operation in payload.earlier { if let refusal = operation.validate(key: key) { return refusal } }
-        let bytes = payload.earlier.reduce(payload.operation.storedBytes) { max($0, $1.storedBytes) }
-        // The store releases what stands there when it takes the value.
-        guard case .set = payload.operation, payload.earlier.isEmpty else { return refusal(ofBytes: bytes) }
-        return refusal(ofBytes: bytes, replacing: current.value?.count ?? 0)
-    }
-
-    func refusal(ofBytes bytes: Int, replacing replaced: Int = 0) -> CacheRefusal? {
-        guard bytes > 0 else { return nil }
-        if store.isWrittenBack {
-            // One alone passes, or a large value could never be written where the bound is small.
-            return store.dirtyBytes > 0 && store.dirtyBytes + bytes > maxDirtyBytes ? .tooDirty : nil
-        }
-        let growth = bytes - replaced
-        return growth > 0 && store.bytes + growth > maxBytes ? .outOfMemory : nil
-    }
-
-    /// What a line operation remembers of the value that it began with: the state may release it meanwhile.
-    func memo(_ key: CacheKey, _ current: CacheCurrent) -> CacheCurrent? {
-        store.isWrittenBack || !store.holds(key) ? current : nil
-    }
-
-    /// What goes into the log with an operation that needs to know what stands under the key: what the state may have
-    /// released by the time that it is carried out, since the backing store has it.
-    func base(_ key: CacheKey, _ current: CacheCurrent) -> CacheCurrent? {
-        guard let entry = store.entry(key, hash: key.hash) else { return current }
-        return store.isWrittenBack && !entry.isDirty ? current : nil
-    }
-}
+import SynclinePrimitives
 
 /// What nodes ask for, line by line.
 extension CacheHome {
@@ -79,7 +15,9 @@ extension CacheHome {
             return
         }
         switch request {
-        case .synchronised(let view):
+        case .uses(let tags): for tag in tags { noteUse(tag, context) }
+        case .synchronised(let view, let policies):
+            if policies != context.store.policies.digest, !dissenters.contains(from) { dissenters.append(from) }
             learn(view, context.now, &effects)
             unsynchronised[from] = nil
             openIfReady(context, &effects)
@@ -98,6 +36,7 @@ extension CacheHome {
             accept(HomeWork(from: from, kind: .write(write)), key, context, &effects)
         case .put(let key, let gid, let reason, let data):
             accept(HomeWork(from: from, kind: .put(gid: gid, reason, data)), key, context, &effects)
+        case .subscribe(let subscription): feeds.renew(subscription, from: from, into: &effects)
         case .hints(let hints):
             for (key, gid) in hints { hint(key, gid, from) }
         case .ack(let key, let gid, let data, let isKept):
@@ -195,7 +134,7 @@ extension CacheHome {
             effects.send.append((work.from, .refused(key, number: number, isWrite: false, Self.crowded)))
         case .write(let write): refuse(write.id, key, work.from, Self.crowded, &effects)
         case .group(let id): turnAway(id, from: key, Self.crowded)
-        case .put, .expire, .prepared: conclude(work)
+        case .put, .expire, .evict, .prepared: conclude(work)
         }
     }
 
@@ -269,7 +208,7 @@ extension CacheHome {
         switch work.kind {
         case .write(let write): write.payload.needsCurrent
         case .group(let id): transactions.groups[id]?.awaits(key)?.needsCurrent ?? false
-        case .read, .put, .expire, .prepared: true
+        case .read, .put, .expire, .evict, .prepared: true
         }
     }
 
@@ -298,6 +237,7 @@ extension CacheHome {
         case .put(let gid, let reason, let data):
             put(gid, reason, data, work, key, &line, current, context, &effects)
         case .group(let id): take(work, for: id, key, &line, current, context, &effects)
+        case .evict(let version): evict(version, work, key, &line, current, context, &effects)
         case .expire, .prepared: break
         }
     }
@@ -365,6 +305,7 @@ extension CacheHome {
             line.isExclusive = state == .exclusive
         }
         statistics.reads += 1
+        if current.value != nil { noteUse(KeyTag(key.hash), context) }
         let data = LineData(
             value: current.isExpired(context.stamp) ? nil : current.value,
             version: current.version,

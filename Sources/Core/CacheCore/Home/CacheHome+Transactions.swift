@@ -102,7 +102,7 @@ extension CacheHome {
             return answerHold(group, context, &effects)
         }
         let part = TransactionPart(group.call.request.steps, bases: bases(of: group, context))
-        guard let refusal = context.refusal(part) else { return propose(command(part), group, &effects) }
+        guard let refusal = refusal(part, context) else { return propose(command(part), group, &effects) }
         setStage(group.call.id, .failed(.answer(.refused(refusal))))
     }
 
@@ -210,25 +210,6 @@ extension CacheHome {
         #else
             false
         #endif
-    }
-}
-
-extension HomeContext {
-    fileprivate func refusal(_ part: TransactionPart) -> TransactionRefusal? {
-        guard part.bases.reduce(0, { $0 + ($1.data.value?.count ?? 0) }) <= TransactionLimits.shardBytes else {
-            return .tooLarge
-        }
-        var (bytes, replaced) = (0, 0)
-        for step in part.steps {
-            bytes += step.operations.reduce(0) { max($0, $1.storedBytes) }
-            // The store releases what stands there when it takes the value.
-            if step.operations.first?.needsCurrent == false { replaced += store.current(step.key)?.value?.count ?? 0 }
-        }
-        guard bytes > 0 else { return nil }
-        if store.isWrittenBack {
-            return store.dirtyBytes > 0 && store.dirtyBytes + bytes > maxDirtyBytes ? .tooDirty : nil
-        }
-        return bytes > replaced && store.bytes + bytes - replaced > maxBytes ? .outOfMemory : nil
     }
 }
 

@@ -15,6 +15,8 @@ extension CacheHome {
             if leavesOut(.unconfirmedNewcomers) { synchronise(member, now, &effects) } else { newcomers.append(member) }
         }
         newcomers.removeAll { !view.contains($0) }
+        dissenters.removeAll { !newer.contains($0) }
+        feeds.forget { !newer.contains($0) }
         verdicts.forget { view.contains($0) }
         for member in unsynchronised.keys where !view.contains(member) { unsynchronised[member] = nil }
     }
@@ -38,6 +40,7 @@ extension CacheHome {
         repeatNotices(context, &effects)
         findExpiries(context)
         if phase == .active { expireDue(context, &effects) }
+        evictIfDue(context, &effects)
         expireHolds(context, &effects)
         advanceGroups(context, &effects)
         openIfReady(context, &effects)
@@ -46,7 +49,7 @@ extension CacheHome {
     /// Whether the next tick should come as soon as it can. Each does little, so much work needs many of them.
     package func isBehind(now: Instant) -> Bool {
         phase == .active
-            && (hasGathered || unsearched < CacheBucket.number || expiries.earliest ?? .distantFuture <= now)
+            && (hasGathered || unsearched != nil || expiries.earliest ?? .distantFuture <= now)
     }
 
     private mutating func repeatSynchronisation(_ now: Instant, _ effects: inout HomeEffects) {
@@ -123,30 +126,32 @@ extension CacheHome {
         }
     }
 
-    /// Sets timers for the next slice of the keys that the epoch began with. A key that ends before its turn is removed
-    /// by the first request that meets it.
+    /// Sets timers for the next slice of the keys. A key that ends before its turn is removed by the first request that
+    /// meets it.
     mutating func findExpiries(_ context: HomeContext) {
-        if context.store.expiringCount == 0 { unsearched = CacheBucket.number }
+        let span = configuration.timerHorizon.milliseconds
+        if unsearched == nil, context.stamp &+ span / 2 >= horizon {
+            (unsearched, horizon) = (StoreCursor(), context.stamp &+ span)
+        }
+        guard let cursor = unsearched, context.store.expiringCount > 0 else { return unsearched = nil }
         var seen = 0
-        while unsearched < CacheBucket.number, seen < configuration.maxSlice {
-            for entry in context.store.buckets[unsearched].entries {
-                seen += 1
-                if entry.expiresAt != 0 { noteExpiry(entry.key, entry.expiresAt, context) }
-            }
-            unsearched += 1
+        unsearched = context.store.visit(from: cursor) { record in
+            if record.expiresAt != 0, record.expiresAt <= horizon { noteExpiry(record.key, record.expiresAt, context) }
+            seen += 1
+            return seen < configuration.maxSlice
         }
     }
 
     mutating func forgetExpiries() {
         if expiries.count > configuration.maxSlice { discarded.append(expiries) }
         expiries = ExpiryTimers()
-        unsearched = CacheBucket.number
+        (unsearched, horizon) = (nil, 0)
     }
 
     /// A key has got an expiry, or has lost it if `expiresAt` is zero.
     package mutating func noteExpiry(_ key: CacheKey, _ expiresAt: UInt64, _ context: HomeContext) {
         guard phase != .idle else { return }
-        guard expiresAt != 0 else { return expiries.remove(key) }
+        guard expiresAt != 0, expiresAt <= horizon else { return expiries.remove(key) }
         let left = expiresAt > context.stamp ? expiresAt - context.stamp : 0
         expiries.insert(key, at: context.now + .milliseconds(left))
     }

@@ -14,7 +14,7 @@ extension CacheHome {
     ) {
         // What an owner has not logged is looked for at the owner, so it stays one as long as it has such data.
         if write.held == .nothing, write.data == nil, line.gid(of: work.from) == write.gid { line.drop(work.from) }
-        if let refusal = context.refusal(write.payload, key, current) {
+        if let refusal = refusal(write.payload, key, current, context) {
             let answers = Array(repeating: CacheAnswer.refused(refusal), count: write.earlier.count + 1)
             return answerUnchanged(answers, write, work, key, &line, current, context, &effects)
         }
@@ -66,9 +66,10 @@ extension CacheHome {
             // A write that comes late may meet a newer line of its sender, which has to go like all others.
             let keepsOwn =
                 switch work.kind {
-                case .write(let write): line.gid(of: work.from) == write.gid
+                // A writer reads its old value until it is answered, which may be after a subscriber has heard.
+                case .write(let write): line.gid(of: work.from) == write.gid && !feeds.covers(key)
                 case .put: true
-                case .read, .expire, .group, .prepared: false
+                case .read, .expire, .evict, .group, .prepared: false
                 }
             if keepsOwn { others.removeAll { $0 == work.from } }
             lineOperation.targets = others
@@ -101,6 +102,7 @@ extension CacheHome {
             effects.proposals.append(HomeProposal(id: write.id, floor: write.floor, command: command))
         case (_, .persist(let entries)): gathered += entries
         case (_, .expire(let entries)): gatheredRemovals += entries
+        case (_, .evict(let entries)): gatheredEvictions += entries
         default: effects.proposals.append(HomeProposal(id: nil, floor: 0, command: command))
         }
     }
@@ -173,7 +175,7 @@ extension CacheHome {
             // What owners write without the log is numbered after the version they begin with, so that one has to be
             // theirs alone. It is if this entry made it: nobody can have written on it before.
             let isTheirs = outcome.isFirst || leavesOut(.silenceOnOldVersion)
-            let mayBegin = isTheirs && current?.value != nil && !writer.isLogged
+            let mayBegin = isTheirs && current?.value != nil && !writer.isLogged && !feeds.covers(key)
             line.isSilent = wasSilent || mayBegin
             line.hold(writer.from, grant.gid)
             line.isExclusive = true

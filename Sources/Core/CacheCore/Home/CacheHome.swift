@@ -46,6 +46,7 @@ package struct CacheHome: Sendable {
     var gathered: [CacheKeyData] = []
     /// Removals of expired keys share entries in the same way.
     var gatheredRemovals: [CacheKeyVersion] = []
+    var gatheredEvictions: [CacheKeyVersion] = []
     /// So do pipelined SETs.
     var gatheredSets: [PlainSet] = []
     /// The number of keys that the entries in `proposed` remove.
@@ -70,9 +71,16 @@ package struct CacheHome: Sendable {
     /// What came before the epoch began.
     var stalled: [(from: CacheMember, request: HomeRequest)] = []
     var expiries = ExpiryTimers()
-    /// The store's buckets from this one on have not been searched for expiring keys in this epoch.
-    var unsearched = CacheBucket.number
+    /// The cluster time up to which keys have timers. A timer takes more memory than a short entry, so the store is
+    /// searched for the later ones from time to time.
+    var horizon: UInt64 = 0
+    /// The position of that search, while it lasts.
+    var unsearched: StoreCursor?
+    var evictor = StoreEvictor()
+    var dissenters: [CacheMember] = []
+    var feeds = ChangeFeeds()
     var clearing = Clearing.no
+    var clearedDatabases: DatabaseSet = []
     /// Tables that take long to free. The replica takes them away, for another thread.
     package var discarded: [any Sendable] = []
 
@@ -103,6 +111,7 @@ package struct CacheHome: Sendable {
 
     package mutating func stopLeading() {
         isLeading = false
+        evictor = StoreEvictor()
         rest()
     }
 
@@ -163,7 +172,6 @@ package struct CacheHome: Sendable {
         statistics.epochs += 1
         takePrepared(context)
         for member in view.members { synchronise(member, context.now, &effects) }
-        unsearched = 0
         findExpiries(context)
         if leavesOut(.noSynchronisation) { unsynchronised = OrderedMap() }
         openIfReady(context, &effects)
@@ -187,6 +195,10 @@ package struct CacheHome: Sendable {
         gatheredRemovals = []
         gatheredSets = []
         proposedRemovals = 0
+        gatheredEvictions = []
+        evictor.endAll()
+        dissenters = []
+        feeds = ChangeFeeds()
         newcomers = []
         unsynchronised = OrderedMap()
         restoring = 0
@@ -203,16 +215,20 @@ package struct CacheHome: Sendable {
 
     package var isClearing: Bool { clearing != .no }
 
-    /// FLUSHALL: a new epoch, in which nobody has kept anything, begins once everything is removed.
+    /// FLUSHALL and FLUSHDB: a new epoch, in which nobody has kept anything, begins once the keys are removed.
     /// - Returns: false when there is no epoch to do it in, or while keys are prepared.
-    package mutating func removeAll(_ context: HomeContext, into effects: inout HomeEffects) -> Bool {
+    package mutating func removeAll(
+        _ context: HomeContext,
+        in databases: DatabaseSet = .zero,
+        into effects: inout HomeEffects
+    ) -> Bool {
         guard phase == .active, newcomers.isEmpty, hasLease(context.now) else { return false }
         transactions.isClearWanted = true
         guard lastApplied >= lastPrepare, context.transactions.preparedCount == 0 else { return false }
         begin(context, &effects)
         phase = .synchronising
-        clearing = .proposed
-        effects.proposals.append(HomeProposal(id: nil, floor: 0, command: .removeAll))
+        (clearing, clearedDatabases) = (.proposed, databases)
+        effects.proposals.append(HomeProposal(id: nil, floor: 0, command: .removeAll(databases)))
         return true
     }
 
@@ -233,7 +249,7 @@ package struct CacheHome: Sendable {
         else { return }
         if clearing == .applied {
             clearing = .no
-            effects.isCleared = true
+            effects.cleared = clearedDatabases
         }
         phase = .active
         let waiting = stalled
@@ -254,6 +270,7 @@ package struct HomeStatistics: Sendable, Equatable {
     package var writeBacks: UInt64 = 0
     package var staleMessages: UInt64 = 0
     package var expirations: UInt64 = 0
+    package var evictions: UInt64 = 0
 
     package init() {}
 }

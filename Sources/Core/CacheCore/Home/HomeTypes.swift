@@ -12,13 +12,13 @@ package struct HomeEffects: Sendable {
     package var fills: [(key: CacheKey, number: UInt64)] = []
     /// The answers to the requests of transactions.
     package var answers: [(id: RequestID, reply: TransactionReply)] = []
-    /// FLUSHALL is complete; its caller may be told.
-    package var isCleared = false
+    /// The databases that have been emptied, which their callers may be told.
+    package var cleared: DatabaseSet = []
 
     package init() {}
 
     package var isEmpty: Bool {
-        send.isEmpty && proposals.isEmpty && suspects.isEmpty && fills.isEmpty && answers.isEmpty && !isCleared
+        send.isEmpty && proposals.isEmpty && suspects.isEmpty && fills.isEmpty && answers.isEmpty && cleared.isEmpty
     }
 
     package mutating func removeAll() {
@@ -27,7 +27,7 @@ package struct HomeEffects: Sendable {
         suspects.clear()
         fills.clear()
         answers.clear()
-        isCleared = false
+        cleared = []
     }
 }
 
@@ -54,6 +54,8 @@ package struct HomeConfiguration: Sendable {
     package var maxRemovals = 512
     /// About so many entries are walked or freed in one step.
     package var maxSlice = 2_048
+    /// The time ahead of its expiry from which a key may have a timer.
+    package var timerHorizon = Interval.milliseconds(120_000)
     /// Keys whose latest writer is remembered, as `LineHistory` does.
     package var historyCells = 4_096
     /// The most grants and answers between two writes in a row that make their node the owner, if the second is
@@ -106,7 +108,8 @@ struct DirectoryLine: KeyRecord {
 
     static var vacant: DirectoryLine { DirectoryLine() }
 
-    var isIdle: Bool { holders.isEmpty && lineOperation == nil && pipelined.isEmpty && queue.isEmpty }
+    var isIdle: Bool { holders.isEmpty && isAtRest }
+    var isAtRest: Bool { lineOperation == nil && pipelined.isEmpty && queue.isEmpty }
 
     func gid(of member: CacheMember) -> UInt64? { holders.first { $0.member == member }?.gid }
 
@@ -152,6 +155,8 @@ struct HomeWork: Sendable {
         indirect case put(gid: UInt64, PutReason, LineData)
         /// The home's own: the value's time has come.
         case expire
+        /// The home's own: the store needs the room of this version.
+        case evict(CacheVersion)
         /// The group of this request wants the line, or has it.
         case group(RequestID)
         /// The line is kept until this transaction is finished.
@@ -205,6 +210,8 @@ struct HomeOperation: Sendable {
     /// A write that may turn out to change nothing: its answer tells of the value as a read does, so the line's owner
     /// is asked to share it first. The write begins again after that.
     var isPreparation = false
+    /// Whether subscribers are to hear of a change when the targets have acknowledged.
+    var hasUntoldChange = false
     /// What the backing store has.
     @Rare var fill: CacheCurrent?
     var since: Instant

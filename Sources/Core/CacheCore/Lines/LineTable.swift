@@ -159,7 +159,7 @@ package struct LineTable: ~Copyable {
 
     static func check(keyCount: Int, valueCount: Int, _ fields: LineFields) {
         invariant(
-            keyCount <= CacheLimits.keyBytes && valueCount <= CacheLimits.valueBytes,
+            keyCount <= CacheLimits.storedKeyBytes && valueCount <= CacheLimits.valueBytes,
             "a line's key or value is longer than any may be"
         )
         invariant(fields.state != .invalid, "an invalid line has no place in a table")

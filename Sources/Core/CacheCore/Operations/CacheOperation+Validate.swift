@@ -12,7 +12,7 @@ extension CacheOperation {
 
     /// Why the operation cannot be done whatever stands under the key; nil if it may be.
     package func validate(key: CacheKey) -> CacheRefusal? {
-        guard key.bytes.count <= CacheLimits.keyBytes else { return .keyTooLong }
+        guard !key.isTooLong else { return .keyTooLong }
         switch self {
         case .set(let value, _, let condition, _):
             return Self.isTooLong(value) || condition.isTooLong ? .tooLong : nil

@@ -67,8 +67,11 @@ extension HomeRequest: ByteCodable {
             for (key, gid) in hints { writer.put(key, gid) }
         case .put(let key, let gid, let reason, let data): writer.put(Byte(4), key, gid, reason, data)
         case .ack(let key, let gid, let data, let isKept): writer.put(Byte(5), key, gid, data, isKept)
-        case .synchronised(let view): writer.put(Byte(6), view)
+        case .synchronised(let view, 0): writer.put(Byte(6), view)
         case .sets(let sets): writer.put(Byte(7), sets)
+        case .synchronised(let view, let policies): writer.put(Byte(8), view, Fixed(policies))
+        case .uses(let tags): writer.put(Byte(9), tags)
+        case .subscribe(let subscription): writer.put(Byte(10), subscription)
         }
     }
 
@@ -86,6 +89,9 @@ extension HomeRequest: ByteCodable {
         case 5: self = try .ack(reader.read(), gid: reader.read(), data: reader.read(), isKept: reader.read())
         case 6: self = try .synchronised(view: reader.read())
         case 7: self = try .sets(reader.list(limit: CacheCommand.maxBatch, "sets"))
+        case 8: self = try .synchronised(view: reader.read(), policies: reader.u64())
+        case 9: self = try .uses(reader.list(limit: RecentHits.capacity, "uses"))
+        case 10: self = try .subscribe(reader.read())
         case let tag: throw .unknownTag(what: "cache request", value: UInt64(tag))
         }
     }
@@ -104,19 +110,21 @@ extension CacheNotice: ByteCodable {
         case .synchronise(let view): writer.put(Byte(6), view)
         case .refused(let key, let number, let isWrite, let refusal): writer.put(Byte(7), key, number, isWrite, refusal)
         case .setsDone(let numbers, let version): writer.put(Byte(8), numbers, version)
+        case .changes(let report): writer.put(Byte(9), report)
         }
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         let tag = try reader.u8()
-        if tag == 6 {
-            self = try .synchronise(view: reader.read())
-            return
+        switch tag {
+        case 6: self = try .synchronise(view: reader.read())
+        case 8: self = try .setsDone(reader.list(limit: CacheCommand.maxBatch, "sets"), reader.read())
+        case 9: self = try .changes(reader.read())
+        default: try self.init(tag, &reader)
         }
-        if tag == 8 {
-            self = try .setsDone(reader.list(limit: CacheCommand.maxBatch, "sets"), reader.read())
-            return
-        }
+    }
+
+    private init(_ tag: UInt8, _ reader: inout ByteReader) throws(DecodingError) {
         let key: CacheKey = try reader.read()
         switch tag {
         case 1: self = try .data(key, number: reader.read(), reader.read(), reader.read())
@@ -156,4 +164,9 @@ extension HomeRefusal: ByteCodable {
         default: throw .unknownTag(what: "home refusal", value: UInt64(tag))
         }
     }
+}
+
+extension KeyTag: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.u32(bits) }
+    package init(decoding reader: inout ByteReader) throws(DecodingError) { self.init(UInt64(try reader.u32())) }
 }

@@ -106,7 +106,11 @@ package enum HomeRequest: Sendable, Equatable {
     /// Ack, with an owner's unlogged data. `isKept`: the line stays, shared.
     indirect case ack(CacheKey, gid: UInt64, data: LineData?, isKept: Bool)
     /// EpochSync is done: no line of an earlier epoch is left. The view is the newest that the sender knows of.
-    case synchronised(view: CacheView)
+    /// `policies` is the digest of its `StorePolicies`. One other than zero needs peer version 10, as the next two do.
+    case synchronised(view: CacheView, policies: UInt64 = 0)
+    /// The keys that the sender has answered from its lines lately.
+    case uses([KeyTag])
+    case subscribe(PrefixSubscription)
 
     package static func == (left: HomeRequest, right: HomeRequest) -> Bool {
         switch (left, right) {
@@ -117,7 +121,9 @@ package enum HomeRequest: Sendable, Equatable {
             a.count == b.count && zip(a, b).allSatisfy { $0.0 == $1.0 && $0.1 == $1.1 }
         case (.put(let a, let b, let c, let d), .put(let e, let f, let g, let h)): a == e && b == f && c == g && d == h
         case (.ack(let a, let b, let c, let d), .ack(let e, let f, let g, let h)): a == e && b == f && c == g && d == h
-        case (.synchronised(let a), .synchronised(let b)): a == b
+        case (.synchronised(let a, let b), .synchronised(let c, let d)): a == c && b == d
+        case (.uses(let a), .uses(let b)): a == b
+        case (.subscribe(let a), .subscribe(let b)): a == b
         default: false
         }
     }
@@ -155,6 +161,8 @@ package enum CacheNotice: Sendable, Equatable {
     )
     /// The answer to the writes of these numbers, which came in `sets` and shared an entry. It grants no line.
     case setsDone([UInt64], CacheVersion)
+    /// Only for a node that has subscribed.
+    case changes(ChangeReport)
     /// Inv.
     case invalidate(CacheKey, gid: UInt64)
     /// Fwd-GetS (`toShared`) and Fwd-GetM, with the home's version.

@@ -32,6 +32,16 @@ package enum PlantedCacheBug: String, Sendable, CaseIterable {
     case pipelinedTwice
     /// Two SETs of one key share an entry, and so a version.
     case keyTwiceInEntry
+    /// A key is evicted, and its holders are not told.
+    case evictUnannounced
+    /// A key is evicted although its owner may have written it without the log.
+    case evictUnlogged
+    /// A key is evicted although a transaction or another line operation has it.
+    case evictBusyLines
+    /// Keys are evicted although a node has other policies.
+    case evictDespiteDissent
+    /// Subscribers hear of a change while a node can still answer with the old value.
+    case changeToldEarly
 
     // The requestor.
     /// A node answers reads from its lines although its lease has run out.

@@ -39,6 +39,7 @@ extension CacheRequestor {
         lines = LineTable(policy: configuration.policy)
         flushes = KeyTable()
         hints = []
+        subscriber.beginEpoch()
         effects.isCleared = true
         for place in lineOperations.places {
             let data = saved[lineOperations.key(place)]
@@ -97,7 +98,7 @@ extension CacheRequestor {
             case .reading, .putting: break
             }
         }
-        effects.send.append(.synchronised(view: view))
+        effects.send.append(.synchronised(view: view, policies: configuration.storePolicies.digest))
         for place in open where lineOperations[place].sentAt == nil { send(place, now, &effects) }
     }
 
@@ -153,6 +154,8 @@ extension CacheRequestor {
             sendFlush(slot, key, now, &effects)
         }
         sendHints(into: &effects)
+        if !recentHits.tags.isEmpty { effects.send.append(.uses(recentHits.take())) }
+        if home != nil { subscriber.tick(now, every: configuration.resendInterval, &effects) }
     }
 
     private mutating func checkTransactions(_ now: Instant, _ effects: inout RequestorEffects) {

@@ -39,6 +39,7 @@ extension CacheRequestor {
         case .putDone(let key, let gid, let version, let isStored):
             effects.settled.append((key, version, isStored))
             finishPut(key, gid, version, now, &effects)
+        case .changes(let report): subscriber.receive(report, &effects)
         case .synchronise: break
         case .refused(let key, let number, let isWrite, let refusal):
             refused(key, number, isWrite, refusal, now, &effects)

@@ -26,6 +26,8 @@ package struct CacheRequestor: ~Copyable {
     /// Written back and not confirmed, for repetition.
     var flushes = KeyTable<Flush>()
     var hints: [(CacheKey, UInt64)] = []
+    var recentHits: RecentHits
+    package var subscriber = ChangeSubscriber()
     /// Before this no line operation is to be sent again, and no call's time is up.
     var nextCheck = Instant.distantFuture
     package internal(set) var callCount = 0
@@ -46,6 +48,7 @@ package struct CacheRequestor: ~Copyable {
     package init(configuration: RequestorConfiguration) {
         self.configuration = configuration
         lines = LineTable(policy: configuration.policy)
+        recentHits = RecentHits(isWanted: configuration.storePolicies.needsUses)
     }
 
     /// For the exhaustive exploration of small worlds.
@@ -67,6 +70,8 @@ package struct CacheRequestor: ~Copyable {
         writesOpen = other.writesOpen
         flushes = other.flushes
         hints = other.hints
+        recentHits = other.recentHits
+        subscriber = other.subscriber
         nextCheck = other.nextCheck
         callCount = other.callCount
         callBytes = other.callBytes
@@ -83,6 +88,12 @@ package struct CacheRequestor: ~Copyable {
     }
 
     func hit(_ key: CacheKey, _ now: Instant) -> LineSlot? { key.bytes.withUnsafeBytes { hit(key.hash, $0, now: now) } }
+
+    /// Counts a hit as a use of the line here, and of the key at its home.
+    package mutating func touch(_ slot: LineSlot, _ hash: UInt64, tick: UInt64) {
+        lines.touch(slot, tick: tick)
+        recentHits.note(hash)
+    }
 
     package mutating func read(
         _ key: CacheKey,
@@ -268,6 +279,8 @@ package struct CacheRequestor: ~Copyable {
         }
         statistics.ownedWrites += 1
         effects.departed.append(key)
+        if subscriber.isFed { effects.changed.append(key) }
+        recentHits.note(key.hash)
         return (change.answer, fields.version)
     }
 
@@ -289,7 +302,7 @@ package struct CacheRequestor: ~Copyable {
         own(&fields, .volatile, now)
         fields.expiresAt = 0
         lines.store(&slot, value: value, fields)
-        lines.touch(slot, tick: tick)
+        touch(slot, hash, tick: tick)
         statistics.ownedWrites += 1
         return true
     }
@@ -298,7 +311,10 @@ package struct CacheRequestor: ~Copyable {
     package func isWriting(_ key: CacheKey) -> Bool { lineOperations.find(key) != nil }
 
     /// Nothing waits for time to pass.
-    package var isIdle: Bool { lineOperations.isEmpty && flushes.isEmpty && hints.isEmpty && lines.dirtyCount == 0 }
+    package var isIdle: Bool {
+        lineOperations.isEmpty && flushes.isEmpty && hints.isEmpty && lines.dirtyCount == 0 && recentHits.tags.isEmpty
+            && subscriber.isIdle
+    }
 
     /// Milliseconds since the oldest unlogged line was written; a tenth of a second is the unit.
     package func dirtyAge(_ now: Instant) -> UInt64 {

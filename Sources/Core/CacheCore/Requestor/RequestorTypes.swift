@@ -56,6 +56,9 @@ package struct RequestorEffects: Sendable {
     package var departed: [CacheKey] = []
     /// ... nor of any key of the shard.
     package var isCleared = false
+    /// The keys whose changes concern those who follow prefixes, and whether some may be missing.
+    package var changed: [CacheKey] = []
+    package var hasMissedChanges = false
     /// Unlogged writes of the mode `local`: to be on this node's disk before their callers are answered.
     package var journal: [JournalledWrite] = []
     /// Up to these versions the log has what this node wrote without it, or (`isStored` false) has somebody's later
@@ -63,6 +66,21 @@ package struct RequestorEffects: Sendable {
     package var settled: [(key: CacheKey, version: CacheVersion, isStored: Bool)] = []
 
     package init() {}
+
+    /// Puts the requests into the best form that a home of this peer version understands.
+    package mutating func adapt(toPeerVersion version: UInt16) {
+        if version >= RuleSet.fourth.peerVersion { joinSets() }
+        guard version < RuleSet.fifth.peerVersion else { return }
+        send = send.compactMap {
+            switch $0 {
+            case .uses, .subscribe: nil
+            // The version is not known yet. The home asks again, and would take a missing digest for dissent.
+            case .synchronised(_, 1...) where version == 0: nil
+            case .synchronised(let view, _): .synchronised(view: view)
+            default: $0
+            }
+        }
+    }
 
     /// Joins the plain SETs that follow each other in `send`, for a home that understands `HomeRequest.sets`.
     package mutating func joinSets() {
@@ -95,6 +113,8 @@ package struct RequestorEffects: Sendable {
         send.clear()
         completed.clear()
         departed.clear()
+        changed.clear()
+        hasMissedChanges = false
         isCleared = false
         journal.clear()
         settled.clear()
@@ -114,6 +134,7 @@ package struct RequestorConfiguration: Sendable {
     /// Of this start of this node: makes the numbers of its writes unique.
     package var origin: UInt64
     package var policy: EvictionPolicy
+    package var storePolicies = StorePolicies.none
     /// A request without an answer is sent again after this.
     package var resendInterval = Interval.milliseconds(1_000)
     /// Unlogged data is written back when it is as old as this.

@@ -9,7 +9,7 @@ extension CacheCommand: ByteCodable {
             writer.put(payload.earlier, payload.operation, payload.data, payload.token)
         case .persist(let entries): writer.put(Byte(2), entries)
         case .expire(let entries): writer.put(Byte(3), entries)
-        case .removeAll: writer.u8(4)
+        case .removeAll(.zero): writer.u8(4)
         case .flushed(let entries): writer.put(Byte(5), entries)
         case .join(let member): writer.put(Byte(6), member)
         case .remove(let member): writer.put(Byte(7), member)
@@ -25,6 +25,8 @@ extension CacheCommand: ByteCodable {
         case .commit(.forget(let ids)): writer.put(Byte(17), ids)
         case .commit(.refuse(let refusal)): writer.put(Byte(18), refusal)
         case .sets(let sets): writer.put(Byte(19), sets)
+        case .evict(let entries): writer.put(Byte(20), entries)
+        case .removeAll(let databases): writer.put(Byte(21), databases)
         }
     }
 
@@ -42,7 +44,7 @@ extension CacheCommand: ByteCodable {
             )
         case 2: self = try .persist(reader.list(limit: Self.maxBatch, "cache entries"))
         case 3: self = try .expire(reader.list(limit: Self.maxBatch, "cache entries"))
-        case 4: self = .removeAll
+        case 4: self = .removeAll(.zero)
         case 5: self = try .flushed(reader.list(limit: Self.maxBatch, "cache entries"))
         case 6: self = try .join(reader.read())
         case 7: self = try .remove(reader.read())
@@ -58,6 +60,8 @@ extension CacheCommand: ByteCodable {
         case 17: self = try .commit(.forget(reader.list(limit: Self.maxBatch, "commits")))
         case 18: self = try .commit(.refuse(reader.read()))
         case 19: self = try .sets(reader.list(limit: Self.maxBatch, "sets"))
+        case 20: self = try .evict(reader.list(limit: Self.maxBatch, "cache entries"))
+        case 21: self = try .removeAll(reader.read())
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }

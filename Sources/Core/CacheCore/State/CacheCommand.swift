@@ -10,8 +10,10 @@ package enum CacheCommand: Sendable, Equatable {
     case persist([CacheKeyData])
     /// The removal of the keys that still have these versions and whose time has come.
     case expire([CacheKeyVersion])
-    /// FLUSHALL.
-    case removeAll
+    /// The removal of the keys that still have these versions, from rule set 5 on.
+    case evict([CacheKeyVersion])
+    /// FLUSHALL or FLUSHDB. Any set but that of database 0 needs feature level 5.
+    case removeAll(DatabaseSet)
     /// The backing store has these versions.
     case flushed([CacheKeyVersion])
     /// What the backing store has and the state need not keep any longer.
@@ -48,7 +50,7 @@ package enum CacheCommand: Sendable, Equatable {
         switch self {
         case .write(let key, _): [key]
         case .persist(let entries): entries.map(\.key)
-        case .expire(let entries): entries.map(\.key)
+        case .expire(let entries), .evict(let entries): entries.map(\.key)
         case .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join,
             .remove, .commit, .sets:
             []
@@ -105,7 +107,7 @@ extension CacheCommand {
         case .write(_, let payload): payload.operation.needsRoom || payload.earlier.contains(where: \.needsRoom)
         case .sets: true
         case .commit(let command): command.needsRoom
-        case .persist, .expire, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
+        case .persist, .expire, .evict, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
             .backingStoreCleared, .join,
             .remove:
             false

@@ -58,7 +58,7 @@ extension CacheState {
         for var step in part.steps {
             let base = bases.first?.key == step.key ? bases.removeFirst().data : nil
             if leavesOut(.conditionsIgnored) { step.condition = .always }
-            if let failure = run.carryOut(step, on: current(step.key) ?? current(found: base, stamp: stamp)) {
+            if let failure = run.carryOut(step, on: current(step.key) ?? current(step.key, found: base, stamp: stamp)) {
                 return failure
             }
         }

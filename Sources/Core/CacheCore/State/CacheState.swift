@@ -15,10 +15,7 @@ package struct CacheState: Sendable {
     package private(set) var backingStore = BackingStoreMark()
     /// How often it was found changed.
     package private(set) var backingStoreChanges: UInt64 = 0
-    /// The version of the latest removal of everything: what the backing store has of before counts as absent.
-    package private(set) var clearedThrough: UInt64 = 0
-    /// The backing store may still have values of before that.
-    package private(set) var isBackingStoreToClear = false
+    package private(set) var clearings = Clearings()
     package internal(set) var transactions = TransactionLedger()
     /// The history, from rule set 4 on.
     var history: TransactionHistory?
@@ -26,7 +23,11 @@ package struct CacheState: Sendable {
         package var plantedTransactionBug: PlantedTransactionBug?
     #endif
 
-    package init(isWrittenBack: Bool) { store = CacheStore(isWrittenBack: isWrittenBack) }
+    package init(isWrittenBack: Bool, policies: StorePolicies = .none) {
+        store = CacheStore(isWrittenBack: isWrittenBack, policies: policies)
+    }
+
+    package var isBackingStoreToClear: Bool { !clearings.pending.isEmpty }
 
     package var digest: UInt64 {
         var hash = StableHash.combine(store.digest, view.version)
@@ -34,7 +35,7 @@ package struct CacheState: Sendable {
             hash = StableHash.combine(StableHash.combine(hash, member.node.rawValue), member.incarnation)
         }
         if store.isWrittenBack {
-            hash = StableHash.combine(hash, StableHash.combine(clearedThrough, isBackingStoreToClear ? 1 : 0))
+            hash = StableHash.combine(hash, clearings.digest)
             hash = StableHash.combine(hash, StableHash.combine(backingStoreChanges, backingStore.hash))
         }
         if !transactions.isUnused { hash = StableHash.combine(hash, transactions.digest) }
@@ -46,14 +47,21 @@ package struct CacheState: Sendable {
     /// What stands under the key; nil when only the backing store (Redis) knows.
     package func current(_ key: CacheKey) -> CacheCurrent? { store.current(key) }
 
+    /// Whether a copy of the state would show a key outside database 0.
+    package var hasDatabases: Bool {
+        guard store.usedDatabases.isSubset(of: .zero) else { return true }
+        let prepared = transactions.tables.prepared.flatMap { $0.value.changes.map(\.key) }
+        return (prepared + fences.keys + (history?.keys ?? [])).contains { $0.database != .zero }
+    }
+
     /// Whether the state itself has an entry of the key.
     package func holds(_ key: CacheKey) -> Bool { store.holds(key) }
 
     /// What the backing store has under a key that the state does not hold.
     /// - Parameter found: nil: nothing.
-    package func current(found: LineData?, stamp: UInt64) -> CacheCurrent {
+    package func current(_ key: CacheKey, found: LineData?, stamp: UInt64) -> CacheCurrent {
         guard let found, let value = found.value, found.remaining != 0,
-            clearedThrough == 0 || found.version.index > clearedThrough
+            !clearings.covers(found.version, of: key)
         else { return store.absent }
         return CacheCurrent(
             value: value,
@@ -82,14 +90,15 @@ package struct CacheState: Sendable {
                 guard let current = store.get(entry.key, hash: hash), current.version == entry.version else { continue }
                 if current.isExpired(stamp) { change(.remove, entry.key, version, &effects) }
             }
-        case .removeAll:
-            effects.discarded.append(store)
-            store.removeAll(at: version)
-            forgetHistory()
-            if store.isWrittenBack {
-                clearedThrough = index.rawValue
-                isBackingStoreToClear = true
+        case .evict(let entries):
+            for entry in entries where store.version(of: entry.key) == entry.version {
+                change(.remove, entry.key, version, &effects)
             }
+        case .removeAll(let databases):
+            effects.discarded.append(store)
+            store.removeAll(in: databases, at: version)
+            history?.forget(databases)
+            if store.isWrittenBack { clearings.begin(databases, at: index.rawValue) }
         case .flushed(let entries):
             for entry in entries { store.markFlushed(entry.key, hash: entry.key.hash, version: entry.version) }
         case .released(let entries):
@@ -103,8 +112,7 @@ package struct CacheState: Sendable {
             backingStoreChanges += 1
             store.markAllDirty()
         case .backingStoreFenced(let mark): backingStore = mark
-        case .backingStoreCleared(let cleared):
-            if cleared.index == clearedThrough { isBackingStoreToClear = false }
+        case .backingStoreCleared(let cleared): clearings.end(cleared.index)
         case .join(let member):
             if view.join(member) { effects.view = view }
         case .remove(let member):
@@ -156,7 +164,7 @@ package struct CacheState: Sendable {
     ) {
         let held = current(key)
         if let current = held, data.version <= current.version { return }
-        if held == nil, isCleared(data.version) { return }
+        if held == nil, clearings.covers(data.version, of: key) { return }
         store(data, key, stamp, &effects)
     }
 
@@ -179,7 +187,7 @@ package struct CacheState: Sendable {
         // Of a key that is not held, the home's word is what the backing store has: the version of an absent key says
         // nothing about this one.
         var newer = data.flatMap { held == nil || $0.version > current.version ? $0 : nil }
-        if held == nil, let data, isCleared(data.version) { newer = nil }
+        if held == nil, let data, clearings.covers(data.version, of: key) { newer = nil }
         if let data = newer {
             current = CacheCurrent(
                 value: data.value,
@@ -201,11 +209,6 @@ package struct CacheState: Sendable {
             self.change(run.effect, key, last.version, &effects)
         }
         return .written(last.answer, last.version, earlier: outcomes)
-    }
-
-    /// Everything was removed (FLUSHALL) after it was written; the store itself remembers that only of what it holds.
-    private func isCleared(_ version: CacheVersion) -> Bool {
-        store.isWrittenBack && clearedThrough > 0 && version.index <= clearedThrough
     }
 
     private mutating func raiseFence(_ key: CacheKey, _ token: UInt64) -> Bool {
@@ -234,6 +237,7 @@ package struct CacheState: Sendable {
         guard store.apply(effect, to: key, hash: key.hash, at: version) else { return }
         if store.expiringCount < expiring { effects.expiries.append((key, 0)) }
         if case .store(_, let expiresAt) = effect, expiresAt != 0 { effects.expiries.append((key, expiresAt)) }
+        if effects.wantsChanges { effects.changed.append(key) }
         if store.isWrittenBack { effects.dirty.append(key) }
     }
 }
@@ -246,6 +250,9 @@ package struct CacheEffects: Sendable {
     package var expiries: [(key: CacheKey, expiresAt: UInt64)] = []
     /// Keys that the backing store has to be told of.
     package var dirty: [CacheKey] = []
+    /// The keys that were written or removed, if the caller wants them.
+    package var changed: [CacheKey] = []
+    package var wantsChanges = false
     /// The membership changed.
     package var view: CacheView?
     /// The transaction that was prepared, decided or finished. The entry has a response too.
@@ -261,6 +268,7 @@ package struct CacheEffects: Sendable {
         responses.clear()
         expiries.clear()
         dirty.clear()
+        changed.clear()
         discarded.clear()
         view = nil
         commit = nil
@@ -279,12 +287,11 @@ extension CacheState {
         guard store.isWrittenBack else { return }
         backingStore.encode(into: &writer)
         writer.varint(backingStoreChanges)
-        writer.varint(clearedThrough)
-        writer.bool(isBackingStoreToClear)
+        writer.put(clearings)
     }
 
-    package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        store = try CacheStore(decoding: &reader)
+    package init(decoding reader: inout ByteReader, policies: StorePolicies = .none) throws(DecodingError) {
+        store = try CacheStore(decoding: &reader, policies: policies)
         view = try CacheView(decoding: &reader)
         for _ in 0..<(try reader.count(limit: Self.maxFences, "fences")) {
             let key = try CacheKey(decoding: &reader)
@@ -294,7 +301,6 @@ extension CacheState {
         guard store.isWrittenBack else { return }
         backingStore = try BackingStoreMark(decoding: &reader)
         backingStoreChanges = try reader.varint()
-        clearedThrough = try reader.varint()
-        isBackingStoreToClear = try reader.bool()
+        clearings = try reader.read()
     }
 }

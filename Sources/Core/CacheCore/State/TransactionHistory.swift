@@ -59,6 +59,15 @@ struct TransactionHistory: Sendable {
         while bytes > Self.maxBytes || !records.isEmpty && spanningCount == 0 { forgetOldest() }
     }
 
+    var keys: [CacheKey] { records.flatMap { $0.value.undo.map(\.key) } }
+
+    /// The keys of emptied databases must not come back, but those of the others can still be restored.
+    mutating func forget(_ databases: DatabaseSet) {
+        guard keys.contains(where: { !databases.has($0.database) }) else { return forgetAll() }
+        for number in records.keys { records.modify(number) { $0.undo.removeAll { databases.has($0.key.database) } } }
+        bytes = records.reduce(0) { $0 + $1.value.bytes }
+    }
+
     mutating func forgetAll() { while !records.isEmpty { forgetOldest() } }
 
     private mutating func insert(_ record: Record) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePrimitives
 
-// How a snapshot holds a store: what kind it is, its floor, then the entries in the order of the hashes.
+// How a snapshot holds a store: what kind it is, its floor, then the entries by database and hash.
 
 extension CacheStore {
     private static let dirtyMark: UInt8 = 1
@@ -22,8 +22,8 @@ extension CacheStore {
         writer.u64(digest)
     }
 
-    package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        self.init(isWrittenBack: try reader.bool())
+    package init(decoding reader: inout ByteReader, policies: StorePolicies = .none) throws(DecodingError) {
+        self.init(isWrittenBack: try reader.bool(), policies: policies)
         let floor = try reader.varint()
         // An entry takes more than one byte, so the count cannot ask for more work than there are bytes.
         let count = try reader.count(limit: reader.remaining, "cache entries")
@@ -31,12 +31,14 @@ extension CacheStore {
         for _ in 0..<count {
             let entry = try Self.decodeEntry(&reader, isWrittenBack: isWrittenBack)
             if let last {
-                guard last.hash < entry.hash || (last.hash == entry.hash && last.key < entry.key) else {
+                guard
+                    (last.key.database.number, last.hash, last.key) < (entry.key.database.number, entry.hash, entry.key)
+                else {
                     throw .invalidValue(what: "order of cache entries")
                 }
             }
             last = entry
-            adopt(entry)
+            _ = put(entry)
         }
         self.floor = floor
         guard try reader.u64() == digest else { throw .invalidValue(what: "digest of cache entries") }

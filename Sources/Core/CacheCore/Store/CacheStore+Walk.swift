@@ -22,34 +22,52 @@ extension CacheStore {
     /// - Parameters:
     ///   - count: entries to look at, which bounds the work; a page may hold fewer keys, even none, and not be last.
     ///   - now: what has lapsed by then is left out.
-    package func scan(cursor: UInt64, count: Int, now: UInt64) -> CacheStorePage {
+    package func scan(cursor: UInt64, count: Int, now: UInt64, in database: CacheDatabase = .zero) -> CacheStorePage {
         var page = CacheStorePage(keys: [], next: 0)
-        guard cursor < 1 << UInt64(Self.cursorBits) else { return page }
+        guard cursor < 1 << UInt64(Self.cursorBits), database.number < tables.count else { return page }
         let shift = UInt64(64 - Self.cursorBits)
-        let first = cursor << shift
-        var seen = 0
-        var place = cursor
-        for index in CacheBucket.index(first)..<CacheBucket.number {
-            let start = seen == 0 ? buckets[index].firstNotBelow(first) : 0
-            for position in start..<buckets[index].entries.count {
-                let entry = buckets[index].entries[position]
-                if seen >= max(1, count), entry.hash >> shift != place {
-                    page.next = entry.hash >> shift
-                    return page
-                }
-                place = entry.hash >> shift
-                seen += 1
-                if entry.value != nil, entry.expiresAt == 0 || entry.expiresAt > now { page.keys.append(entry.key) }
-            }
+        var (seen, place) = (0, cursor)
+        let next = tables[database.number].walk(from: cursor << shift) { record in
+            guard seen < max(1, count) || record.hash >> shift == place else { return false }
+            (seen, place) = (seen + 1, record.hash >> shift)
+            if record.exists, record.expiresAt == 0 || record.expiresAt > now { page.keys.append(record.key) }
+            return true
         }
+        page.next = (next ?? 0) >> shift
         return page
     }
 
-    /// Every entry, in the order of the hashes, tombstones included: for a leader that takes over and needs to know
-    /// what expires and what is to be written back.
+    /// Shows the records of all databases from the cursor on, until `wantsMore` has said no. Returns where to go on, or
+    /// nil at the end.
+    func visit(from cursor: StoreCursor, _ wantsMore: (StoreRecord) -> Bool) -> StoreCursor? {
+        var (goesOn, last) = (true, UInt64(0))
+        for table in tables.indices.dropFirst(cursor.table) {
+            let next = tables[table].walk(from: table == cursor.table ? cursor.hash : 0) { record in
+                // A cursor cannot stand between keys of one hash.
+                guard goesOn || record.hash == last else { return false }
+                (goesOn, last) = (wantsMore(record), record.hash)
+                return true
+            }
+            if let next { return StoreCursor(table: table, hash: next) }
+        }
+        return nil
+    }
+
+    /// Every entry, by database and hash, tombstones included.
     package func forEach(_ body: (CacheEntry) -> Void) {
-        for index in 0..<CacheBucket.number {
-            for entry in buckets[index].entries { body(entry) }
+        for table in tables {
+            for slab in table.buckets.joined() {
+                _ = slab.walk { _, offset in
+                    body(slab.entry(at: offset))
+                    return true
+                }
+            }
         }
     }
+}
+
+/// A position among all entries of a store, which no change moves.
+struct StoreCursor: Sendable {
+    var table = 0
+    var hash: UInt64 = 0
 }

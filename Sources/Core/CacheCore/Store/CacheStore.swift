@@ -6,47 +6,69 @@ import SynclinePrimitives
 /// an entry stays until it is marked as flushed and then released, and a removed key leaves a tombstone that does the
 /// same.
 ///
-/// Part of a replicated state machine: what it holds, and in which order it is walked, depends on the changes alone. It
-/// is cut into buckets by the high bits of the keys' hashes, so a copy taken for a snapshot costs the next write one
-/// bucket.
+/// Part of a replicated state machine: what it holds, and in which order it is walked, depends on the changes alone.
 ///
 /// Every function that takes a key takes its `CacheKey.hash` too: the caller has computed it to find the shard.
 package struct CacheStore: Sendable {
     package let isWrittenBack: Bool
-    private(set) var buckets = CacheBuckets()
-    /// Keys that are there: entries without the tombstones. What has lapsed counts until it is removed.
-    package private(set) var count = 0
-    /// Of those the ones that expire, and their moments added up.
-    package private(set) var expiringCount = 0
-    package private(set) var expirySum: UInt128 = 0
-    package private(set) var tombstoneCount = 0
-    /// Of keys, values and what each entry costs beside them, tombstones included.
-    package private(set) var bytes = 0
-    /// What waits to be written back, tombstones included.
-    package private(set) var dirtyCount = 0
-    package private(set) var dirtyBytes = 0
+    /// This node's setting, on which only `evictableBytes` depends.
+    let policies: StorePolicies
+    /// The databases by number, as far as the last that has had a key.
+    private(set) var tables: [StoreTable] = []
+    private var total = StoreFigures()
     /// Not below the version of any removed key, so the version of every absent one.
     package internal(set) var floor: UInt64 = 0
-    /// The same for equal contents and floors, in whatever order they came about.
-    package var digest: UInt64 { contents &+ StableHash.mix(floor) }
-    private var contents: UInt64 = 0
 
-    package init(isWrittenBack: Bool = false) {
-        self.isWrittenBack = isWrittenBack
+    package init(isWrittenBack: Bool = false, policies: StorePolicies = .none) {
+        (self.isWrittenBack, self.policies) = (isWrittenBack, isWrittenBack ? .none : policies)
     }
 
+    package var count: Int { total.count }
+    package var tombstoneCount: Int { total.tombstoneCount }
     package var entryCount: Int { count + tombstoneCount }
+    package var expiringCount: Int { total.expiringCount }
+    /// Of keys, values and what each entry costs beside them, tombstones included.
+    package var bytes: Int { total.bytes }
+    package var evictableBytes: Int { total.evictableBytes }
+    /// What waits to be written back, tombstones included.
+    package var dirtyCount: Int { total.dirtyCount }
+    package var dirtyBytes: Int { total.dirtyBytes }
+    /// The same for equal contents and floors, in whatever order they came about.
+    package var digest: UInt64 { total.digest &+ StableHash.mix(floor) }
+
+    package func figures(of database: CacheDatabase) -> StoreFigures {
+        database.number < tables.count ? tables[database.number].figures : StoreFigures()
+    }
+
+    package var usedDatabases: DatabaseSet { DatabaseSet { figures(of: $0).bytes > 0 } }
 
     // MARK: Looking
 
+    private typealias Found = (table: Int, place: StoreTable.Place)
+
+    private func find(_ key: CacheKey, _ hash: UInt64) -> Found? {
+        let table = key.database.number
+        guard table < tables.count, case let place = tables[table].find(key, hash), place.isFound else { return nil }
+        return (table, place)
+    }
+
+    @inline(__always) private func look<Result>(at found: Found, _ body: (StoreRecord) -> Result) -> Result {
+        tables[found.table][found.place].withRecord(at: found.place.offset, body)
+    }
+
+    func cost(of key: CacheKey) -> Int? { find(key, key.hash).map { look(at: $0) { $0.cost } } }
+    func version(of key: CacheKey) -> CacheVersion? { find(key, key.hash).map { look(at: $0) { $0.version } } }
+
     /// Nil when nothing is held of the key: it is absent, or Redis has it.
     package func entry(_ key: CacheKey, hash: UInt64) -> CacheEntry? {
-        buckets[CacheBucket.index(hash)].entry(key, hash)
+        find(key, hash).map { tables[$0][$1].entry(at: $1.offset, key: key) }
     }
 
     /// What `CacheOperation.evaluate` needs; nil when nothing is held of the key.
     package func get(_ key: CacheKey, hash: UInt64) -> CacheCurrent? {
-        buckets[CacheBucket.index(hash)].current(key, hash)
+        guard let found = find(key, hash) else { return nil }
+        let value = tables[found.table][found.place].value(at: found.place.offset)
+        return look(at: found) { CacheCurrent(value: value, version: $0.version, expiresAt: $0.expiresAt) }
     }
 
     /// What stands under the key; nil when only Redis knows.
@@ -54,7 +76,7 @@ package struct CacheStore: Sendable {
         get(key, hash: key.hash) ?? (isWrittenBack ? nil : absent)
     }
 
-    package func holds(_ key: CacheKey) -> Bool { buckets[CacheBucket.index(key.hash)].search(key, key.hash).isFound }
+    package func holds(_ key: CacheKey) -> Bool { find(key, key.hash) != nil }
 
     /// What stands under a key of which nothing is held here or in Redis.
     package var absent: CacheCurrent { CacheCurrent(value: nil, version: CacheVersion(index: floor)) }
@@ -73,55 +95,43 @@ package struct CacheStore: Sendable {
         switch effect {
         case .none: return false
         case .store(let value, let expiresAt):
-            return put(key, hash, value, version, expiresAt: expiresAt)
+            return put(CacheEntry(key, value: value, version: version, expiresAt: expiresAt, isDirty: isWrittenBack))
         case .remove:
             if isWrittenBack {
                 // Also of a key that is not held: Redis may have it.
-                guard put(key, hash, nil, version, expiresAt: 0) else { return false }
-            } else {
-                let bucket = CacheBucket.index(hash)
-                let (position, isFound) = buckets[bucket].search(key, hash)
-                if isFound {
-                    guard buckets[bucket].entries[position].version < version else { return false }
-                    drop(bucket, position)
+                guard put(CacheEntry(key, value: nil, version: version, expiresAt: 0, isDirty: true)) else {
+                    return false
                 }
+            } else if let found = find(key, hash) {
+                guard look(at: found, { $0.version < version }) else { return false }
+                drop(found)
             }
             raiseFloor(to: version)
             return true
         }
     }
 
-    private mutating func put(
-        _ key: CacheKey,
-        _ hash: UInt64,
-        _ value: [UInt8]?,
-        _ version: CacheVersion,
-        expiresAt: UInt64
-    ) -> Bool {
-        let isDirty = isWrittenBack
-        let bucket = CacheBucket.index(hash)
-        let (position, isFound) = buckets[bucket].search(key, hash)
-        if isFound {
-            guard buckets[bucket].entries[position].version < version else { return false }
-            change(bucket, position) { entry in
-                entry.value = value
-                entry.version = version
-                entry.expiresAt = expiresAt
-                entry.isDirty = isDirty
-            }
-        } else {
-            let entry = CacheEntry(key, value: value, version: version, expiresAt: expiresAt, isDirty: isDirty)
-            account(entry.figures, 1)
-            buckets[bucket].entries.insert(entry, at: position)
+    /// Returns false, and does nothing, if what is held of the key is as new.
+    mutating func put(_ entry: CacheEntry) -> Bool {
+        let table = entry.key.database.number
+        while tables.count <= table { tables.append(.empty) }
+        let place = tables[table].find(entry.key, entry.hash)
+        if place.isFound {
+            guard look(at: (table, place), { $0.version < entry.version }) else { return false }
+            account((table, place), -1)
         }
+        tables[table].put(entry, at: place)
+        account((table, place), 1)
+        tables[table].balance(place)
         return true
     }
 
-    /// FLUSHALL: drops everything, also what was not written back yet.
-    package mutating func removeAll(at version: CacheVersion) {
-        let floor = floor
-        self = CacheStore(isWrittenBack: isWrittenBack)
-        self.floor = floor
+    /// Empties the databases, also of what was not written back yet.
+    package mutating func removeAll(in databases: DatabaseSet = .all, at version: CacheVersion) {
+        for table in databases.members.map(\.number) where table < tables.count {
+            total.add(tables[table].figures, times: -1)
+            tables[table] = .empty
+        }
         raiseFloor(to: version)
     }
 
@@ -136,10 +146,8 @@ package struct CacheStore: Sendable {
     /// Redis has this version of the key. False, and nothing done, when it has been changed since.
     @discardableResult
     package mutating func markFlushed(_ key: CacheKey, hash: UInt64, version: CacheVersion) -> Bool {
-        let bucket = CacheBucket.index(hash)
-        let (position, isFound) = buckets[bucket].search(key, hash)
-        guard isFound, buckets[bucket].entries[position].version == version else { return false }
-        change(bucket, position) { $0.isDirty = false }
+        guard let found = find(key, hash), look(at: found, { $0.version == version }) else { return false }
+        setDirty(false, found)
         return true
     }
 
@@ -147,60 +155,44 @@ package struct CacheStore: Sendable {
     /// not marked as flushed.
     @discardableResult
     package mutating func release(_ key: CacheKey, hash: UInt64, version: CacheVersion) -> Bool {
-        let bucket = CacheBucket.index(hash)
-        let (position, isFound) = buckets[bucket].search(key, hash)
-        guard isWrittenBack, isFound else { return false }
-        let entry = buckets[bucket].entries[position]
-        guard entry.version == version, !entry.isDirty else { return false }
+        guard isWrittenBack, let found = find(key, hash), look(at: found, { $0.version == version && !$0.isDirty })
+        else { return false }
         // The backing store expires it by itself, and then the key is absent with a version that must not be an older
         // one.
-        if entry.expiresAt != 0 { raiseFloor(to: version) }
-        drop(bucket, position)
+        if look(at: found, { $0.expiresAt != 0 }) { raiseFloor(to: version) }
+        drop(found)
         return true
     }
 
     /// Redis lost its data: everything that is still held has to be written again.
     package mutating func markAllDirty() {
         guard isWrittenBack else { return }
-        for bucket in 0..<CacheBucket.number {
-            for position in buckets[bucket].entries.indices where !buckets[bucket].entries[position].isDirty {
-                change(bucket, position) { $0.isDirty = true }
+        for table in tables {
+            _ = table.walk(from: 0) { record in
+                if !record.isDirty, let found = find(record.key, record.hash) { setDirty(true, found) }
+                return true
             }
         }
     }
 
     // MARK: Accounts
 
-    /// Changes an entry in place, and every figure with it.
-    private mutating func change(_ bucket: Int, _ position: Int, _ body: (inout CacheEntry) -> Void) {
-        let (before, after) = buckets[bucket].change(position, body)
-        account(before, -1)
-        account(after, 1)
+    private mutating func setDirty(_ isDirty: Bool, _ found: Found) {
+        guard look(at: found, { $0.isDirty != isDirty }) else { return }
+        account(found, -1)
+        tables[found.table][found.place].toggleDirty(at: found.place.offset)
+        account(found, 1)
     }
 
-    /// Takes in an entry that follows all others (decoding).
-    mutating func adopt(_ entry: CacheEntry) {
-        account(entry.figures, 1)
-        buckets[CacheBucket.index(entry.hash)].entries.append(entry)
+    private mutating func drop(_ found: Found) {
+        account(found, -1)
+        tables[found.table][found.place].remove(at: found.place.offset)
+        tables[found.table].balance(found.place)
     }
 
-    private mutating func drop(_ bucket: Int, _ position: Int) {
-        account(buckets[bucket].entries[position].figures, -1)
-        buckets[bucket].remove(at: position)
-    }
-
-    private mutating func account(_ entry: CacheEntry.Figures, _ sign: Int) {
-        if entry.exists { count += sign } else { tombstoneCount += sign }
-        if entry.exists, entry.expiresAt != 0 {
-            expiringCount += sign
-            let moment = UInt128(entry.expiresAt)
-            expirySum = sign > 0 ? expirySum + moment : expirySum - moment
-        }
-        bytes += sign * entry.bytes
-        if entry.isDirty {
-            dirtyCount += sign
-            dirtyBytes += sign * entry.bytes
-        }
-        contents = sign > 0 ? contents &+ entry.digest : contents &- entry.digest
+    @inline(__always) private mutating func account(_ found: Found, _ sign: Int) {
+        let figures = look(at: found) { StoreFigures($0, policies) }
+        total.add(figures, times: sign)
+        tables[found.table].figures.add(figures, times: sign)
     }
 }

@@ -92,7 +92,7 @@ package struct TransactionCoordinator: Sendable {
             job.read(keys)
         }
         if job.keys.count > TransactionLimits.keys { refusal = .tooLarge }
-        if job.keys.contains(where: { $0.bytes.count > CacheLimits.keyBytes }) { refusal = .keyTooLong }
+        if job.keys.contains(where: \.isTooLong) { refusal = .keyTooLong }
         let isFull = jobs.count >= configuration.maxJobs
         jobs[job.number] = job
         step(job.number, now, &effects) { coordinator, job, effects in

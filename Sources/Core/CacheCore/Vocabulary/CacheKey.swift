@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePrimitives
 
-/// The name of a line: any bytes.
+/// A name, which is any bytes, in a database.
 package struct CacheKey: Sendable {
+    /// The stored form, which has the mark of its database before the name.
     package let bytes: [UInt8]
     /// Spreads keys over shards and tables; the same on every node and at every start.
     package let hash: UInt64
@@ -13,6 +14,25 @@ package struct CacheKey: Sendable {
     }
 
     package init(_ text: String) { self.init(Array(text.utf8)) }
+
+    package init(_ name: UnsafeRawBufferPointer, in database: CacheDatabase) {
+        self.init(database.needsMark(name) ? database.withMark(name) { [UInt8]($0) } : [UInt8](name))
+    }
+
+    package init(_ name: [UInt8], in database: CacheDatabase) {
+        self = name.withUnsafeBytes { database.needsMark($0) ? CacheKey($0, in: database) : CacheKey(name) }
+    }
+
+    package var database: CacheDatabase { mark ?? .zero }
+    package var name: [UInt8] { isMarked ? Array(bytes[CacheDatabase.markBytes...]) : bytes }
+    package var isMarked: Bool { mark != nil }
+    private var mark: CacheDatabase? { bytes.withUnsafeBytes { CacheDatabase(markOf: $0) } }
+
+    package var isTooLong: Bool { bytes.count > CacheLimits.keyBytes && name.count > CacheLimits.keyBytes }
+
+    package static func name(of stored: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        CacheDatabase(markOf: stored) == nil ? stored : .init(rebasing: stored[CacheDatabase.markBytes...])
+    }
 
     package static func hash(of bytes: UnsafeRawBufferPointer) -> UInt64 { StableHash.bytes(bytes) }
 
@@ -40,5 +60,5 @@ extension CacheKey: Comparable {
 }
 
 extension CacheKey: CustomStringConvertible {
-    package var description: String { String(decoding: bytes, as: UTF8.self) }
+    package var description: String { String(decoding: name, as: UTF8.self) }
 }

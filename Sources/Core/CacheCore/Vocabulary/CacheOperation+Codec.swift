@@ -120,7 +120,10 @@ extension CacheKey: ByteCodable {
     package func encode(into writer: inout ByteWriter) { writer.blob(bytes) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        self.init(try reader.blob(limit: CacheLimits.keyBytes, "key"))
+        // Only a mark excuses the additional bytes, so a length beyond the input meets the released bound.
+        let limit = reader.remaining > CacheLimits.keyBytes ? CacheLimits.storedKeyBytes : CacheLimits.keyBytes
+        self.init(try reader.blob(limit: limit, "key"))
+        if isTooLong { throw .limitExceeded(what: "key") }
     }
 }
 

@@ -135,5 +135,6 @@ package enum CacheRefusal: UInt8, Sendable, Equatable, CaseIterable {
 /// The bounds of single keys and values; the same on every node.
 package enum CacheLimits {
     package static let keyBytes = 4_096
+    static var storedKeyBytes: Int { keyBytes + CacheDatabase.markBytes }
     package static let valueBytes = 8 << 20
 }

@@ -20,6 +20,10 @@ package struct CacheStatistics: Sendable, Equatable {
     package var dirtyAge: UInt64 = 0
     package var evictions: UInt64 = 0
     package var expirations: UInt64 = 0
+    /// Of the shards that this node leads: the keys evicted from the store, and those shards that do not evict because
+    /// the nodes differ in their policies.
+    package var evictedKeys: UInt64 = 0
+    package var disputedShards: UInt64 = 0
 
     // The protocol. `transitions[from * 4 + to]`, by `LineState.rawValue`.
     package var transitions: [UInt64] = Array(repeating: 0, count: 16)

@@ -16,7 +16,7 @@ package struct CacheTransaction: Sendable, Equatable {
         else { return .tooLarge }
         var bytes = OrderedMap<ShardID, Int>()
         for step in steps {
-            guard step.key.bytes.count <= CacheLimits.keyBytes else { return .keyTooLong }
+            guard !step.key.isTooLong else { return .keyTooLong }
             let shard = CacheKey.shard(hash: step.key.hash, count: shardCount)
             bytes[shard] = (bytes[shard] ?? 0) + step.bytes
         }

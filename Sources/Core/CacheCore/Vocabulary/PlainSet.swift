@@ -30,9 +30,9 @@ extension PlainSet {
     /// Returns nil for any other write.
     init?(_ key: CacheKey, _ write: CacheWrite) {
         let payload = write.payload
-        guard case .set(var value, let expiry, .always, wantsOld: false) = payload.operation, payload.earlier.isEmpty,
+        guard case .set(let value, let expiry, .always, wantsOld: false) = payload.operation, payload.earlier.isEmpty,
             payload.data == nil, payload.token == 0, value.count <= Self.maxValueBytes,
-            key.bytes.count <= CacheLimits.keyBytes
+            !key.isTooLong
         else { return nil }
         let lifetime: Int64
         switch expiry {
@@ -40,8 +40,6 @@ extension PlainSet {
         case .after(let milliseconds) where milliseconds > 0: lifetime = milliseconds
         case .after, .keep: return nil
         }
-        // The leader's store keeps this very array, and counts only its bytes.
-        if value.capacity > value.count + 32 { value = value.withUnsafeBufferPointer { Array($0) } }
         self.init(id: write.id, floor: write.floor, key: key, value: value, lifetime: lifetime)
     }
 }

@@ -16,7 +16,7 @@ extension CacheOperations {
     static let administration: [CacheDefinition] = [
         CacheDefinition("listKeys", "Lists the keys page by page, in no order. A key may be listed twice.")
             .route(.get, "/v1/keys")
-            .takes([cursor, pattern, CommonFields.pageSize]) { given in
+            .takesKeys([cursor, pattern, CommonFields.pageSize]) { given in
                 var scan = CacheScan(cursor: try given[cursor] ?? 0)
                 scan.count = try given[CommonFields.pageSize]
                 scan.pattern = try given[pattern].map { KeyPattern($0) }
@@ -25,11 +25,11 @@ extension CacheOperations {
             .answers(.pair(.named("keys", CacheKey.view.list), .named("cursor", String.view))) {
                 if case .page(let page) = $0 { (page.keys, String(page.next)) } else { nil }
             },
-        CacheDefinition("countKeys", "Returns how many keys the cluster has.")
-            .route(.get, "/v1/keys/count").takes([]) { _ in .count }
+        CacheDefinition("countKeys", "Returns how many keys a database has.")
+            .route(.get, "/v1/keys/count").takesKeys([]) { _ in .count(.zero) }
             .answers(.single(.number("keys"))) { if case .count(let count) = $0 { count } else { nil } },
-        CacheDefinition("clearCache", "Removes every key of the cluster.")
-            .route(.post, "/v1/cache/clear").takes([]) { _ in .removeAll }
+        CacheDefinition("clearCache", "Empties the database `db`, or else all that the caller may clear.")
+            .route(.post, "/v1/cache/clear").takesKeys([]) { _ in .removeAll }
             .answers(.single(.flag("cleared"))) { $0 == .removedAll ? true : nil },
         CacheDefinition("getCache", "Shows the statistics of this node's cache.")
             .command(.cacheStats, "CACHE.STATS", "readonly fast").route(.get, "/v1/cache")
@@ -48,13 +48,13 @@ extension CacheOperations {
             .answers(ResealPage.view) { if case .resealed(let page) = $0 { page } else { nil } },
         CacheDefinition("getLine", "Shows the state, version and lease with which each node holds a key.")
             .command(.line, "LINE", "readonly").route(.get, "/v1/cache/{key}/line").everywhere
-            .takes([key]) { try .inspect($0[key]) }
+            .takesKeys([key]) { try .inspect($0[key]) }
             .answersRESP(line) { if case .line(let report) = $0 { (nil, report) } else { nil } }
             .answersHTTP(line) { if case .line(let report) = $0 { (try $1[key], report) } else { nil } },
         CacheDefinition("evictLine", "Drops this node's copy of a key and tells whether it had one.")
             .note("The key stays: writes under way finish first, and a modified line is written back.")
             .command(.cacheEvict, "CACHE.EVICT", "write admin").route(.post, "/v1/cache/{key}/evict")
-            .takes([key]) { try .evict($0[key]) }
+            .takesKeys([key]) { try .evict($0[key]) }
             .answers(.single(.flag("evicted"))) { if case .evicted(let wasHeld) = $0 { wasHeld } else { nil } },
     ]
 
@@ -96,7 +96,7 @@ extension CacheStatistics: ReplyFormatted {
     }
 }
 
-extension CacheKey: ReplyFormatted { static let view: ReplyFormat<Self> = ReplyFormat.bytes.of(\.bytes) }
+extension CacheKey: ReplyFormatted { static let view: ReplyFormat<Self> = ReplyFormat.bytes.of(\.name) }
 
 extension CacheVersion: ReplyFormatted { static let view: ReplyFormat<Self> = String.view.of(\.description) }
 

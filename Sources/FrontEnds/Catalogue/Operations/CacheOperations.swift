@@ -7,8 +7,11 @@ import SynclineServices
 /// The operations of the cache. By HTTP, values are raw bytes and their versions are entity tags. RESP has Redis' own
 /// commands for values.
 enum CacheOperations {
-    static let key = Field("key", FieldType.bytes(limit: CacheLimits.keyBytes).map { bytes, _ in CacheKey(bytes) })
-        .means("The key, which may contain any bytes. A path has them percent-encoded, with `%2F` for a slash.")
+    static let key = Field(
+        "key",
+        FieldType.bytes(limit: CacheLimits.keyBytes).map { bytes, _ in CacheKey(bytes, in: .zero) }
+    )
+    .means("The key, which may contain any bytes. A path has them percent-encoded, with `%2F` for a slash.")
     private static let value = Field("value", .bytes(limit: CacheLimits.valueBytes))
         .means("The value, which is the request's body whatever its Content-Type is.")
     /// The time to live, with a bound up to which every JSON parser keeps numbers exact.
@@ -33,7 +36,7 @@ enum CacheOperations {
                 "If-None-Match": "An ETag. The answer is 304 while the value has it.",
                 "If-Match": "An ETag. The answer is 412 unless the value has it.",
             ])
-            .takes([key]) { try .read($0[key]) }
+            .takesKeys([key]) { try .read($0[key]) }
             .answersRaw("application/octet-stream", present)
             .answerHeaders([
                 "ETag": "The value's version.",
@@ -48,7 +51,7 @@ enum CacheOperations {
                 "If-Match": "The ETag that the value must have to be set, or `*` if the key must only exist.",
                 "If-None-Match": "The tag `*`, with which the value is set only if the key does not exist.",
             ])
-            .takes([key, value, ttl, keepsTTL, durability, lock]) {
+            .takesKeys([key, value, ttl, keepsTTL, durability, lock]) {
                 try write(
                     .set(value: $0[value], expiry: expiry($0), condition: $0.preconditions.ofWrite(), wantsOld: false),
                     $0
@@ -65,7 +68,7 @@ enum CacheOperations {
         CacheDefinition("removeValue", "Removes a key and tells whether it existed.")
             .route(.delete, "/v1/cache/{key}")
             .requestHeaders(["If-Match": "The ETag that the value must have for the key to be removed."])
-            .takes([key, durability, lock]) {
+            .takesKeys([key, durability, lock]) {
                 try write(.remove(condition: $0.preconditions.ofRemoval(), wantsOld: false), $0)
             }
             .answersHTTP(.single(.flag("removed"))) { result, given in
@@ -77,7 +80,7 @@ enum CacheOperations {
         CacheDefinition("incrementValue", "Adds to a decimal integer. A key that does not exist counts as 0.")
             .note("Do not send it again when its outcome is unknown, because it may be added twice.")
             .route(.post, "/v1/cache/{key}/increment")
-            .takes([key, amount, durability, lock]) {
+            .takesKeys([key, amount, durability, lock]) {
                 try write(.add($0[amount]), $0)
             }
             .answersHTTP(.pair(.named("value", Int64.view), version)) { result, _ in
@@ -88,7 +91,7 @@ enum CacheOperations {
             .status(409, fenced),
         CacheDefinition("expireValue", "Sets or removes the expiry of a key and tells whether that changed it.")
             .route(.post, "/v1/cache/{key}/expire")
-            .takes([key, ttl, durability, lock]) {
+            .takesKeys([key, ttl, durability, lock]) {
                 try write(.expire(expiry($0), condition: .always, wantsValue: false), $0)
             }
             .answersHTTP(.pair(.flag("changed"), version)) { result, _ in

@@ -60,7 +60,7 @@ enum TransactionOperations {
             .note("The conditions are `IFABSENT key`, `IFPRESENT key`, `IFEQUALS key value` and `IFVERSION key v`.")
             .note("Each step needs only the grants that it would need by itself.")
             .command(.cacheCommit, "CACHE.COMMIT", "write").route(.post, "/v1/cache/commit").body(.messages)
-            .takes([steps], transaction)
+            .takesKeys([steps], transaction)
             .answersRESP(results) { if case .transacted(let done) = $0 { done } else { nil } }
             .answersHTTP(.single(.named("results", results))) { result, _ in
                 if case .checkFailed(let key) = result { throw conditionFailed(key) }
@@ -128,7 +128,7 @@ enum TransactionOperations {
             if own.contains(field.replaces ?? field.id) { continue }
             throw BadRequest.notAllowed(field, reason: "a step of the kind \(action.word) does not take it")
         }
-        let key = CacheKey(try given[encodedKey] ?? given[key])
+        let key = CacheKey(try given[encodedKey] ?? given[key], in: .zero)
         let expiry: ExpiryChange = try given[ttl].map { .after($0) } ?? .never
         func bytes() throws -> [UInt8] {
             guard let bytes = try given[encodedValue] ?? given[value] else { throw BadRequest.missing(value.info) }

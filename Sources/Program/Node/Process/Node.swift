@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import SynclineBackingStore
+import SynclineCacheCore
 import SynclineEngine
 import SynclineHTTPFrontEnd
 import SynclinePlacementCore
@@ -152,6 +153,8 @@ struct Node: Sendable {
         let context = services.context
         var configuration = RESPServerConfiguration(host: settings.host, port: settings.clientPort)
         configuration.pipelineDepth = settings.pipelineDepth
+        configuration.isPipelineStrict = settings.isPipelineStrict
+        configuration.store = (settings.cacheStoreBytes, settings.cacheStorePolicies.standard)
         configuration.maximumClients = descriptors.clients
         configuration.budget = context.budget
         configuration.messageBytes = settings.maxMessageBytes

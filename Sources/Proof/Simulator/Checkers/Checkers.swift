@@ -18,6 +18,7 @@ struct Checkers {
     var breaks = LookupTable<LockModel.ObjectKey, LogIndex>()
     var reads = LinearizableReads()
     var cache: CacheModel
+    var evictions = EvictionRules()
     var times: [TimeRules]
     var committedCount: UInt64 = 0
 

@@ -128,7 +128,7 @@ package struct SerialOrder {
 
     // MARK: The log
 
-    /// FLUSHALL has removed these keys, which are those of one shard.
+    /// A flush or an eviction has removed these keys of one shard at one moment.
     package mutating func flushed(_ removed: [Int]) {
         for key in removed { keys[key].vanish(.flush(flushes)) }
         flushes += 1

@@ -29,6 +29,7 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case cacheLines = "cache-lines"
     case cacheHistory = "cache-history"
     case cacheDurability = "cache-durability"
+    case eviction = "eviction"
     case commitAtomicity = "commit-atomicity"
     case commitOrder = "commit-order"
     case members = "members"

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclineLockCore
 import SynclinePrimitives
 import SynclineQueueCore
@@ -19,6 +20,8 @@ final class Witness {
         var queueEffects: QueueEffects
         /// The request had been applied before, and its first result was given again, or it came too late.
         var isDuplicate: Bool
+        /// The entries that an eviction has removed from the store.
+        var evicted: [CacheEntry]
 
         /// Nil for a command of another service.
         var lock: LockCommand? {
@@ -80,8 +83,10 @@ final class Witness {
         contents.append(entry.contentHash)
         effects.removeAll()
         var envelope: CommandEnvelope?
+        var held: [CacheEntry] = []
         do throws(DecodingError) {
             if entry.kind == .command { envelope = try CommandEnvelope(decoding: entry.payload) }
+            if case .cache(.evict) = envelope?.command { state.cache.store.forEach { held.append($0) } }
             _ = try state.apply(entry, into: &effects)
         } catch {
             violations.report(.stateMachineSafety, "entry \(entry.index) of shard \(shard) cannot be decoded: \(error)")
@@ -108,7 +113,8 @@ final class Witness {
             envelope: envelope,
             effects: locks,
             queueEffects: effects.queues,
-            isDuplicate: isDuplicate
+            isDuplicate: isDuplicate,
+            evicted: held.filter { !state.cache.holds($0.key) }
         )
     }
 

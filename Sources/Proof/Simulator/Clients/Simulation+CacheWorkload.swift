@@ -167,7 +167,7 @@ extension Simulation {
             version: stripe.requestor.lines.version(slot)
         )
         let state = stripe.requestor.lines.state(slot)
-        stripe.requestor.lines.touch(slot, tick: cache.nextTick())
+        stripe.requestor.touch(slot, key.hash, tick: cache.nextTick())
         return .read(data, state)
     }
 
@@ -258,11 +258,18 @@ extension Simulation {
     var isCacheAtRest: Bool {
         cacheClients.allSatisfy { $0.call == nil && $0.nextFinalRead == checkers.cache.keys.count }
             && nodes.allSatisfy { $0.condition != .running || $0.cache?.isIdle ?? true }
-            && whatIsMissingInCommits.isEmpty
+            && whatIsMissingInCommits.isEmpty && overfullStores.isEmpty
+    }
+
+    private var overfullStores: [String] {
+        guard let limit = swarm.cache.storeBytes else { return [] }
+        return checkers.witnesses.filter { EvictionRules.owesEviction($0.state, limit: limit) }.map {
+            "the store of shard \($0.shard) is above its limit"
+        }
     }
 
     var whatIsMissingInCache: [String] {
-        var missing = whatIsMissingInCommits
+        var missing = whatIsMissingInCommits + overfullStores
         for client in cacheClients {
             if let call = client.call {
                 let asked = cacheCalls[call]
@@ -308,6 +315,7 @@ extension Simulation {
                 )
             )
         }
+        history += checkers.evictions.removals(in: history, client: cacheClients.count + 1, end: now)
         checkers.cache.checkHistory(history, &violations)
     }
 }

@@ -55,10 +55,10 @@ extension Simulation {
                 continue
             }
             for key in transactions.keys(of: host.shard).map({ transactions.keys[$0].key })
-            where transactions.redis.entries[key]?.version.index ?? 0 <= state.clearedThrough {
+            where state.clearings.covers(transactions.redis.entries[key]?.version ?? .zero, of: key) {
                 transactions.redis.entries[key] = nil
             }
-            tell(.cleared(CacheVersion(index: state.clearedThrough)), node, host.shard)
+            tell(.cleared(CacheVersion(index: state.clearings.latest)), node, host.shard)
         }
     }
 

@@ -52,11 +52,15 @@ final class SimTransactions {
         self.swarm = swarm
         random = SeededRandom(seed: seed)
         clients = Array(repeating: Client(), count: swarm.clients)
-        var names = (0...).lazy.map { CacheKey("k\($0)") }.makeIterator()
-        while keys.count < swarm.keys, let key = names.next() {
+        var numbers = (0...).makeIterator()
+        while keys.count < swarm.keys, let number = numbers.next() {
+            let prefix = swarm.evicts ? ["t", "n", "t", "x", "t"][keys.count % 5] : "k"
+            let database = CacheDatabase.all[swarm.hasDatabases ? number % 2 : 0]
+            let key = CacheKey(Array("\(prefix)\(number)".utf8), in: database)
             let shard = Int(CacheKey.shard(hash: key.hash, count: shards).rawValue)
             guard shard == keys.count % shards else { continue }
-            let (isMortal, isVolatile) = (random.chance(swarm.mortal, in: 100), random.chance(swarm.volatile, in: 100))
+            let isMortal = random.chance(swarm.mortal, in: 100) || prefix == "x"
+            let isVolatile = random.chance(swarm.volatile, in: 100)
             order.addKey(key.description, isMortal: isMortal)
             // An owner and Redis let values expire by their own clocks, without a word to the log.
             if isMortal, isVolatile || swarm.hasRedis { order.giveUpOrder(of: keys.count) }

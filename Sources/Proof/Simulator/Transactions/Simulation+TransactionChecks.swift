@@ -10,7 +10,13 @@ extension Simulation {
         guard let transactions, case .cache(let command) = outcome.envelope.command else { return }
         let keys = transactions.keys(of: shard)
         switch command {
-        case .removeAll:
+        case .evict:
+            for key in keys where outcome.evicted.contains(where: { $0.key == transactions.keys[key].key }) {
+                transactions.order.flushed([key])
+                transactions.keys[key].logged = nil
+            }
+        case .removeAll(let databases):
+            let keys = keys.filter { databases.has(transactions.keys[$0].key.database) }
             probes.hit(.commitFlushed)
             transactions.order.flushed(keys)
             for key in keys {
@@ -76,7 +82,7 @@ extension Simulation {
             let state = checkers.witnesses[key.shard].state.cache
             let found = transactions.redis.fetch(key.key, now: now)
             observe(
-                (state.current(key.key) ?? state.current(found: found, stamp: 0)).value,
+                (state.current(key.key) ?? state.current(key.key, found: found, stamp: 0)).value,
                 under: number,
                 transactions
             )

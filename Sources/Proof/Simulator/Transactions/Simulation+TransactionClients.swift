@@ -13,7 +13,9 @@ extension Simulation {
             guard node.isUp else { return think(client, transactions) }
             var kind = ClientJob.Kind(rawValue: transactions.random.pick(weights: transactions.swarm.weights)) ?? .read
             var steps = transactions.drawSteps(for: kind)
-            if phase != .chaos { (kind, steps) = (.transaction, transactions.keys.indices.map { .init($0, .append) }) }
+            // A tiny store may have no room for longer lists.
+            let last: SerialOrder.Change = transactions.swarm.evicts ? .replace : .append
+            if phase != .chaos { (kind, steps) = (.transaction, transactions.keys.indices.map { .init($0, last) }) }
             let job = ClientJob(client: client, node: node, kind: kind, steps: steps)
             transactions.clients[client].job = job
             post(.deferred { [unowned self] in begin(job, transactions) }, to: node)
@@ -48,7 +50,8 @@ extension Simulation {
             end(job, transactions, nil)
         case .flush:
             let shard = ShardID(UInt16(key.shard))
-            route(.cache(.removeAll), to: shard, job.node, timeout: transactions.swarm.timeout) { [unowned self] _ in
+            let flush = Request.cache(.removeAll(DatabaseSet(only: key.key.database)))
+            route(flush, to: shard, job.node, timeout: transactions.swarm.timeout) { [unowned self] _ in
                 end(job, transactions, nil)
             }
         }

@@ -18,6 +18,10 @@ struct TransactionSwarm: Sendable {
     var lag: Interval?
     /// Redis is the backing store.
     var hasRedis = false
+    /// About half of the keys are in database 1, and a flush empties one database.
+    var hasDatabases = false
+    /// The stores are tiny, and the keys have the policies of `EvictionRules`.
+    var evicts = false
     /// Scripts run in convoys. No key may be mortal or volatile then.
     var hasConvoys = false
     /// The longest time between two faults that are aimed at a transaction. Zero means that there are none.
@@ -76,7 +80,11 @@ extension Scenario {
             _,
             transactions,
             _ in
-            transactions.hasRedis = true
+            (transactions.hasRedis, transactions.hasDatabases) = (true, true)
+        },
+        transactions("commits-eviction", "commits in two databases meet evictions and FLUSHDB") { _, transactions, _ in
+            (transactions.evicts, transactions.hasDatabases, transactions.keys) = (true, true, 8)
+            transactions.weights[ClientJob.Kind.flush.rawValue] = 1
         },
         transactions("convoys", "many scripts on few keys share commits, which meet faults") { swarm, transactions, _ in
             (transactions.hasConvoys, transactions.mortal, transactions.volatile) = (true, 0, 0)
@@ -135,5 +143,7 @@ extension Swarm {
         shards = 2 + Int(random.below(3))
         (clients, queues.clients, cache.clients) = (1, 0, 0)
         cache.limitBytes = max(cache.limitBytes, 2 << 10)
+        // All keys fit only while their lists are short.
+        if transactions.evicts { cache.storeBytes = (transactions.keys + shards - 1) / shards * 70 }
     }
 }

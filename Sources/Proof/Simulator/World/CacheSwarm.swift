@@ -27,6 +27,10 @@ package struct CacheSwarm: Sendable {
     package var thinkMin = Interval.milliseconds(1)
     package var thinkMax = Interval.milliseconds(100)
     package var workload = CacheWorkload()
+    /// The limit of each shard's store, in a run with eviction.
+    var storeBytes: Int?
+
+    var storePolicies: StorePolicies { storeBytes == nil ? .none : EvictionRules.policies }
 }
 
 /// Relative weights of what clients of the cache do.

@@ -51,6 +51,8 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "answer-before-acknowledgements", scenario: "cache", checker: .cacheLines, seeds: 60),
         PlantedBug(name: "forgotten-verdicts", scenario: "cache", checker: .cacheHistory, seeds: 120),
         PlantedBug(name: "sets-unchecked", scenario: "cache-sets", checker: .cacheHistory, seeds: 60),
+        PlantedBug(name: "evict-unannounced", scenario: "cache-eviction", checker: .cacheLines, seeds: 10),
+        PlantedBug(name: "evict-busy-lines", scenario: "commits-eviction", checker: .eviction, seeds: 10),
         PlantedBug(name: "starts-only-counted", scenario: "copied-disks", checker: .identity, seeds: 5),
         PlantedBug(name: "newest-start-wins", scenario: "copied-disks", checker: .identity, seeds: 5),
         PlantedBug(

@@ -23,7 +23,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case bodyReadFromDisk, bodyGoneMeanwhile, messageDrained, publishGathered, runSplit
     case cacheHit, cacheFilled, cacheWritten, cacheConditionFailed, cacheSilentWrite, cacheExpired
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether
-    case cacheSetsShared
+    case cacheSetsShared, storeEvicted
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
     case commitNeedsUpgrade, redisFetched, convoyShared, convoyJoinedLate

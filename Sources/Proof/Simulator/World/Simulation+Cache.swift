@@ -16,6 +16,7 @@ extension Simulation {
         var configuration = RequestorConfiguration(origin: origin, policy: swarm.cache.policy)
         configuration.resendInterval = swarm.cache.resendInterval
         configuration.flushInterval = swarm.cache.flushInterval
+        configuration.storePolicies = swarm.cache.storePolicies
         #if PLANTED_BUGS
             configuration.plantedBug = options.plantedCacheBug
         #endif
@@ -46,7 +47,7 @@ extension Simulation {
         if let from = stripe.requestor.member, let home = stripe.requestor.home {
             let epoch = stripe.requestor.epoch
             let version = positions[home].flatMap { node.member.links[$0] } ?? 0
-            if home == node.id || version >= RuleSet.fourth.peerVersion { effects.joinSets() }
+            effects.adapt(toPeerVersion: home == node.id ? .max : version)
             for request in effects.send {
                 if home == node.id {
                     step(.cache(.request(from: from, epoch, request)), node, Int(stripe.shard.rawValue), local)

@@ -123,6 +123,7 @@ extension Simulation {
         configuration.snapshotLogBytes = swarm.snapshotLogBytes
         configuration.digestInterval = swarm.digestInterval
         configuration.cacheLease = swarm.cache.lease
+        if let bytes = swarm.cache.storeBytes { configuration.maxCacheBytes = bytes }
         configuration.home.connectedPatience = swarm.patience
         if let transactions = swarm.transactions {
             (configuration.home.holdTime, configuration.home.outcomeDelay) = (
@@ -153,6 +154,7 @@ extension Simulation {
         #endif
         var all = ShardLimits(locks: limits, queues: queueLimits)
         all.isCacheWrittenBack = swarm.transactions?.hasRedis ?? false
+        all.cachePolicies = swarm.cache.storePolicies
         #if PLANTED_BUGS
             all = all.planting(options.plantedClusterBug).planting(commitBug: options.plantedTransactionBug)
         #endif

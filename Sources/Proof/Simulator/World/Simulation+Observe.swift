@@ -218,6 +218,10 @@ extension Simulation {
         checkUnheardDeliveries(outcome, shard)
         if shard == 0 { observeMap(after: outcome.envelope.command) }
         if case .cache(.remove(let member)) = outcome.envelope.command { cacheMemberRemoved(member) }
+        if !outcome.evicted.isEmpty { probes.hit(.storeEvicted) }
+        if swarm.cache.storeBytes != nil {
+            checkers.evictions.apply(outcome, checkers.witnesses[shard], now: now, &violations)
+        }
         observeCommits(outcome, shard)
         guard case .lock = outcome.envelope.command else { return }
         checkers.locks[shard].apply(outcome, &violations)

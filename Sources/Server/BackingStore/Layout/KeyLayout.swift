@@ -11,10 +11,13 @@ struct KeyLayout {
 
     func fence(_ shard: ShardID) -> [UInt8] { prefix + Array("\(shard.rawValue)}:fence".utf8) }
 
-    func key(_ shard: ShardID, _ key: CacheKey) -> [UInt8] { keyPrefix(shard) + key.bytes }
+    func key(_ shard: ShardID, _ key: CacheKey) -> [UInt8] { keyPrefix(shard, key.database) + key.name }
 
     /// For SCAN; the prefix has no character that means something in a pattern.
-    func pattern(_ shard: ShardID) -> [UInt8] { keyPrefix(shard) + [UInt8(ascii: "*")] }
+    /// Without a database it matches all of them.
+    func pattern(_ shard: ShardID, _ database: CacheDatabase? = .zero) -> [UInt8] {
+        keyPrefix(shard, database) + [UInt8(ascii: "*")]
+    }
 
     func slot(_ shard: ShardID) -> UInt16 { HashSlot.of("\(shard.rawValue)".utf8) }
 
@@ -24,11 +27,16 @@ struct KeyLayout {
         let rest = stored.dropFirst(prefix.count)
         let digits = rest.prefix { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
         let tail = rest.dropFirst(digits.count)
-        guard tail.starts(with: "}:k:".utf8), let number = UInt16(String(decoding: digits, as: UTF8.self)) else {
-            return nil
-        }
-        return (ShardID(number), CacheKey(Array(tail.dropFirst(4))))
+        let label = String(decoding: tail.dropFirst(3).prefix(2).prefix { $0 != UInt8(ascii: ":") }, as: UTF8.self)
+        guard let number = UInt16(String(decoding: digits, as: UTF8.self)),
+            let database = CacheDatabase(Int(label) ?? 0),
+            case let start = keyPrefix(ShardID(number), database), stored.starts(with: start)
+        else { return nil }
+        return (ShardID(number), CacheKey(Array(stored.dropFirst(start.count)), in: database))
     }
 
-    private func keyPrefix(_ shard: ShardID) -> [UInt8] { prefix + Array("\(shard.rawValue)}:k:".utf8) }
+    private func keyPrefix(_ shard: ShardID, _ database: CacheDatabase?) -> [UInt8] {
+        let label = database.map { $0 == .zero ? ":" : "\($0.number):" } ?? ""
+        return prefix + Array("\(shard.rawValue)}:k\(label)".utf8)
+    }
 }

@@ -12,6 +12,7 @@ extension RedisClient {
         _ shard: ShardID,
         cursor: BackingStoreCursor?,
         count: Int,
+        in database: CacheDatabase,
         completion: @escaping Completion<BackingStorePage>
     ) {
         guard let server = server(of: shard), let connection = server.connection else {
@@ -19,7 +20,7 @@ extension RedisClient {
         }
         let runID = connection.info.runID
         let position = cursor.flatMap { $0.runID == runID ? $0.position : nil } ?? 0
-        page(server, shard, position, min(max(count, 1), 10_000)) { result in
+        page(server, shard, database, position, min(max(count, 1), 10_000)) { result in
             completion(
                 result.map { keys, next in
                     BackingStorePage(
@@ -31,7 +32,13 @@ extension RedisClient {
         }
     }
 
-    func removeAll(_ shard: ShardID, epoch: UInt64, through: CacheVersion, completion: @escaping Completion<UInt64>) {
+    func removeAll(
+        _ shard: ShardID,
+        epoch: UInt64,
+        through: CacheVersion,
+        in databases: DatabaseSet,
+        completion: @escaping Completion<UInt64>
+    ) {
         // A slot in migration is on two servers, and its keys only go from its owner to another.
         let owner = server(of: shard)
         let order = primaries.filter { $0 === owner } + primaries.filter { $0 !== owner }
@@ -49,10 +56,12 @@ extension RedisClient {
         // Visits the shard's keys server by server and page by page.
         func sweep(_ servers: ArraySlice<RedisServer>, from position: UInt64) {
             guard let server = servers.first else { return completion(.success(removed)) }
-            page(server, shard, position, Self.sweepCount) { result in
+            page(server, shard, databases.members.count == 1 ? databases.members[0] : nil, position, Self.sweepCount) {
+                result in
                 switch result {
                 case .failure(let error): completion(.failure(error))
-                case .success(let (keys, next)):
+                case .success(let (found, next)):
+                    let keys = found.filter { databases.has($0.database) }
                     let resume = { sweep(next == 0 ? servers.dropFirst() : servers, from: next) }
                     if keys.isEmpty { resume() } else { remove(keys, then: resume) }
                 }
@@ -65,11 +74,16 @@ extension RedisClient {
     private func page(
         _ server: RedisServer,
         _ shard: ShardID,
+        _ database: CacheDatabase?,
         _ position: UInt64,
         _ count: Int,
         completion: @escaping Completion<(keys: [CacheKey], next: UInt64)>
     ) {
-        let command = RedisRequest.Command.scan(pattern: layout.pattern(shard), position: position, count: count)
+        let command = RedisRequest.Command.scan(
+            pattern: layout.pattern(shard, database),
+            position: position,
+            count: count
+        )
         call(command, to: server, completion) { reply, _ in
             guard let parts = reply.elements, parts.count == 2, let next = parts[0].string.flatMap({ UInt64($0) }),
                 let names = parts[1].elements

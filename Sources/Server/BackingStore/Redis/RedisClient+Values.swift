@@ -8,7 +8,7 @@ extension RedisClient {
     // MARK: Reading
 
     func fetch(_ shard: ShardID, _ key: CacheKey, completion: @escaping Completion<BackingStoreEntry?>) {
-        guard key.bytes.count <= CacheLimits.keyBytes else { return completion(.failure(.tooLarge)) }
+        guard !key.isTooLong else { return completion(.failure(.tooLarge)) }
         call(.fetch(shard, key, alone: false), completion) { self.fetched(shard, $0, $1) }
     }
 
@@ -53,7 +53,7 @@ extension RedisClient {
     ) {
         let batch = Batch(count: writes.count, completion: completion)
         for (index, write) in writes.enumerated() {
-            guard write.key.bytes.count <= CacheLimits.keyBytes,
+            guard !write.key.isTooLong,
                 write.value.map({ $0.count <= CacheLimits.valueBytes }) ?? true
             else {
                 batch.set(index, .failure(.tooLarge))

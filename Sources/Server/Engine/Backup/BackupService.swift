@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Dispatch
 import NIOCore
+import SynclineCacheCore
 import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
@@ -22,6 +23,8 @@ actor BackupService {
         var expiry = Instant.zero
         var held: [ShardExport] = []
         var readable: [ShardExport] = []
+        /// Whether a copy has had keys outside database 0.
+        var hasDatabases = false
     }
 
     private let context: NodeContext
@@ -61,8 +64,12 @@ actor BackupService {
         case .read(let shard, let part): progress.record = try await read(backup, shard, part)
         case .close: backups[id] = nil
         }
+        if step == .release || step == .salvage, backup.readable.contains(where: { $0.copy.state.cache.hasDatabases }) {
+            backup.hasDatabases = true
+        }
         progress.copies = backup.readable.map { ($0.shard, $0.copy.term.rawValue, $0.copy.index.rawValue) }
         progress.usesRedis = identity.configuration.quotas.contains(ClusterConfiguration.redisBackingStore)
+        progress.hasDatabases = backup.hasDatabases
         progress.shardCount = Int(identity.shardCount)
         progress.configuration = String(identity.configurationHash, radix: 16)
         return progress

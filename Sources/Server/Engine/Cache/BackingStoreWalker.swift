@@ -18,7 +18,9 @@ struct BackingStoreWalker: Sendable {
         case .count: count(owner, nil, 0)
         case .scan(let number, let count):
             // What stands there from before a FLUSHALL is not named; what has been written since is still held.
-            guard owner.state(shard)?.isBackingStoreToClear != true else { return end(owner, .page([], next: 0)) }
+            guard owner.state(shard)?.clearings.pending.has(walk.database) != true else {
+                return end(owner, .page([], next: 0))
+            }
             scan(owner, owner.walks.cursor(number, of: shard), count) { owner, page in
                 end(owner, .page(page.keys, next: page.next.map { owner.walks.number(of: $0, in: shard) } ?? 0))
             }
@@ -27,7 +29,9 @@ struct BackingStoreWalker: Sendable {
 
     /// Exact while nothing changes; a key that SCAN names twice is counted twice.
     private func count(_ owner: LoopBackingStore, _ cursor: BackingStoreCursor?, _ sum: UInt64) {
-        guard let state = owner.state(shard), !state.isBackingStoreToClear else { return end(owner, .count(0)) }
+        guard let state = owner.state(shard), !state.clearings.pending.has(walk.database) else {
+            return end(owner, .count(0))
+        }
         scan(owner, cursor, Self.pageCount) { owner, page in
             guard let state = owner.state(shard) else { return }
             let sum = sum + UInt64(page.keys.count { !state.holds($0) })
@@ -41,7 +45,7 @@ struct BackingStoreWalker: Sendable {
         _ count: Int,
         then next: @escaping @Sendable (LoopBackingStore, BackingStorePage) -> Void
     ) {
-        owner.redis.scan(shard, cursor: cursor, count: count) { result in
+        owner.redis.scan(shard, cursor: cursor, count: count, in: walk.database) { result in
             loop.later(shard, epoch) { found in
                 switch result {
                 case .success(let page): next(found.owner, page)

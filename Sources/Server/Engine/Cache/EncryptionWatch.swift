@@ -26,7 +26,7 @@ package final class EncryptionWatch: Sendable {
     func refusal(of keys: @autoclosure () -> [CacheKey]) -> CacheFailure? {
         guard lacksPrefix else { return nil }
         let keys = keys()
-        guard let prefix = register.withLock({ known in keys.compactMap { known.obstacle(to: $0.bytes) }.first })
+        guard let prefix = register.withLock({ known in keys.compactMap { known.obstacle(to: $0.name) }.first })
         else { return nil }
         return .keyMissing(
             reason: "the cluster seals the values under '\(prefix)*', which this node's cache-sealed lacks"

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import Logging
 import Synchronization
 import SynclineCacheCore
 import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineSettings
 
 /// `LINE`, statistics, and what concerns many keys.
 extension LoopCache {
@@ -54,7 +56,19 @@ extension LoopCache {
     /// Makes this loop's figures readable for the other loops.
     func shareFigures(_ now: Instant) {
         let homes = loop.hosted.compactMap { $0?.replica.leadership.home.statistics }
-        let figures = LoopCacheFigures(counts: counts, homes: homes, store: loop.backingStore?.figures(now))
+        let dissenters = loop.hosted.compactMap { $0?.replica.leadership.home.dissenter }
+        if exchange(&dissenter, with: dissenters.min()) != dissenter, let name = dissenter.flatMap(loop.map.name) {
+            loop.log.error(
+                "the nodes differ in cache-store-policy, so no key is evicted; give all of them the same",
+                metadata: ["other": "\(name)", "own": "\(loop.context.replicas.settings.cacheStorePolicy)"]
+            )
+        }
+        let figures = LoopCacheFigures(
+            counts: counts,
+            homes: homes,
+            disputed: dissenters.count,
+            store: loop.backingStore?.figures(now)
+        )
         loop.cacheFigures.withLock { $0 = figures }
     }
 
@@ -96,14 +110,16 @@ extension LoopCache {
 
     // MARK: All shards
 
-    func count(completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
-        askAll(.count, { if case .count(let count) = $0 { count } else { nil } }) {
+    func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
+        guard database == .zero || hasDatabases else { return completion(.failure(.noDatabases)) }
+        askAll(.count(database), { if case .count(let count) = $0 { count } else { nil } }) {
             completion($0.map { $0.reduce(0, +) })
         }
     }
 
-    func removeAll(completion: @escaping (CacheFailure?) -> Void) {
-        askAll(.removeAll, { if case .done = $0 { 0 } else { nil } }) { result in
+    func removeAll(in databases: DatabaseSet, completion: @escaping (CacheFailure?) -> Void) {
+        guard databases.has(.zero) || hasDatabases else { return completion(.noDatabases) }
+        askAll(.removeAll(hasDatabases ? databases : .zero), { if case .done = $0 { 0 } else { nil } }) { result in
             switch result {
             case .success: completion(nil)
             // Some shards may be empty by now, and others not.
@@ -133,24 +149,36 @@ extension LoopCache {
         }
     }
 
+    func randomCursor() -> UInt64 {
+        let shard = cache.stripes[.random(in: cache.stripes.indices)].shard
+        return ScanCursors(shards: cache.stripes.count).cursor(shard, .random(in: 0..<CacheQuery.backingStoreCursor))
+    }
+
     /// Shard by shard.
-    func scan(cursor: UInt64, count: Int, completion: @escaping (Result<CachePage, CacheFailure>) -> Void) {
+    func scan(
+        cursor: UInt64,
+        count: Int,
+        in database: CacheDatabase,
+        completion: @escaping (Result<CachePage, CacheFailure>) -> Void
+    ) {
+        guard database == .zero || hasDatabases else { return completion(.failure(.noDatabases)) }
         guard let (shard, place) = ScanCursors(shards: cache.stripes.count).place(cursor) else {
             return completion(.success(CachePage(keys: [], next: 0)))
         }
         let wanted = UInt32(clamping: min(count, Int(CacheQuery.maxScanCount)))
-        scan(shard, from: place, wanted, CachePage(keys: [], next: cursor), completion)
+        scan(shard, database, from: place, wanted, CachePage(keys: [], next: cursor), completion)
     }
 
     /// - Parameter page: what the client's page has so far, and the cursor that it began with.
     private func scan(
         _ shard: ShardID,
+        _ database: CacheDatabase,
         from place: UInt64,
         _ count: UInt32,
         _ page: CachePage,
         _ completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     ) {
-        loop.submit(.cache(.scan(cursor: place, count: count)), to: shard, timeout: nil) { response in
+        loop.submit(.cache(.scan(cursor: place, count: count, in: database)), to: shard, timeout: nil) { response in
             guard case .cache(.page(let keys, let next)) = response else {
                 return completion(.failure(CacheFailure(response)))
             }
@@ -158,7 +186,7 @@ extension LoopCache {
             let after = next == 0 ? cursors.cursor(after: shard) : cursors.cursor(shard, next)
             let page = CachePage(keys: page.keys + keys, next: page.next)
             // The walk has not come far enough for a client's cursor to tell: it would begin there again.
-            if next != 0, after <= page.next { return self.scan(shard, from: next, count, page, completion) }
+            if next != 0, after <= page.next { return self.scan(shard, database, from: next, count, page, completion) }
             completion(.success(CachePage(keys: page.keys, next: after)))
         }
     }
@@ -168,6 +196,7 @@ extension LoopCache {
 struct LoopCacheFigures {
     var counts = LoopCacheCounts()
     var homes: [HomeStatistics] = []
+    var disputed = 0
     var store: CacheStatistics.Memory?
 
     fileprivate func add(to sum: inout CacheStatistics) {
@@ -176,7 +205,9 @@ struct LoopCacheFigures {
         sum.writes += counts.writes
         sum.ownedWrites += counts.ownedWrites
         sum.staleReads += counts.staleReads
+        sum.disputedShards += UInt64(disputed)
         for home in homes {
+            sum.evictedKeys += home.evictions
             sum.invalidationsSent += home.invalidations
             sum.invalidationsAcknowledged += home.acknowledged
             sum.invalidationsExpired += home.expired

@@ -2,6 +2,7 @@
 import Synchronization
 import SynclineCacheCore
 import SynclineLockCore
+import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineRaftCore
@@ -27,7 +28,7 @@ extension LoopCache: CachePort {
                     remaining: end == 0 ? nil : end - min(end, now.milliseconds)
                 )
             )
-            requestor.lines.touch(slot, tick: tick)
+            requestor.touch(slot, hash, tick: tick)
             return true
         }
         if isHit { counts.hits += 1 }
@@ -55,7 +56,7 @@ extension LoopCache: CachePort {
     }
 
     func read(_ key: CacheKey, _ options: CacheReadOptions, completion: @escaping (CacheReadResult) -> Void) {
-        if let refusal = loop.context.seals.refusal(of: [key]) { return completion(.failed(refusal)) }
+        if let refusal = refusal(of: CollectionOfOne(key)) { return completion(.failed(refusal)) }
         // Not only GET comes here: the line may be there, and this is then a hit like any other.
         if let read = held(key) { return completion(.found(read)) }
         let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
@@ -100,7 +101,7 @@ extension LoopCache: CachePort {
         if let refusal = operation.validate(key: key) {
             return completion(.answered(.refused(refusal), version: .zero))
         }
-        if let refusal = loop.context.seals.refusal(of: [key]) { return completion(.failed(refusal)) }
+        if let refusal = refusal(of: CollectionOfOne(key)) { return completion(.failed(refusal)) }
         guard let lock = options.lock else { return write(key, operation, options, token: 0, completion) }
         // The front end's check is of the lock; the key itself remembers the highest token it was written with.
         let check = LockQuery.check(namespace: lock.namespace, name: lock.name, token: lock.token)
@@ -123,7 +124,7 @@ extension LoopCache: CachePort {
         _ completion: @escaping (CacheWriteResult) -> Void
     ) {
         let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
-        let durability = cache.durability(options.durability, of: key.bytes)
+        let durability = cache.durability(options.durability, of: key)
         counts.writes += 1
         let begun = NodeClock.now()
         let deadline = begun + (options.timeout ?? loop.router.configuration.requestTimeout)
@@ -199,25 +200,22 @@ extension LoopCache: CachePort {
         }
     }
 
-    // MARK: Copies that clients keep
-
-    func track(_ key: CacheKey, _ tracker: any CacheTracker) {
-        counted { $0.track(key, tracker) }
+    /// Returns why this node must not serve the keys now.
+    func refusal(of keys: @autoclosure () -> some Sequence<CacheKey>) -> CacheFailure? {
+        if !hasDatabases, keys().contains(where: \.isMarked) { return .noDatabases }
+        return loop.context.seals.refusal(of: Array(keys()))
     }
 
-    func trackPrefix(_ prefix: [UInt8], _ tracker: any CacheTracker) {
-        counted { $0.trackPrefix(prefix, tracker) }
+    /// The level follows within moments once every node has been met in a version that knows it.
+    var hasDatabases: Bool {
+        guard loop.map.level < ClusterMap.databaseLevel else { return true }
+        return (loop.map.canGrow || loop.context.replicas.isNewCluster)
+            && loop.map.nodes.allSatisfy {
+                $0.id == loop.context.node || loop.peerVersions[$0.id] ?? 0 >= ClusterMap.databasePeerVersion
+            }
     }
 
-    func untrack(_ tracker: any CacheTracker) {
-        counted { $0.untrack(tracker) }
-    }
-
-    private func counted(_ change: (inout TrackerTable) -> Void) {
-        let before = tracking.trackerCount
-        change(&tracking)
-        cache.trackers.wrappingAdd(tracking.trackerCount - before, ordering: .relaxed)
-    }
+    var confirmingReplicas: Int { (loop.map.shards.lazy.map(\.voters.count).min() ?? 1) / 2 }
 }
 
 extension CacheAnswer {
@@ -238,6 +236,11 @@ extension CacheRead {
 }
 
 extension CacheFailure {
+    static let noDatabases = unavailable(
+        reason: "databases other than 0 need all nodes at this version (syncline cluster upgrade), and in a new "
+            + "cluster all founders must have started once"
+    )
+
     init(_ failure: CacheCallFailure) {
         switch failure {
         case .busy(let reason): self = .busy(reason: reason)

@@ -16,11 +16,11 @@ extension LoopCache {
         _ options: CacheWriteOptions,
         completion: @escaping (CacheTransactionResult) -> Void
     ) {
-        if let refusal = loop.context.seals.refusal(of: commit.steps.map(\.key)) {
+        if let refusal = refusal(of: commit.steps.map(\.key)) {
             if let hold { release(hold) }
             return completion(.failed(refusal))
         }
-        let durability = commit.steps.first.map { cache.durability(options.durability, of: $0.key.bytes) }
+        let durability = commit.steps.first.map { cache.durability(options.durability, of: $0.key) }
         let deadline = deadline(after: options.timeout)
         counts.writes += UInt64(commit.steps.count(where: \.isWrite))
         begin(.commit(commit, durability ?? .replicated, through: hold), deadline) { result in
@@ -35,7 +35,7 @@ extension LoopCache {
     }
 
     func consistentRead(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (ConsistentReadResult) -> Void) {
-        if let refusal = loop.context.seals.refusal(of: keys) { return completion(.failed(refusal)) }
+        if let refusal = refusal(of: keys) { return completion(.failed(refusal)) }
         if let values = consistentReadOfLines(keys) { return completion(.found(values, nil)) }
         countReads(keys)
         begin(.consistentRead(keys), deadline(after: timeout)) { completion(ConsistentReadResult($0)) }
@@ -47,17 +47,17 @@ extension LoopCache {
         timeout: Interval?,
         completion: @escaping (ConsistentReadResult) -> Void
     ) {
-        if let refusal = loop.context.seals.refusal(of: keys) { return completion(.failed(refusal)) }
+        if let refusal = refusal(of: keys) { return completion(.failed(refusal)) }
         countReads(keys)
         begin(.hold(keys, isClusterWide: isClusterWide), deadline(after: timeout)) { completion(.init($0)) }
     }
 
     func release(_ hold: TransactionHold) { coordinate { $0.release(hold, now: $1, into: &$2) } }
 
-    func isLogged(_ key: CacheKey) -> Bool { cache.durability(nil, of: key.bytes).isLogged }
+    func isLogged(_ key: CacheKey) -> Bool { cache.durability(nil, of: key).isLogged }
 
     func waitsForRedis(_ key: CacheKey) -> Bool {
-        loop.backingStore != nil && cache.durability(nil, of: key.bytes) == .through
+        loop.backingStore != nil && cache.durability(nil, of: key) == .through
     }
 
     /// Runs on each tick of the loop.
@@ -217,7 +217,7 @@ extension LoopCache {
         guard loop.backingStore != nil else { return completion(.committed(outcomes)) }
         let awaited = zip(commit.steps, outcomes).filter { step, outcome in
             step.isWrite && outcome.answers.contains(where: \.mayHaveChanged)
-                && cache.durability(options.durability, of: step.key.bytes) == .through
+                && cache.durability(options.durability, of: step.key) == .through
         }
         var (left, result) = (awaited.count, CacheTransactionResult.committed(outcomes))
         guard left > 0 else { return completion(result) }

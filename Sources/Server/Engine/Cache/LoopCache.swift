@@ -26,6 +26,10 @@ package final class LoopCache {
     /// The budget that the values of each task's collects take.
     var readShares: [UInt64: Reservation] = [:]
     var tracking: TrackerTable
+    /// Those who wait until the homes report the changes under their prefixes.
+    var subscribing: [(tracker: any CacheTracker, ready: () -> Void)] = []
+    /// The node whose other policies were logged last.
+    var dissenter: NodeID?
     var inspections = NodePolls<LineInspection>()
     var flushes = NodePolls<CacheFlushReport>()
     var keeper: LeaseKeeper?
@@ -37,7 +41,7 @@ package final class LoopCache {
     var counts = LoopCacheCounts()
     var isShedding = false
     /// All requestors were idle, and none of their timers is so short that they must be looked at before then.
-    private var restsUntil = Instant.zero
+    var restsUntil = Instant.zero
     /// Writes that wait for this node's disk, and until when.
     var unanswered: [UInt64: Instant] = [:]
     /// Those of them that wait for the log, since the disk has no room.
@@ -74,13 +78,10 @@ package final class LoopCache {
             return (requestor.lines.summary, requestor.member, requestor.epoch, requestor.home)
         }
         if let from, let home, !effects.send.isEmpty {
-            if home == loop.context.node || loop.peerVersions[home] ?? 0 >= RuleSet.fourth.peerVersion {
-                effects.joinSets()
-            }
+            effects.adapt(toPeerVersion: home == loop.context.node ? .max : loop.peerVersions[home] ?? 0)
             for request in effects.send { send(request, stripe.shard, from, epoch, to: home) }
         }
-        if effects.isCleared { tellTrackers(.shard(stripe.shard)) }
-        if cache.trackers.load(ordering: .relaxed) > 0 { for key in effects.departed { tellTrackers(.key(key)) } }
+        if cache.trackers.load(ordering: .relaxed) > 0 { tellTrackers(effects, of: stripe) }
         if !effects.journal.isEmpty { journal(effects.journal, of: stripe) }
         if !effects.settled.isEmpty { settle(effects.settled) }
         for (token, result) in effects.completed { answer(token, result, now) }
@@ -168,8 +169,6 @@ package final class LoopCache {
         }
     }
 
-    func tellOfWrite(_ key: CacheKey) { tellTrackers(.key(key)) }
-
     /// Due on each tick of the loop.
     func tick(_ now: Instant) {
         tickLease(now)
@@ -183,6 +182,7 @@ package final class LoopCache {
         }
         for poll in inspections.takeExpired(now) { poll.end() }
         for poll in flushes.takeExpired(now) { poll.end() }
+        if !subscribing.isEmpty { answerSubscribers() }
         tickJournal(now)
         tickTransactions()
     }
@@ -266,28 +266,6 @@ package final class LoopCache {
         for (shard, early) in exchange(&greetings, with: [:]) { receive(early.envelope, shard, from: early.from) }
     }
 
-    // MARK: Copies that clients keep
-
-    private func tellTrackers(_ departure: TrackerTable.Departure) {
-        guard cache.trackers.load(ordering: .relaxed) > 0 else { return }
-        for other in loop.context.loops {
-            if other === loop {
-                tellOwnTrackers(departure)
-            } else {
-                other.post(.perform { $0.cache?.tellOwnTrackers(departure) })
-            }
-        }
-    }
-
-    private func tellOwnTrackers(_ departure: TrackerTable.Departure) {
-        for (tracker, keys) in tracking.take(departure) {
-            guard let keys else {
-                tracker.invalidateAll()
-                continue
-            }
-            for key in keys { tracker.invalidate(key) }
-        }
-    }
 }
 
 /// Counts of one loop, since hits are too many for shared counters.

@@ -27,6 +27,8 @@ package final class NodeCache: Sendable {
     let planner: Mutex<EvictionPlanner>
     /// Connections that keep copies, on all loops.
     let trackers = Atomic<Int>(0)
+    /// The prefixes that the connections of each loop follow.
+    let followed = Mutex<[Int: [[UInt8]]]>([:])
     private let isClosing = Atomic<Bool>(false)
     let leaseLosses = Atomic<UInt64>(0)
 
@@ -36,6 +38,7 @@ package final class NodeCache: Sendable {
         limitBytes = settings.cacheBytes
         let policy = settings.cacheEviction
         var configuration = RequestorConfiguration(origin: .random(in: 1 ... .max), policy: policy)
+        configuration.storePolicies = settings.cacheStorePolicies
         configuration.flushInterval = settings.cacheFlush
         configuration.resendInterval = .milliseconds(500)
         stripes = (0..<settings.shards).map { CacheStripe(shard: ShardID(UInt16($0)), configuration: configuration) }
@@ -50,11 +53,15 @@ package final class NodeCache: Sendable {
     package func beginClosing() { isClosing.store(true, ordering: .sequentiallyConsistent) }
 
     /// - Parameter asked: what the writer says, if anything.
-    func durability(_ asked: CacheDurability?, of key: some Collection<UInt8>) -> CacheDurability {
+    func durability(_ asked: CacheDurability?, of key: UnsafeRawBufferPointer) -> CacheDurability {
         let durability = asked ?? rules.durability(of: key)
         if isClosing.load(ordering: .relaxed) { return durability == .through ? .through : .replicated }
         // When the journal takes nothing, the write is carried out as what promises more.
         return durability == .local && !journal.isTaking ? .replicated : durability
+    }
+
+    func durability(_ asked: CacheDurability?, of key: CacheKey) -> CacheDurability {
+        key.bytes.withUnsafeBytes { durability(asked, of: $0) }
     }
 
     func nextTick() -> UInt64 { clock.wrappingAdd(1, ordering: .relaxed).newValue }

@@ -38,8 +38,8 @@ extension ShardBackingStore {
             if now >= until { raise(now) }
         case .raising: break
         case .raised:
-            if state.isBackingStoreToClear { clear(state, now) } else { clearing = .no }
-            if !state.isBackingStoreToClear { push(state.store, now) }
+            queue.hold(state.clearings.pending, asOf: state.clearings.latest)
+            if clear(state, now) { push(state.store, now) }
         }
         let store = state.store
         clean.append(contentsOf: queue.settle { store.entry($0, hash: $0.hash) })
@@ -127,20 +127,27 @@ extension ShardBackingStore {
         owner.step(shard, .released(batch))
     }
 
-    /// FLUSHALL: once nothing of before is under way any more, Redis is emptied too. Until then, and ever after, what
-    /// it has of before counts as absent.
-    private func clear(_ state: CacheState, _ now: Instant) {
+    /// After a flush: once nothing of before is under way any more, Redis is emptied too. Until then, and ever after,
+    /// what it has of before counts as absent.
+    /// - Returns: Whether writes may be sent now.
+    private func clear(_ state: CacheState, _ now: Instant) -> Bool {
+        guard state.isBackingStoreToClear, let (index, databases) = state.clearings.oldest else {
+            clearing = .no
+            return true
+        }
         switch clearing {
-        case .underWay: return
-        case .waiting(let until): guard now >= until else { return }
+        case .underWay: return true
+        case .waiting(let until): guard now >= until else { return true }
         case .no: break
         }
-        guard queue.inFlightCount == 0 else { return }
+        guard queue.inFlightCount == 0 else { return false }
         clearing = .underWay
-        let through = CacheVersion(index: state.clearedThrough, minor: .max)
-        redis.removeAll(shard, epoch: epoch, through: through) { [loop = owner.loop, shard, epoch] result in
+        let through = CacheVersion(index: index, minor: .max)
+        redis.removeAll(shard, epoch: epoch, through: through, in: databases) {
+            [loop = owner.loop, shard, epoch] result in
             loop.later(shard, epoch) { $0.cleared(result.map { _ in CacheVersion(index: through.index) }) }
         }
+        return true
     }
 
     private func cleared(_ result: Result<CacheVersion, BackingStoreError>) {

@@ -8,6 +8,8 @@ struct TrackerTable {
     /// What the node can no longer vouch for.
     enum Departure: Sendable {
         case key(CacheKey)
+        /// A change that concerns those who follow prefixes, or changes that they may have missed.
+        case change(CacheKey), unknownChanges
         /// The shard's home has moved, or begins anew.
         case shard(ShardID)
         /// The node's lease is lost.
@@ -23,7 +25,7 @@ struct TrackerTable {
     /// By shard, so that looking for one shard's keys does not pass all others'.
     private var keys: [[CacheKey: [any CacheTracker]]]
     private var keysOf: [ObjectIdentifier: Set<CacheKey>] = [:]
-    private var prefixes: [(prefix: [UInt8], tracker: any CacheTracker)] = []
+    private(set) var prefixes: [(prefix: [UInt8], tracker: any CacheTracker)] = []
     private var known: [ObjectIdentifier: any CacheTracker] = [:]
 
     init(shards: Int) { keys = Array(repeating: [:], count: shards) }
@@ -55,8 +57,11 @@ struct TrackerTable {
         case .key(let key):
             let told = keys[shard(of: key)].removeValue(forKey: key) ?? []
             for tracker in told { keysOf[ObjectIdentifier(tracker)]?.remove(key) }
-            let watching = prefixes.filter { key.bytes.starts(with: $0.prefix) }.map(\.tracker)
-            return (told + watching).map { ($0, [key]) }
+            return told.map { ($0, [key]) }
+        case .change(let key):
+            let name = key.name
+            return prefixes.filter { name.starts(with: $0.prefix) }.map { ($0.tracker, [key]) }
+        case .unknownChanges: return watchers
         case .shard(let shard): return take(shard) + watchers
         case .everything:
             let told = known.values.filter { keysOf[ObjectIdentifier($0)]?.isEmpty == false }

@@ -194,7 +194,7 @@ extension ShardLoop {
                 appliedIndex: replica.state.applied.rawValue,
                 sessions: replica.state.locks.sessionCount,
                 objects: replica.state.locks.objectCount,
-                keys: KeyFigures(replica.state.cache, stamp: replica.cacheStamp(NodeClock.now()))
+                keys: KeyFigures.all(replica.state.cache, stamp: replica.cacheStamp(NodeClock.now()))
             )
             status.isUnfilled = raft.hasForgotten
             status.place(by: map, learners: raft.membership.learners.map(\.node))
@@ -204,12 +204,18 @@ extension ShardLoop {
 }
 
 extension KeyFigures {
-    /// Nil: Redis has the keys.
-    fileprivate init?(_ cache: CacheState, stamp: UInt64) {
-        let store = cache.store
-        guard !store.isWrittenBack else { return nil }
-        let remaining = Double(store.expirySum) - Double(store.expiringCount) * Double(stamp)
-        self.init(count: UInt64(store.count), expiring: UInt64(store.expiringCount), life: max(0, remaining))
-        isChanging = cache.transactions.preparedCount > 0
+    /// Returns the figures of each database, or nil if Redis has the keys.
+    fileprivate static func all(_ cache: CacheState, stamp: UInt64) -> [KeyFigures]? {
+        guard !cache.store.isWrittenBack else { return nil }
+        return CacheDatabase.all.map(cache.store.figures).map { held in
+            let remaining = Double(held.expirySum) - Double(held.expiringCount) * Double(stamp)
+            var figures = KeyFigures(
+                count: UInt64(held.count),
+                expiring: UInt64(held.expiringCount),
+                life: max(0, remaining)
+            )
+            figures.isChanging = cache.transactions.preparedCount > 0
+            return figures
+        }
     }
 }

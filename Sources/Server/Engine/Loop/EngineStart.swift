@@ -115,7 +115,7 @@ package enum EngineStart {
                 throw NodeStartError.placementDiffers(stored: stored.version)
             }
             let configuration = replica.configuration
-            let held = replica.state.cache.store.bytes
+            let held = replica.state.cache.store.bytes - replica.state.cache.store.evictableBytes
             if !settings.redis.isBackingStore, held > configuration.maxCacheBytes {
                 context.log.warning(
                     "a shard's part of the cache exceeds cache-store-bytes: it takes no more until keys are removed",

@@ -82,6 +82,7 @@ struct ReplicaFactory: Sendable {
 extension ShardLimits {
     init(_ settings: Settings) {
         self.init(isCacheWrittenBack: settings.redis.isBackingStore)
+        cachePolicies = settings.cacheStorePolicies
         locks.sessionsPerNamespace = settings.maxSessions
         locks.locksPerNamespace = settings.maxLocks
         locks.waitersPerLock = settings.maxWaiters

@@ -84,7 +84,9 @@ extension Problem {
 
 extension Permission {
     /// A key may be far longer than a line should be.
-    fileprivate var shortened: Permission { Permission(verb, service, Array(name.prefix(Grant.maxBytes)), extent) }
+    fileprivate var shortened: Permission {
+        Permission(verb, service, Array(name.prefix(Grant.maxBytes)), extent, database: database)
+    }
 
     /// The permission without its verb: `queue:orders`.
     fileprivate var object: String { String(shortened.description.drop { $0 != " " }.dropFirst()) }

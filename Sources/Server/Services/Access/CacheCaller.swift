@@ -35,6 +35,10 @@ package final class CacheCaller {
         guard isChecked else {
             return service.perform(request, scripts: host, keepsValues: keepsValues, completion: completion)
         }
+        if case .removeAll = request {
+            let allowed = DatabaseSet { self.accessContext.login.may(.cache(.admin, .every, in: $0)) }
+            return perform(.clear(allowed.isEmpty ? .zero : allowed), as: name(), completion: completion)
+        }
         let (accessContext, name, permissions) = (accessContext, name(), request.permissions(of: accessContext.login))
         do { try accessContext.require(permissions, for: name) } catch { return completion(.failed(error)) }
         let isShown = { (key: CacheKey) in accessContext.login.may(.cache(.read, key)) }
@@ -67,24 +71,34 @@ package final class CacheCaller {
         /// The login to check, or nil for a caller that may do everything.
         fileprivate let login: Login?
         fileprivate let now: Instant
+        fileprivate let database: CacheDatabase
 
         @inline(__always)
         package func get(_ key: UnsafeRawBufferPointer, _ body: (CacheHit) -> Void) -> Bool {
-            login?.may(.read, key: key) != false && port.withHit(key, at: now, body)
+            guard login?.may(.read, key: key, in: database.number) != false else { return false }
+            guard database.needsMark(key) else { return port.withHit(key, at: now, body) }
+            return database.withMark(key) { port.withHit($0, at: now, body) }
         }
 
         @inline(__always)
         package func set(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, _ mode: CacheDurability?)
             -> Bool
         {
-            login?.may(.write, key: key) != false && port.setHit(key, value, mode)
+            guard login?.may(.write, key: key, in: database.number) != false else { return false }
+            guard database.needsMark(key) else { return port.setHit(key, value, mode) }
+            return database.withMark(key) { port.setHit($0, value, mode) }
         }
     }
 
     /// They serve the commands that have arrived together, and they are nil once the login has ended.
-    package var hits: Hits? {
+    package func hits(in database: CacheDatabase) -> Hits? {
         if isChecked, accessContext.login.ended.isFired { return nil }
-        return Hits(port: port, login: accessContext.login.mayDoAll ? nil : accessContext.login, now: port.hitTime())
+        return Hits(
+            port: port,
+            login: accessContext.login.mayDoAll ? nil : accessContext.login,
+            now: port.hitTime(),
+            database: database
+        )
     }
 
     package func count(hits: Int) {
@@ -107,9 +121,15 @@ package final class CacheCaller {
 
     package func track(_ key: CacheKey, _ tracker: any CacheTracker) { if mayRead(key) { port.track(key, tracker) } }
 
-    package func track(prefixes: [[UInt8]], _ tracker: any CacheTracker) throws(Problem) {
-        try accessContext.require(prefixes.map { Permission(.read, .cache, $0, .every) }, for: "CLIENT TRACKING")
-        for prefix in prefixes { port.trackPrefix(prefix, tracker) }
+    package func track(
+        prefixes: [[UInt8]],
+        in database: CacheDatabase,
+        _ tracker: any CacheTracker,
+        ready: @escaping () -> Void
+    ) throws(Problem) {
+        let permissions = prefixes.map { Permission(.read, .cache, $0, .every, database: database.number) }
+        try accessContext.require(permissions, for: "CLIENT TRACKING")
+        port.track(prefixes: prefixes, tracker, ready: ready)
     }
 
     package func untrack(_ tracker: any CacheTracker) { port.untrack(tracker) }

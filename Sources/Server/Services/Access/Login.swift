@@ -55,11 +55,11 @@ package final class Login: Sendable {
     }
 
     /// Cache hits ask this, because it needs no copy of the key.
-    func may(_ verb: Verb, key: UnsafeRawBufferPointer) -> Bool {
+    func may(_ verb: Verb, key: UnsafeRawBufferPointer, in database: Int = 0) -> Bool {
         has { grant in
             // The grant `all` has no service, and the empty prefix as its name.
             grant.service ?? .cache == .cache && (grant.isPrefix || grant.name.count == key.count)
-                && key.starts(with: grant.name) && grant.verbs.contains(verb)
+                && key.starts(with: grant.name) && grant.verbs.contains(verb) && grant.database ?? database == database
         }
     }
 }

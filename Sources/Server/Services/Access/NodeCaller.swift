@@ -22,14 +22,14 @@ package struct NodeCaller: Sendable {
 
     package func backup(_ id: String, _ step: BackupStep) async throws(Problem) -> BackupProgress {
         try accessContext.require(BackupStep.permissions, for: "backup")
-        do {
-            let progress = try await administration.backup(id, step)
-            // Nothing can be read unless one of these steps has copied it.
-            if step == .hold || step == .salvage { accessContext.record("backup", BackupStep.permissions, nil) }
-            return progress
-        } catch {
-            throw Problem(error)
+        let progress: BackupProgress
+        do { progress = try await administration.backup(id, step) } catch { throw Problem(error) }
+        if case .read = step, progress.hasDatabases {
+            try accessContext.require([Permission(.read, .cache, [], .every, database: nil)], for: "backup")
         }
+        // Nothing can be read unless one of these steps has copied it.
+        if step == .hold || step == .salvage { accessContext.record("backup", BackupStep.permissions, nil) }
+        return progress
     }
 
     /// A caller that may not read the node's figures learns only whether the node is ready.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineAccessCore
-import SynclineCacheCore
+package import SynclineCacheCore
 import SynclineLockCore
 import SynclinePorts
 import SynclinePrimitives
@@ -16,13 +16,18 @@ extension Permission {
     package static let wholeCache = Permission(.admin, .cache, [], .every)
 
     /// Whoever may use any key may run scripts. Each command of a script is checked by itself.
-    package static func someKey(_ login: Login) -> Permission {
-        let write = Permission(.write, .cache, [], .some)
-        return login.may(write) ? write : Permission(.read, .cache, [], .some)
+    package static func someKey(_ login: Login, in database: CacheDatabase = .zero) -> Permission {
+        .cache(login.may(.cache(.write, .some, in: database)) ? .write : .read, .some, in: database)
+    }
+
+    static func cache(_ verb: Verb, _ extent: Extent, in database: CacheDatabase) -> Permission {
+        Permission(verb, .cache, [], extent, database: database.number)
     }
 
     package static func node(_ verb: Verb) -> Permission { Permission(verb, .node, [], .every) }
-    static func cache(_ verb: Verb, _ key: CacheKey) -> Permission { Permission(verb, .cache, key.bytes) }
+    static func cache(_ verb: Verb, _ key: CacheKey) -> Permission {
+        Permission(verb, .cache, key.name, database: key.database.number)
+    }
     static func queue(_ verb: Verb, _ name: Name) -> Permission { Permission(verb, .queue, Array(name.text.utf8)) }
 }
 
@@ -111,10 +116,13 @@ extension CacheRequest {
             operation.permissions(key) + (options.lock.map { [.lock(.read, $0.namespace, $0.name)] } ?? [])
         case .writeMany(let writes), .setAll(let writes, _): writes.flatMap { $0.operation.permissions($0.key) }
         case .move(let move): [.cache(.read, move.source)] + writtenKeys.map { .cache(.write, $0) }
-        case .script: [.someKey(login)]
+        case .script(let call): [.someKey(login, in: call.database)]
+        case .replicate(let database): [.someKey(login, in: database)]
         case .transaction(let transaction): transaction.permissions(of: login)
         case .evict(let key): [.cache(.write, key)]
-        case .scan, .keys: [Permission(.read, .cache, [], .some)]
+        case .scan(let scan): [.cache(.read, .some, in: scan.database)]
+        case .keys(_, let database), .randomKey(let database): [.cache(.read, .some, in: database)]
+        case .clear(let databases): databases.members.map { .cache(.admin, .every, in: $0) }
         case .count, .statistics: [.node(.read)]
         case .removeAll, .flush, .reseal: [.wholeCache]
         }
@@ -127,7 +135,8 @@ extension RequestTransaction {
         let permissions = requests.flatMap { $0.permissions(of: login) }
         guard !checks.isEmpty else { return permissions }
         let written = Set(
-            permissions.lazy.filter { $0.verb == .write && $0.extent == .exact }.map { CacheKey($0.name) }
+            permissions.lazy.filter { $0.verb == .write && $0.extent == .exact }
+                .map { CacheKey($0.name, in: CacheDatabase($0.database ?? 0) ?? .zero) }
         )
         let reads = checks.filter { $0.condition.compared != nil || !written.contains($0.key) }
         return reads.map { .cache(.read, $0.key) } + permissions

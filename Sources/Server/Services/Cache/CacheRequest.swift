@@ -20,9 +20,14 @@ package enum CacheRequest: Sendable, Equatable {
     indirect case transaction(RequestTransaction)
     case scan(CacheScan)
     /// A request for all keys that match, as far as the bound allows.
-    case keys(KeyPattern)
-    case count
+    case keys(KeyPattern, in: CacheDatabase = .zero)
+    case randomKey(CacheDatabase)
+    case count(CacheDatabase)
+    /// The removal of the keys of all databases that the caller may clear.
     case removeAll
+    case clear(DatabaseSet)
+    /// A flush of this node's unlogged writes, which is answered with the number of further nodes that have all writes.
+    case replicate(CacheDatabase)
     case inspect(CacheKey)
     case statistics
     case flush(everywhere: Bool)
@@ -35,14 +40,16 @@ package enum CacheRequest: Sendable, Equatable {
         switch self {
         case .read, .readMany, .watch, .write, .writeMany, .setAll: false
         case .move, .script, .transaction: true
-        case .scan, .keys, .count, .removeAll, .inspect, .statistics, .flush, .evict, .reseal: true
+        case .scan, .keys, .randomKey, .count, .removeAll, .clear, .replicate, .inspect, .statistics, .flush, .evict,
+            .reseal:
+            true
         }
     }
 
     /// Whether it lists or counts the keys of the cluster, which no transaction can hold.
     package var isAboutAllKeys: Bool {
         switch self {
-        case .scan, .keys, .count: true
+        case .scan, .keys, .randomKey, .count: true
         default: false
         }
     }
@@ -88,13 +95,16 @@ package struct CacheScan: Sendable, Equatable {
     package static let maxCount = 10_000
 
     package var cursor: UInt64
+    package var database: CacheDatabase
     package var count = CacheScan.defaultCount
     /// Without a pattern, every key matches.
     package var pattern: KeyPattern?
     /// The scan asks for a type that no value of the cache has, so nothing matches.
     package var isNothing = false
 
-    package init(cursor: UInt64) { self.cursor = cursor }
+    package init(cursor: UInt64, in database: CacheDatabase = .zero) {
+        (self.cursor, self.database) = (cursor, database)
+    }
 }
 
 package struct CacheWritten: Sendable, Equatable {

@@ -56,12 +56,15 @@ package final class CacheService {
         case .transaction(let transaction): run(transaction, host, completion)
         case .writeMany(let writes): CacheWriteBatch(writes, self, completion).begin()
         case .scan(let scan): page(scan, isShown, completion)
-        case .keys(let pattern): KeyWalk(self, KeyFilter(pattern, isShown), completion).next(0)
-        case .count: port.count { completion(Self.result($0) { .count($0) }) }
-        case .removeAll:
-            port.removeAll { failure in
-                completion(failure.map { .failed(Problem($0)) } ?? .removedAll)
-            }
+        case .keys(let pattern, let database): KeyWalk(self, database, KeyFilter(pattern, isShown), completion).next(0)
+        case .randomKey(let database): anyKey(CacheScan(cursor: port.randomCursor(), in: database), isShown, completion)
+        case .count(let database): port.count(in: database) { completion(Self.result($0) { .count($0) }) }
+        case .removeAll: perform(.clear(.all), completion: completion)
+        case .clear(let databases):
+            port.removeAll(in: databases) { completion($0.map { .failed(Problem($0)) } ?? .removedAll) }
+        case .replicate:
+            let count = UInt64(port.confirmingReplicas)
+            port.flush(everywhere: false) { completion(Self.result($0) { _ in .count(count) }) }
         case .inspect(let key): port.inspect(key) { completion(Self.result($0) { .line($0) }) }
         case .statistics: completion(.statistics(port.statistics))
         case .flush(let everywhere): port.flush(everywhere: everywhere) { completion(Self.result($0) { .flushed($0) }) }
@@ -140,11 +143,29 @@ package final class CacheService {
         _ isShown: @escaping (CacheKey) -> Bool,
         _ completion: @escaping (CacheResult) -> Void
     ) {
-        port.scan(cursor: scan.cursor, count: scan.count) { result in
+        port.scan(cursor: scan.cursor, count: scan.count, in: scan.database) { result in
             guard case .success(let page) = result else { return completion(Self.result(result) { .page($0) }) }
             KeyFilter(scan.pattern, isShown).apply(to: scan.isNothing ? [] : page.keys[...], self) {
                 completion(.page(CachePage(keys: $0, next: page.next)))
             }
+        }
+    }
+
+    /// Answers with one key of the first page that has any. It begins again once when the pass ends.
+    private func anyKey(
+        _ scan: CacheScan,
+        wraps: Bool = true,
+        _ isShown: @escaping (CacheKey) -> Bool,
+        _ completion: @escaping (CacheResult) -> Void
+    ) {
+        page(scan, isShown) { [self] result in
+            guard case .page(let page) = result else { return completion(result) }
+            guard page.keys.isEmpty, page.next != 0 || wraps else {
+                return completion(.keys(page.keys.randomElement().map { [$0] } ?? []))
+            }
+            var next = scan
+            (next.cursor, next.count) = (page.next, min(2 * scan.count, LoopTurns.items))
+            turns.take { [next] in self.anyKey(next, wraps: wraps && page.next != 0, isShown, completion) }
         }
     }
 

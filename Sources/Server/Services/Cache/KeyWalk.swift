@@ -6,6 +6,7 @@ import SynclinePorts
 /// A full walk over all keys for `KEYS`, a page in each turn. Those that come twice are named once.
 final class KeyWalk {
     private let service: CacheService
+    private let database: CacheDatabase
     private let filter: KeyFilter
     private let completion: (CacheResult) -> Void
     private var keys: [CacheKey] = []
@@ -15,8 +16,13 @@ final class KeyWalk {
     private var slice = Slice()
     private var reservation = Reservation()
 
-    init(_ service: CacheService, _ filter: KeyFilter, _ completion: @escaping (CacheResult) -> Void) {
-        (self.service, self.filter, self.completion) = (service, filter, completion)
+    init(
+        _ service: CacheService,
+        _ database: CacheDatabase,
+        _ filter: KeyFilter,
+        _ completion: @escaping (CacheResult) -> Void
+    ) {
+        (self.service, self.database, self.filter, self.completion) = (service, database, filter, completion)
     }
 
     deinit {
@@ -26,7 +32,7 @@ final class KeyWalk {
     }
 
     func next(_ cursor: UInt64) {
-        service.port.scan(cursor: cursor, count: LoopTurns.items) { [self] result in
+        service.port.scan(cursor: cursor, count: LoopTurns.items, in: database) { [self] result in
             switch result {
             case .failure(let failure): completion(.failed(Problem(failure)))
             case .success(let page):
@@ -83,7 +89,7 @@ struct KeyFilter {
         var (keys, found, steps) = (keys, found, 0)
         while steps < Self.steps, let key = keys.popFirst() {
             steps += key.bytes.count * (pattern?.bytes.count ?? 1)
-            if pattern?.matches(key.bytes) != false, isShown(key) { found.append(key) }
+            if pattern?.matches(key.name) != false, isShown(key) { found.append(key) }
         }
         guard !keys.isEmpty else { return completion(found) }
         service.turns.take { apply(to: keys, service, found: found, completion: completion) }

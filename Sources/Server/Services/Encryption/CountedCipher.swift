@@ -17,7 +17,7 @@ struct CountedCipher {
     func seal(_ operation: CacheOperation, _ key: CacheKey) throws(CacheFailure) -> CacheOperation {
         guard case .set(let value, let expiry, let condition, let wantsOld) = operation else { return operation }
         do {
-            let stored = try cipher.seal(value, name: key.bytes)
+            let stored = try cipher.seal(value, name: key.name, place: key.bytes)
             (stored.count == value.count ? metrics.plain : metrics.sealed).increment()
             return .set(value: stored, expiry: expiry, condition: condition, wantsOld: wantsOld)
         } catch {
@@ -30,7 +30,7 @@ struct CountedCipher {
         guard let stored else { return nil }
         do {
             let value = try decrypted.value(of: stored, key, ringNumber: cipher.ringNumber) {
-                () throws(ValueCipher.Failure) in try cipher.open(stored, name: key.bytes)
+                () throws(ValueCipher.Failure) in try cipher.open(stored, name: key.name, place: key.bytes)
             }
             (stored.count == value.count ? metrics.plain : metrics.opened).increment()
             return value

@@ -42,12 +42,12 @@ package final class EncryptingCachePort: CachePort {
 
     var isBehindFile: Bool { values.cipher.isBehindFile }
 
-    func covers(_ key: CacheKey) -> Bool { values.cipher.prefixes.covers(key.bytes) }
+    func covers(_ key: CacheKey) -> Bool { values.cipher.prefixes.covers(key.name) }
 
     // MARK: Values
 
     package func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, _ body: (CacheHit) -> Void) -> Bool {
-        guard values.cipher.prefixes.covers(key) else { return inner.withHit(key, at: now, body) }
+        guard values.cipher.prefixes.covers(CacheKey.name(of: key)) else { return inner.withHit(key, at: now, body) }
         // The line is copied, because other loops wait for its shard while it is lent.
         let key = CacheKey(Array(key))
         guard let read = inner.held(key) else { return false }
@@ -66,7 +66,7 @@ package final class EncryptingCachePort: CachePort {
         _ value: UnsafeRawBufferPointer,
         _ durability: CacheDurability?
     ) -> Bool {
-        !values.cipher.prefixes.covers(key) && inner.setHit(key, value, durability)
+        !values.cipher.prefixes.covers(CacheKey.name(of: key)) && inner.setHit(key, value, durability)
     }
 
     package func read(_ key: CacheKey, _ options: CacheReadOptions, completion: @escaping (CacheReadResult) -> Void) {
@@ -217,6 +217,9 @@ package final class EncryptingCachePort: CachePort {
 
     package var statistics: CacheStatistics { inner.statistics }
 
+    package var hasDatabases: Bool { inner.hasDatabases }
+    package var confirmingReplicas: Int { inner.confirmingReplicas }
+    package func randomCursor() -> UInt64 { inner.randomCursor() }
     package func hitTime() -> Instant { inner.hitTime() }
 
     package func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void) {
@@ -231,19 +234,28 @@ package final class EncryptingCachePort: CachePort {
         inner.evict(key, completion: completion)
     }
 
-    package func scan(cursor: UInt64, count: Int, completion: @escaping (Result<CachePage, CacheFailure>) -> Void) {
-        inner.scan(cursor: cursor, count: count, completion: completion)
+    package func scan(
+        cursor: UInt64,
+        count: Int,
+        in database: CacheDatabase,
+        completion: @escaping (Result<CachePage, CacheFailure>) -> Void
+    ) {
+        inner.scan(cursor: cursor, count: count, in: database, completion: completion)
     }
 
-    package func count(completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
-        inner.count(completion: completion)
+    package func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
+        inner.count(in: database, completion: completion)
     }
 
-    package func removeAll(completion: @escaping (CacheFailure?) -> Void) { inner.removeAll(completion: completion) }
+    package func removeAll(in databases: DatabaseSet, completion: @escaping (CacheFailure?) -> Void) {
+        inner.removeAll(in: databases, completion: completion)
+    }
 
     package func track(_ key: CacheKey, _ tracker: any CacheTracker) { inner.track(key, tracker) }
 
-    package func trackPrefix(_ prefix: [UInt8], _ tracker: any CacheTracker) { inner.trackPrefix(prefix, tracker) }
+    package func track(prefixes: [[UInt8]], _ tracker: any CacheTracker, ready: @escaping () -> Void) {
+        inner.track(prefixes: prefixes, tracker, ready: ready)
+    }
 
     package func untrack(_ tracker: any CacheTracker) { inner.untrack(tracker) }
 }

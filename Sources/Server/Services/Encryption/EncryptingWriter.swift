@@ -122,7 +122,7 @@ final class EncryptingWriter {
         case .failed(let failure): endRound(queue, [.failed(failure)])
         case .found(let read):
             do {
-                let isOld = read.value.map { !values.cipher.isCurrent($0, name: queue.key.bytes) } ?? false
+                let isOld = read.value.map { !values.cipher.isCurrent($0, name: queue.key.name) } ?? false
                 var round = EncryptionRound(read, opened: try values.open(read.value, queue.key), needsReseal: isOld)
                 for write in queue.waiting {
                     guard write.options == first.options, round.take(write.change) else { break }

@@ -16,6 +16,8 @@ package struct ResealPage: Sendable, Equatable {
 final class ResealWalk {
     /// Each key in flight holds its value three times, and a value may have megabytes.
     private static let window = 16
+    /// The factor of the database's number in a cursor, which is above all cursors of a scan.
+    private static let databaseUnit: UInt64 = 1 << 53
 
     private let port: EncryptingCachePort
     private let completion: (CacheResult) -> Void
@@ -39,12 +41,15 @@ final class ResealWalk {
                 .failed(Problem(.invalid, "\(reason); wait for reload-ms, and see its log if that does not help"))
             )
         }
-        port.scan(cursor: cursor, count: count) { [self] result in
+        let (number, place) = cursor.quotientAndRemainder(dividingBy: Self.databaseUnit)
+        guard let database = CacheDatabase(number) else { return completion(.resealed(page)) }
+        port.scan(cursor: place, count: count, in: database) { [self] result in
             switch result {
             case .failure(let failure): obstacle = Problem(failure)
             case .success(let found):
                 keys = found.keys.filter(port.covers)
-                page = ResealPage(next: found.next, checked: keys.count)
+                let next = found.next == 0 && port.hasDatabases ? (number + 1) % UInt64(CacheDatabase.count) : number
+                page = ResealPage(next: next * Self.databaseUnit + found.next, checked: keys.count)
             }
             advance()
         }

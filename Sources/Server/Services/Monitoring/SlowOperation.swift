@@ -27,7 +27,7 @@ package struct SlowOperation: Sendable {
         _ trace: TraceContext?
     ) {
         object = request.abridged.permissions(of: accessContext.login).first { $0.extent == .exact }
-            .map { Permission(.read, $0.service, Array($0.name.prefix(Self.nameBytes + 1))) }
+            .map { Permission(.read, $0.service, Array($0.name.prefix(Self.nameBytes + 1)), database: $0.database) }
         microseconds = took.nanoseconds / 1_000
         unixMilliseconds = WallClock.milliseconds - microseconds / 1_000
         self.command = command

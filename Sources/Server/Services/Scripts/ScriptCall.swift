@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineAccessCore
-import SynclineCacheCore
+package import SynclineCacheCore
 package import SynclineScriptCore
 
 /// A call of EVAL or one of its kin.
@@ -15,13 +15,17 @@ package struct ScriptCall: Sendable, Equatable {
     package let keys: [[UInt8]]
     package let arguments: [[UInt8]]
     package let isReadOnly: Bool
+    /// The database in which the script begins.
+    package var database = CacheDatabase.zero
 
     package init(body: Body, keys: [[UInt8]], arguments: [[UInt8]], isReadOnly: Bool) {
         (self.body, self.keys, self.arguments, self.isReadOnly) = (body, keys, arguments, isReadOnly)
     }
 
     /// What is too long for a key is only an argument, and a command that takes it for a key fails.
-    var declaredKeys: [CacheKey] { keys.compactMap { $0.count <= CacheLimits.keyBytes ? CacheKey($0) : nil } }
+    var declaredKeys: [CacheKey] {
+        keys.compactMap { $0.count <= CacheLimits.keyBytes ? CacheKey($0, in: database) : nil }
+    }
 }
 
 /// What a connection lends to its scripts and its EXEC. It is a class, because each step passes it on.
@@ -40,8 +44,8 @@ package final class ScriptHost {
     }
 
     func mayUse(_ key: CacheKey) -> Bool {
-        key.bytes.withUnsafeBytes {
-            accessContext.login.may(.read, key: $0) || accessContext.login.may(.write, key: $0)
+        key.name.withUnsafeBytes { [login = accessContext.login, database = key.database.number] in
+            login.may(.read, key: $0, in: database) || login.may(.write, key: $0, in: database)
         }
     }
 }

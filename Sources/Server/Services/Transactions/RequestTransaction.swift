@@ -19,7 +19,7 @@ package struct RequestTransaction: Sendable, Equatable {
 
 /// What must hold of a key before the first request of a transaction.
 package struct CacheCheck: Sendable, Equatable {
-    package let key: CacheKey
+    package var key: CacheKey
     let condition: CacheCondition
     /// An absent key must still have this version, so it was not created and removed meanwhile.
     private var absentAt: CacheVersion?
@@ -43,7 +43,7 @@ package struct CacheCheck: Sendable, Equatable {
     }
 }
 
-/// A RENAME or COPY. The target gets the source's expiry with its value.
+/// A RENAME, MOVE or COPY. The target gets the source's expiry with its value.
 package struct CacheMove: Sendable, Equatable {
     package let source: CacheKey
     package let target: CacheKey

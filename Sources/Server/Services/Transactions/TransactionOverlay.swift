@@ -35,6 +35,8 @@ package struct TransactionOverlay {
     /// The bytes of the values that were read and of those that were changed.
     private(set) var bytes = 0
     private var touchedBytes = 0
+    /// The removals that are no part of the transaction, if the script is allowed any.
+    var sweep: KeySweep?
     private var unchanged: Set<CacheKey> = []
     private var places = KeyIndex()
     /// The drafts as they were at the savepoint.
@@ -59,6 +61,7 @@ package struct TransactionOverlay {
             bytes += read.value?.count ?? 0
             lines[place].base = read
             lines[place].draft = KeyDraft(value: read.value, version: read.version, remaining: read.remaining)
+            if sweep?.isRemoved(key) == true { lines[place].draft = KeyDraft() }
         }
     }
 
@@ -69,8 +72,9 @@ package struct TransactionOverlay {
 
     /// Returns the keys that must be learned before the request can be performed.
     package func missing(for request: CacheRequest) -> [CacheKey] {
-        request.consultedKeys.filter { key in
-            places[key].map { lines[$0].base == nil && !lines[$0].draft.isChanged } ?? true
+        request.consultedKeys.filter { [isRemoval = sweep != nil && request.isRemoval] key in
+            if isRemoval, sweep?.isListed(key) == true { return false }
+            return places[key].map { lines[$0].base == nil && !lines[$0].draft.isChanged } ?? true
         }.distinct
     }
 
@@ -82,18 +86,21 @@ package struct TransactionOverlay {
         return lines[place].base.map { check.holds(of: $0, isFirst: isFirst) } ?? false
     }
 
-    /// Takes the removed keys out of a list of the cluster's keys, and adds the created ones to the answer to KEYS.
-    func amend(_ result: CacheResult, to request: CacheRequest, showing isShown: (CacheKey) -> Bool) -> CacheResult {
-        let changed = lines.filter(\.draft.isChanged)
-        let removed = Set(changed.filter { $0.draft.current.value == nil }.map(\.key))
-        switch (request, result) {
-        case (.keys(let pattern), .keys(let keys)):
-            let written = changed.map(\.key).filter { pattern.matches($0.bytes) && isShown($0) }
-            return .keys((keys + written).filter { !removed.contains($0) }.distinct)
-        case (_, .page(let page)):
-            return .page(CachePage(keys: page.keys.filter { !removed.contains($0) }, next: page.next))
-        default: return result
-        }
+    func hasRemoved(_ key: CacheKey) -> Bool {
+        sweep?.isRemoved(key) == true
+            || places[key].map { lines[$0].draft.isChanged && lines[$0].draft.current.value == nil } == true
+    }
+
+    /// Notes a list of the cluster's keys for the sweep, and adds the created keys to the answer to KEYS.
+    mutating func amend(_ result: CacheResult, to request: CacheRequest, showing isShown: (CacheKey) -> Bool)
+        -> CacheResult
+    {
+        if case .page(let page) = result { sweep?.note(page.keys) }
+        guard case .keys(let pattern, let database) = request, case .keys(let keys) = result else { return result }
+        sweep?.note(keys)
+        let written = lines.filter { $0.draft.isChanged && $0.draft.current.value != nil }.map(\.key)
+            .filter { $0.database == database && pattern.matches($0.name) && isShown($0) }
+        return written.isEmpty ? result : .keys((keys + written).distinct)
     }
 
     /// Returns how many bytes of values the requests have handled since the last call.
@@ -112,7 +119,7 @@ package struct TransactionOverlay {
             bytes += Self.weight(draft) - Self.weight(lines[place].draft)
             lines[place].draft = draft
         }
-        saved = nil
+        (saved, sweep) = (nil, nil)
     }
 
     private static func weight(_ draft: KeyDraft) -> Int { draft.isChanged ? draft.current.value?.count ?? 0 : 0 }
@@ -165,7 +172,9 @@ package struct TransactionOverlay {
 
     private mutating func perform(_ move: CacheMove) -> CacheResult {
         let source = look(move.source)
-        guard source.value != nil || move.keepsSource else { return .failed(Problem(.invalid, "no such key")) }
+        guard source.value != nil || move.keepsSource || move.source.database != move.target.database else {
+            return .failed(Problem(.invalid, "no such key"))
+        }
         guard let value = source.value, move.source != move.target else {
             return .written(source.value != nil && move.replacesTarget ? .done : .notDone, version: .zero)
         }
@@ -211,6 +220,9 @@ package struct TransactionOverlay {
     private mutating func write(_ key: CacheKey, _ operation: CacheOperation) -> CacheWritten {
         if let refusal = operation.validate(key: key) ?? (operation.storedBytes > valueBytes(key) ? .tooLong : nil) {
             return CacheWritten(.refused(refusal), .zero)
+        }
+        if sweep?.isListed(key) == true, operation == .delete, !places.contains(key), let answer = sweep?.remove(key) {
+            return CacheWritten(answer, .zero)
         }
         let place = place(key)
         guard lines[place].forwarded == nil else { return forward(operation, place) }

@@ -28,6 +28,9 @@ struct TransactionPlan {
         read = (transaction.checks.map(\.key) + consulted.filter { !written.contains($0) }).distinct
     }
 
+    /// Lets the node work out all values, of which the homes then get only the last.
+    mutating func stopForwarding() { (read, forwarded) = (named, []) }
+
     /// Whether a convoy may carry the transaction out, for which it reads all keys and writes them whole.
     ///
     /// What the homes can answer meets no conflict, so it gains only on counters, which are short. A single operation
@@ -120,6 +123,11 @@ struct TransactionPlan {
 }
 
 extension CacheRequest {
+    var isRemoval: Bool {
+        if case .writeMany(let writes) = self { return writes.allSatisfy { $0.operation == .delete } }
+        return if case .write(_, .delete, _) = self { true } else { false }
+    }
+
     /// The answer or the effect depends on what stands under these keys.
     var consultedKeys: [CacheKey] {
         switch self {

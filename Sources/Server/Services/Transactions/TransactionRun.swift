@@ -19,6 +19,8 @@ final class TransactionRun {
     /// The most bytes that the values that were read and changed, and the results, may have together.
     static let maxBytes = 2 * CacheService.readBytes
     static let maxAttempts = 256
+    /// The pages that a script gets as short as it asks for them.
+    private static let shortListings = 32
 
     private enum Phase {
         case beginning, performing, waiting
@@ -29,7 +31,7 @@ final class TransactionRun {
     private var plan = TransactionPlan()
     private let host: ScriptHost?
     private let completion: (CacheResult) -> Void
-    private let deadline: NIODeadline
+    private var deadline: NIODeadline
     /// The scripts, in the order of the requests, with nil for a request that is no script.
     private var programs: [ScriptStore.Lookup?] = []
     private var phase = Phase.beginning
@@ -48,6 +50,9 @@ final class TransactionRun {
     private var wanted: [CacheKey] = []
     private var lost: CacheKey?
     private var hasMetChecks = false
+    /// The number of times that a script has listed keys, and whether it has then begun anew with a `KeySweep`.
+    private var listings = 0
+    private var isSweeping = false
 
     // The state of one attempt.
     private var overlay: TransactionOverlay
@@ -122,6 +127,7 @@ final class TransactionRun {
         endScript()
         (overlay, results, resultBytes) = (TransactionOverlay(encryption: service.encryption), [], 0)
         results.reserveCapacity(transaction.requests.count)
+        if isSweeping { overlay.sweep = KeySweep() }
         if joinConvoy(having: used) { return }
         overlay.forward(plan.forwarded)
         isOneMoment = attempts < ConvoyTable.heldAttempt
@@ -163,9 +169,11 @@ final class TransactionRun {
 
     // MARK: Performing
 
+    private var heldBytes: Int { overlay.bytes + resultBytes + (overlay.sweep?.bytes ?? 0) }
+
     private func perform() {
         guard overlay.lines.count <= TransactionLimits.keys else { return end(.failed(.tooLargeTransaction)) }
-        guard overlay.bytes + resultBytes <= Self.maxBytes else { return end(.failed(.tooManyValues)) }
+        guard heldBytes <= Self.maxBytes else { return end(.failed(.tooManyValues)) }
         guard results.count < transaction.requests.count else { return commit() }
         work += overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep
         if work >= ScriptLimits.stepsPerSlice, let host { return pause(host) }
@@ -218,10 +226,18 @@ final class TransactionRun {
 
     private func ask(_ request: CacheRequest, for runner: any ScriptRun, _ host: ScriptHost) {
         guard mayWait(host) else { return }
-        let isShown = { (key: CacheKey) in host.accessContext.login.may(.cache(.read, key)) }
+        let mayRead = { (key: CacheKey) in host.accessContext.login.may(.cache(.read, key)) }
+        let isShown = { mayRead($0) && !self.overlay.hasRemoved($0) }
+        listings += 1
+        var request = request
+        // COUNT is only a hint, and each page is a round trip within the script's time.
+        if listings > Self.shortListings, case .scan(var scan) = request {
+            scan.count = max(scan.count, LoopTurns.items)
+            request = .scan(scan)
+        }
         service.perform(request, showing: isShown) { result in
             self.work += ScriptLimits.stepsPerSlice
-            runner.answer(self.overlay.amend(result, to: request, showing: isShown))
+            runner.answer(self.overlay.amend(result, to: request, showing: mayRead))
             self.go(.performing)
         }
     }
@@ -237,7 +253,7 @@ final class TransactionRun {
         }
         let before = reservation.bytes
         do {
-            try reservation.grow(to: overlay.bytes + resultBytes + (runner?.usedMemory ?? 0), from: service.budget)
+            try reservation.grow(to: heldBytes + (runner?.usedMemory ?? 0), from: service.budget)
         } catch {
             end(.failed(Problem(error)))
             return false
@@ -280,6 +296,9 @@ final class TransactionRun {
     private func commit() {
         guard overlay.hasWrites || !isOneMoment else { return succeed() }
         let steps = overlay.steps
+        guard !isSweeping || steps.allSatisfy({ !$0.isWrite || $0.operations == [.delete] }) else {
+            return end(.failed(.tooLargeTransaction))
+        }
         var written = convoys != nil && steps.count <= ConvoyLimits.memberKeys ? steps.filter(\.isWrite).map(\.key) : []
         // Only those who would wait for Redis themselves may wait behind a commit that does.
         if written.contains(where: service.port.waitsForRedis) { written = written.filter(service.port.waitsForRedis) }
@@ -312,6 +331,11 @@ final class TransactionRun {
             case .committed(let outcomes): next(outcomes)
             case .conflict(let key): self.tryAgain(after: key)
             case .refused(.needsUpgrade) where !steps.contains(where: \.isWrite): self.go(.beginning)
+            // A home copies the whole value for each APPEND, and bounds that work.
+            case .refused(.tooLarge)
+            where !self.plan.forwarded.isEmpty && CacheTransaction(steps).validate(shardCount: 1) == nil:
+                self.plan.stopForwarding()
+                self.go(.beginning)
             case .refused(let refusal): self.end(.failed(Problem(refusal)))
             case .failed(.unknown(let reason)): self.end(.failed(.unknownTransaction(reason)))
             case .failed(let failure): self.end(.failed(Problem(failure)))
@@ -325,12 +349,22 @@ final class TransactionRun {
         service.port.release(held)
     }
 
-    private func succeed() { end(.transacted(overlay.summary(transaction.requests, results, calls: calls))) }
+    private func succeed() {
+        let done = CacheResult.transacted(overlay.summary(transaction.requests, results, calls: calls))
+        guard let sweep = overlay.sweep else { return end(done) }
+        release()
+        service.remove(sweep, isBegun: overlay.hasWrites) { self.end($0.map { .failed($0) } ?? done) }
+    }
 
     func end(_ result: CacheResult) {
         endScript()
         release()
-        completion(result)
+        guard listings > 0, !isSweeping, case .failed(let problem) = result, problem.kind == .tooLarge,
+            transaction.requests.count == 1, transaction.checks.isEmpty
+        else { return completion(result) }
+        (isSweeping, attempts, convoys) = (true, 0, nil)
+        deadline = service.loop.now + .nanoseconds(Int64(clamping: service.timeout.nanoseconds))
+        go(.beginning)
     }
 
     // MARK: Convoys

@@ -69,6 +69,9 @@ package struct WriteBackQueue {
     private var unproposed: [CacheKeyVersion] = []
     private var proposed = CircularBuffer<(entry: CacheKeyVersion, at: Instant)>()
     private var pause = Interval.zero
+    private var held: (databases: DatabaseSet, index: UInt64) = ([], 0)
+    /// The ready keys of the held databases.
+    private var parked: [CacheKey] = []
     private var pausedUntil = Instant.zero
     private var random: SeededRandom
     package private(set) var inFlightCount = 0
@@ -83,6 +86,13 @@ package struct WriteBackQueue {
     package var isIdle: Bool { tracks.isEmpty && unproposed.isEmpty && proposed.isEmpty }
 
     // MARK: Changes
+
+    /// Sends no key of the databases that are still to be emptied in Redis.
+    package mutating func hold(_ databases: DatabaseSet, asOf index: UInt64) {
+        guard held != (databases, index) else { return }
+        held = (databases, index)
+        ready.append(contentsOf: exchange(&parked, with: []))
+    }
 
     /// The key has a value, or a removal, that Redis has not.
     package mutating func note(_ key: CacheKey, _ now: Instant) {
@@ -129,6 +139,10 @@ package struct WriteBackQueue {
             guard case .ready? = tracks[key]?.place else { continue }
             guard let entry = entry(key), entry.isDirty else {
                 forget(key)
+                continue
+            }
+            guard !held.databases.has(key.database) else {
+                parked.append(key)
                 continue
             }
             let bytes = key.bytes.count + (entry.value?.count ?? 0)

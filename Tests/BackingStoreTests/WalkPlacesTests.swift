@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineBackingStore
 import SynclinePrimitives
 import Testing
 
-@testable import SynclineEngine
+@testable import SynclineBackingStore
 
 @Suite("Places of walks")
 struct WalkPlacesTests {

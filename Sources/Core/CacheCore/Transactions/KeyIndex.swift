@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineCacheCore
+import SynclinePrimitives
 
 /// The index numbers keys in the order in which they first come.
-struct KeyIndex {
+package struct KeyIndex {
     /// The most keys that are searched. Most transactions have no more, and searching them costs less than hashing one.
-    static let searchedKeys = 16
+    package static let searchedKeys = 16
 
-    private(set) var keys: [CacheKey] = []
+    package private(set) var keys: [CacheKey] = []
     /// The position of each key. The table is empty while the keys are searched.
-    private var places: [CacheKey: Int] = [:]
+    private var places = LookupTable<CacheKey, Int>()
 
-    init(_ keys: [CacheKey] = []) {
+    package init(_ keys: [CacheKey] = []) {
         self.keys.reserveCapacity(keys.count)
         for key in keys { insert(key) }
     }
 
-    subscript(key: CacheKey) -> Int? { places.isEmpty ? keys.firstIndex(of: key) : places[key] }
+    package subscript(key: CacheKey) -> Int? { places.isEmpty ? keys.firstIndex(of: key) : places[key] }
 
-    func contains(_ key: CacheKey) -> Bool { self[key] != nil }
+    package func contains(_ key: CacheKey) -> Bool { self[key] != nil }
 
     /// Returns the key's number.
     @discardableResult
-    mutating func insert(_ key: CacheKey) -> Int {
+    package mutating func insert(_ key: CacheKey) -> Int {
         if let place = self[key] { return place }
         keys.append(key)
         if keys.count > Self.searchedKeys {
@@ -33,5 +33,5 @@ struct KeyIndex {
 
 extension [CacheKey] {
     /// Each key stays where it stands first.
-    var distinct: [CacheKey] { count > 1 ? KeyIndex(self).keys : self }
+    package var distinct: [CacheKey] { count > 1 ? KeyIndex(self).keys : self }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import SynclineBackingStore
+
 package import SynclinePrimitives
 
 /// Short numbers for the cursors of Redis. Those may use all 64 bits; a client's cursor has few bits to spare, since

@@ -3,7 +3,7 @@ import SynclineCacheCore
 import SynclinePrimitives
 import Testing
 
-@testable import SynclineEngine
+@testable import SynclineBackingStore
 
 /// A state to be written back, a queue over it, and a clock that only the tests move.
 private struct Bench {
@@ -71,6 +71,16 @@ struct WriteBackQueueTests {
         bench.set("c", nil)
         #expect(bench.take() == ["a=2@3", "b=1@2", "c=-@4"])
         #expect(bench.take() == [])
+    }
+
+    @Test("only the keys of a database that is being emptied wait for that")
+    func held() {
+        var bench = Bench()
+        bench.set("a", "1")
+        bench.queue.hold(.zero, asOf: 1)
+        #expect(bench.take() == [])
+        bench.queue.hold(DatabaseSet(rawValue: 2), asOf: 2)
+        #expect(bench.take() == ["a=1@1"])
     }
 
     @Test("of one key one write is under way; a change meanwhile follows when it is answered")

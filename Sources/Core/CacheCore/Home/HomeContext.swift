@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
+
+/// What stands around a step of a home.
+package struct HomeContext {
+    let store: CacheStore
+    let transactions: TransactionLedger
+    package let now: Instant
+    /// Cluster time of the shard, in milliseconds.
+    package let stamp: UInt64
+    /// What the shard's store may hold in bytes.
+    package let maxBytes: Int
+    /// What may wait to be written back.
+    package let maxDirtyBytes: Int
+    /// Whether every replica will be able to apply `CacheCommand.sets`.
+    let sharesEntries: Bool
+    /// Whether some keys may be evicted, and every replica will be able to apply that.
+    let evicts: Bool
+    /// The index of the last entry that was applied.
+    let index: UInt64
+
+    package init(
+        store: CacheStore,
+        transactions: TransactionLedger = TransactionLedger(),
+        now: Instant,
+        stamp: UInt64,
+        maxBytes: Int = .max,
+        maxDirtyBytes: Int = .max,
+        sharesEntries: Bool = false,
+        knowsEviction: Bool = false,
+        index: UInt64 = 0
+    ) {
+        self.store = store
+        self.transactions = transactions
+        self.now = now
+        self.stamp = stamp
+        self.maxBytes = maxBytes
+        self.maxDirtyBytes = maxDirtyBytes
+        self.sharesEntries = sharesEntries
+        self.evicts = knowsEviction && store.policies.evicts
+        self.index = index
+    }
+
+    /// What a line operation remembers of the value that it began with: the state may release it meanwhile.
+    func memo(_ key: CacheKey, _ current: CacheCurrent) -> CacheCurrent? {
+        store.isWrittenBack || !store.holds(key) ? current : nil
+    }
+
+    /// What goes into the log with an operation that needs to know what stands under the key: what the state may have
+    /// released by the time that it is carried out, since the backing store has it.
+    func base(_ key: CacheKey, _ current: CacheCurrent) -> CacheCurrent? {
+        guard store.isWrittenBack else { return store.holds(key) ? nil : current }
+        return store.entry(key, hash: key.hash)?.isDirty == true ? nil : current
+    }
+}

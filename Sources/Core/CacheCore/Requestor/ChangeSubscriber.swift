@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+
+/// A node's end of one shard's `ChangeFeeds`. Reports are not repeated: when one may be missing, the node's clients are
+/// told to drop all their copies.
+package struct ChangeSubscriber: Sendable {
+    /// The renewals that may go unanswered before the home counts as silent.
+    private static let patience = 4
+
+    private var wanted = PrefixSubscription()
+    /// The number of the subscription that this epoch's home has confirmed.
+    private var confirmed: UInt64 = 0
+    private var sequence: UInt64 = 0
+    private var renewAt = Instant.zero
+    private var unanswered = 0
+
+    /// Whether the home reports the changes under all wanted prefixes.
+    package var isConfirmed: Bool { confirmed == wanted.number }
+    /// Whether this epoch's home reports changes at all, which one of an older version does not.
+    package var isFed: Bool { sequence > 0 }
+    var isIdle: Bool { wanted.prefixes.isEmpty && isConfirmed }
+
+    /// - Parameter prefixes: A result of `PrefixSubscription.covering`.
+    package mutating func want(_ prefixes: [[UInt8]]) {
+        guard prefixes != wanted.prefixes else { return }
+        (wanted, renewAt) = (PrefixSubscription(number: wanted.number + 1, prefixes: prefixes), .zero)
+    }
+
+    mutating func beginEpoch() {
+        (confirmed, sequence, renewAt, unanswered) = (wanted.prefixes.isEmpty ? wanted.number : 0, 0, .zero, 0)
+    }
+
+    mutating func tick(_ now: Instant, every interval: Interval, _ effects: inout RequestorEffects) {
+        guard !isIdle, now >= renewAt else { return }
+        if isFed, unanswered >= Self.patience { (unanswered, effects.hasMissedChanges) = (0, true) }
+        (renewAt, unanswered) = (now + interval, unanswered + 1)
+        effects.send.append(.subscribe(wanted))
+    }
+
+    mutating func receive(_ report: ChangeReport, _ effects: inout RequestorEffects) {
+        guard report.sequence > sequence else { return }
+        if !isFed || report.sequence > sequence + 1 { effects.hasMissedChanges = true }
+        (confirmed, sequence, unanswered) = (report.subscription, report.sequence, 0)
+        effects.changed += report.keys
+    }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Records that follow each other by hash and then by key, packed into one array that is little longer than they are.
+struct StoreSlab: Sendable {
+    /// The length above which a slab is split, since it is searched from its start and copied when it grows.
+    /// glibc allocates blocks below 1 KiB several times as fast as longer ones.
+    static var maxBytes: Int { 832 }
+
+    /// The hash of the first record, by which a slab is found without a look into it.
+    private(set) var firstHash: UInt64 = 0
+    private(set) var bytes: [UInt8] = []
+    /// The long values, in the order of their records.
+    private var outside: [[UInt8]] = []
+
+    // MARK: Reading
+
+    @inline(__always) func withRecord<Result>(at offset: Int, _ body: (StoreRecord) -> Result) -> Result {
+        bytes.withUnsafeBytes { body(StoreRecord(start: $0.baseAddress.unsafelyUnwrapped + offset)) }
+    }
+
+    /// Returns the offset of the first record at which `goesOn` says no, or else the slab's length.
+    @inline(__always) func walk(while goesOn: (StoreRecord, _ offset: Int) -> Bool) -> Int {
+        bytes.withUnsafeBytes { all in
+            var offset = 0
+            while offset < all.count {
+                let record = StoreRecord(start: all.baseAddress.unsafelyUnwrapped + offset)
+                guard goesOn(record, offset) else { break }
+                offset &+= record.length
+            }
+            return offset
+        }
+    }
+
+    func value(at offset: Int) -> [UInt8]? {
+        withRecord(at: offset) {
+            $0.isOutside ? outside[outsideCount(before: offset)] : $0.exists ? [UInt8]($0.tail) : nil
+        }
+    }
+
+    func entry(at offset: Int, key: CacheKey? = nil) -> CacheEntry {
+        withRecord(at: offset) {
+            CacheEntry(
+                key ?? $0.key,
+                value: value(at: offset),
+                version: $0.version,
+                expiresAt: $0.expiresAt,
+                isDirty: $0.isDirty
+            )
+        }
+    }
+
+    private func outsideCount(before end: Int) -> Int {
+        var count = 0
+        _ = walk { record, offset in
+            if offset < end, record.isOutside { count += 1 }
+            return offset < end
+        }
+        return count
+    }
+
+    // MARK: Changing
+
+    mutating func put(_ entry: CacheEntry, at offset: Int, replaces: Bool) {
+        let length = StoreRecord.length(of: entry)
+        resize(at: offset, from: replaces ? vacate(at: offset) : 0, to: length)
+        bytes.withUnsafeMutableBytes {
+            StoreRecord.write(entry, length: length, to: $0.baseAddress.unsafelyUnwrapped + offset)
+        }
+        if offset == 0 { firstHash = entry.hash }
+        guard var value = entry.value, value.count > StoreRecord.maxInlineBytes else { return }
+        // Spare room, as APPEND leaves it, would be memory that nobody counts.
+        if value.capacity > value.count + value.count / 8 { value = value.withUnsafeBufferPointer { Array($0) } }
+        outside.insert(value, at: outsideCount(before: offset))
+    }
+
+    mutating func remove(at offset: Int) {
+        resize(at: offset, from: vacate(at: offset), to: 0)
+        if offset == 0, !bytes.isEmpty { firstHash = withRecord(at: 0) { $0.hash } }
+    }
+
+    mutating func toggleDirty(at offset: Int) {
+        bytes.withUnsafeMutableBytes { StoreRecord.toggleDirty(at: $0.baseAddress.unsafelyUnwrapped + offset) }
+    }
+
+    /// Takes out about the second half, unless the records are too few to be worth two arrays.
+    mutating func split() -> StoreSlab? {
+        var count = 0
+        _ = walk { _, _ in
+            count += 1
+            return true
+        }
+        guard count >= 4 else { return nil }
+        let middle = walk { _, _ in
+            count -= 2
+            return count >= 0
+        }
+        let kept = outsideCount(before: middle)
+        var rest = StoreSlab()
+        rest.firstHash = withRecord(at: middle) { $0.hash }
+        (rest.bytes, rest.outside) = (Array(bytes[middle...]), Array(outside[kept...]))
+        (bytes, outside) = (Array(bytes[..<middle]), Array(outside[..<kept]))
+        return rest
+    }
+
+    mutating func append(_ next: StoreSlab) {
+        bytes.reserveCapacity(bytes.count + next.bytes.count)
+        bytes += next.bytes
+        outside += next.outside
+    }
+
+    /// Releases the record's long value, and returns the record's length.
+    private mutating func vacate(at offset: Int) -> Int {
+        let (length, isOutside) = withRecord(at: offset) { ($0.length, $0.isOutside) }
+        if isOutside { outside.remove(at: outsideCount(before: offset)) }
+        return length
+    }
+
+    /// An array would double its room when it grows, and never give any back.
+    private mutating func resize(at offset: Int, from old: Int, to new: Int) {
+        guard old != new else { return }
+        var resized = [UInt8](repeating: 0, count: bytes.count + new - old)
+        bytes.withUnsafeBytes { source in
+            resized.withUnsafeMutableBytes { target in
+                target.copyMemory(from: .init(rebasing: source[..<offset]))
+                UnsafeMutableRawBufferPointer(rebasing: target[(offset + new)...]).copyMemory(
+                    from: .init(rebasing: source[(offset + old)...])
+                )
+            }
+        }
+        bytes = resized
+    }
+}

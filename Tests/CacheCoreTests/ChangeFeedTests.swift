@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+import Testing
+
+@testable import SynclineCacheCore
+
+@Suite("Feeds of changes")
+struct ChangeFeedTests {
+    private struct Pair {
+        var feeds = ChangeFeeds()
+        var subscriber = ChangeSubscriber()
+        var now = Instant.zero
+
+        init() { subscriber.want([Array("k".utf8)]) }
+
+        /// Lets a renewal fall due and then the keys change, and returns what the subscriber makes of it.
+        @discardableResult
+        mutating func round(_ keys: [CacheKey] = [], copies: Int = 1) -> (changed: [CacheKey], hasMissed: Bool) {
+            var (node, home) = (RequestorEffects(), HomeEffects())
+            now = now + .milliseconds(1)
+            subscriber.tick(now, every: .milliseconds(1), &node)
+            for case .subscribe(let wanted) in node.send { feeds.renew(wanted, from: LoneHome.member, into: &home) }
+            feeds.tell(keys, into: &home)
+            for case (_, .changes(let report)) in home.send {
+                #expect(report.keys.count <= ChangeReport.maxKeys)
+                for _ in 0..<copies { subscriber.receive(report, &node) }
+            }
+            return (node.changed, node.hasMissedChanges)
+        }
+    }
+
+    @Test("each change under a prefix is told once, in any database, until the subscription ends")
+    func reports() {
+        var pair = Pair()
+        let keys = StoreKeys.plain(ChangeReport.maxKeys) + [CacheKey("k", in: 2)]
+        #expect(!pair.subscriber.isConfirmed)
+        pair.round()
+        #expect(pair.round(keys + [CacheKey("other")], copies: 2) == (keys, false))
+        #expect(pair.subscriber.isConfirmed)
+        pair.subscriber.want([])
+        #expect(pair.round(keys) == ([], false))
+        #expect(pair.subscriber.isIdle && !pair.feeds.isWanted)
+    }
+
+    @Test("changes count as missed at the start, after a gap, in a long silence and in a new epoch")
+    func missed() {
+        var pair = Pair()
+        let copies = [1, 1, 0, 1, 1, 0, 0, 0, 0, 0, 1, 1]
+        let missed = copies.indices.filter { pair.round(copies: copies[$0]).hasMissed }
+        #expect(missed == [0, 3, 9, 10])
+        pair.feeds = ChangeFeeds()
+        pair.subscriber.beginEpoch()
+        #expect(!pair.subscriber.isConfirmed && !pair.subscriber.isFed)
+        #expect(pair.round([CacheKey("k")]) == ([CacheKey("k")], true))
+    }
+
+    @Test("many or long prefixes give way to few short ones that cover them")
+    func covering() {
+        let (long, many) = ([UInt8](repeating: 7, count: 64), Array(UInt8(0)...64))
+        #expect(PrefixSubscription.covering([[2], [1, 2], [1], [2]]) == [[1], [2]])
+        #expect(PrefixSubscription.covering([long + [1], long + [2]]) == [long])
+        #expect(PrefixSubscription.covering(many.map { [1, 2, $0] }) == [[1, 2]])
+        #expect(PrefixSubscription.covering(many.dropLast().map { [$0] }).count == 64)
+        #expect(PrefixSubscription.covering(many.map { [$0] }) == [[]])
+    }
+
+    @Test("a home below peer version 10 hears nothing of feeds, uses and policies")
+    func olderHome() {
+        var effects = RequestorEffects()
+        let requests: [HomeRequest] = [.uses([]), .subscribe(.init()), .synchronised(view: CacheView(), policies: 1)]
+        effects.send = requests
+        effects.adapt(toPeerVersion: 10)
+        #expect(effects.send == requests)
+        effects.adapt(toPeerVersion: 9)
+        #expect(effects.send == [.synchronised(view: CacheView())])
+        effects.send = requests
+        effects.adapt(toPeerVersion: 0)
+        #expect(effects.send.isEmpty, "a home of unknown version is not told that there are no policies")
+    }
+}

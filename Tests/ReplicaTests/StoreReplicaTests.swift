@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclinePrimitives
+import SynclineRaftCore
+import SynclineReplica
+import Testing
+
+private struct Shard {
+    static let member = CacheMember(node: SoloReplica.node, incarnation: 1)
+
+    var solo: SoloReplica
+    private var number: UInt64 = 0
+
+    init(_ configure: (inout ReplicaConfiguration) -> Void = { _ in }) throws {
+        solo = try SoloReplica(configure: configure)
+        let view = CacheView(version: 1, members: [Self.member])
+        solo.step(.cache(.membership(view, own: Self.member, leaseEnd: .distantFuture)))
+        for _ in 0..<100 { solo.pass(milliseconds: 10) }
+        _ = synchronise()
+    }
+
+    mutating func tell(_ request: HomeRequest) -> ReplicaEffects {
+        solo.step(.cache(.request(from: Self.member, solo.replica.leadership.home.epoch, request)))
+    }
+
+    mutating func synchronise() -> ReplicaEffects {
+        tell(.synchronised(view: CacheView(), policies: solo.replica.configuration.limits.cachePolicies.digest))
+    }
+
+    mutating func set(_ name: UInt8, in database: Int = 0, bytes: Int = 1) {
+        number += 1
+        let set = CacheOperation.set(
+            value: Array(repeating: 1, count: bytes),
+            expiry: .never,
+            condition: .always,
+            wantsOld: false
+        )
+        let write = CacheWrite(
+            id: RequestID(origin: 1, number: number),
+            floor: number,
+            WritePayload(set),
+            .replicated,
+            held: .nothing
+        )
+        _ = tell(.write(CacheKey([name], in: CacheDatabase.all[database]), write))
+    }
+}
+
+@Suite("A leader's store")
+struct StoreReplicaTests {
+    @Test("a FLUSHDB that comes during another database's is answered only when its own is empty")
+    func concurrentFlushes() throws {
+        var shard = try Shard()
+        for database in 0..<4 { shard.set(1, in: database) }
+        for bits: UInt16 in [2, 4, 10] { shard.solo.ask(.cache(.removeAll(DatabaseSet(rawValue: bits)))) }
+        for (answered, counts) in [([1], [1, 0, 1, 1]), ([2, 3], [1, 0, 0, 0])] as [([UInt64], [UInt64])] {
+            #expect(shard.synchronise().replies.map(\.id.number) == answered)
+            for (database, count) in zip(CacheDatabase.all, counts) {
+                #expect(try shard.solo.answer(.cache(.count(database))) == .cache(.count(count)))
+            }
+            shard.solo.pass(milliseconds: 10)
+        }
+    }
+
+    @Test("queries of other databases come back from their bytes, and go to no older peer", arguments: [0, 15])
+    func queries(number: Int) throws {
+        let database = CacheDatabase.all[number]
+        for query in [
+            CacheQuery.count(database), .scan(cursor: 7, count: 9, in: database), .removeAll(.init(only: database)),
+        ] {
+            var writer = ByteWriter()
+            writer.put(query)
+            var reader = ByteReader(writer.bytes)
+            #expect(try CacheQuery(decoding: &reader) == query)
+            let isSent = [9, 10].map { Request.cache(query).replyInPlaceOfPeer(version: $0, isLeader: true) == nil }
+            #expect(isSent == [number == 0, true])
+        }
+    }
+
+    @Test("below rule set 5 a full store refuses instead of evicting", arguments: [RuleSet.fourth, .fifth])
+    func rules(_ rules: RuleSet) throws {
+        let policies = try #require(StorePolicies("allkeys-lru"))
+        var shard = try Shard { ($0.newestRules, $0.maxCacheBytes, $0.limits.cachePolicies) = (rules, 120, policies) }
+        for name: UInt8 in 1...3 { shard.set(name) }
+        shard.solo.pass(milliseconds: 10)
+        let held = (1...3).filter { shard.solo.replica.state.cache.holds(CacheKey([$0])) }
+        #expect(held == (rules == .fifth ? [2, 3] : [1, 2]))
+    }
+
+    @Test(
+        "the log's copy of the values goes at once if the store grows much, and else when the writes have ended",
+        arguments: [(4, nil), (8, 5), (12, 0)] as [(UInt8, Int?)]
+    )
+    func secondCopy(values: UInt8, second: Int?) throws {
+        var shard = try Shard { $0.raft.compactionTailEntries = 100 }
+        for name in 0..<values { shard.set(name, bytes: 100_000) }
+        var stored = shard.solo
+        let begun = (0..<20).first { _ in shard.solo.pass(milliseconds: 1_100).snapshotJob != nil }
+        #expect(begun == second)
+        try stored.storeSnapshot()
+        #expect((stored.replica.raft.logBytes < 100_000) == (second != nil))
+    }
+}
