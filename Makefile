@@ -148,7 +148,7 @@ backup-run: $(BUILT) ## Back up and restore 1 GiB under load, compare every byte
 	@$(RUN).backup_large
 
 ##@ Measure
-.PHONY: bench bench-stages stall-figures growth-figures transaction-figures
+.PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures
 
 bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
@@ -174,12 +174,15 @@ transaction-figures: $(BUILT) ## Measure transactions and scripts beside a real 
 	@scripts/setup.sh libraries
 	@$(LIBRARY_RUN).transaction_figures $(ARGS)
 
+cache-figures: $(BUILT) ## Measure the cache's memory, hits, sets and gets beside Redis, or some (ARGS="gets --old path").
+	@scripts/setup.sh redis
+	@$(RUN).cache_figures $(ARGS)
+
 ##@ Try it with other people's software
 .PHONY: library-run valkey-run docker-test package-test chart-test client-test
 
-library-run: $(BUILT) ## Make 45 calls through 18 Python libraries for Redis, and list those that work.
-	@scripts/setup.sh libraries
-	@$(LIBRARY_RUN).libraries
+library-run: $(BUILT) ## Try 18 Python libraries (ARGS=libraries), and Laravel, Rails and Django (ARGS=frameworks).
+	@for part in $(or $(ARGS),libraries frameworks); do scripts/setup.sh $$part; $(LIBRARY_RUN).$$part; done
 
 valkey-run: $(BUILT) ## Run Valkey's tests of MULTI and scripts from a checkout of 8.0.1 (VALKEY=path).
 	@scripts/setup.sh valkey

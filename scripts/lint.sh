@@ -21,7 +21,8 @@ case ${1:-} in
         need mypy
         mypy --strict --cache-dir .build-venv/mypy-cache "${typed[@]}"
         # These use the tests' harness, which has no annotations.
-        mypy --strict --cache-dir .build-venv/mypy-cache --ignore-missing-imports benchmarks/runs/{soak,stall}_run.py
+        mypy --strict --cache-dir .build-venv/mypy-cache --ignore-missing-imports \
+            benchmarks/runs/{soak_run,stall_run,cache_figures,frameworks}.py
         mypy --strict --cache-dir .build-venv/mypy-cache --follow-imports=silent --package benchmarks.stages
         ;;
     shellcheck)

@@ -103,6 +103,16 @@ case ${1:-build} in
         ensure python3:python3 setpriv:util-linux
         python_packages
         ;;
+    redis)
+        ensure python3:python3 setpriv:util-linux redis-server:redis-server
+        python_packages
+        ;;
+    frameworks)
+        packages=(php-cli php-redis php-illuminate-cache php-illuminate-redis ruby ruby-activesupport ruby-redis)
+        [ "$(dpkg-query -s "${packages[@]}" 2>/dev/null | grep -c '^Status: .* installed')" = ${#packages[@]} ] \
+            || install "${packages[@]}"
+        scripts/setup.sh libraries
+        ;;
     libraries)
         ensure python3:python3 setpriv:util-linux redis-server:redis-server redis-benchmark:redis-tools
         list=benchmarks/runs/compatibility/requirements.txt
@@ -136,5 +146,8 @@ case ${1:-build} in
         helm_program && from_conda_forge .build-kubernetes kubernetes-server kubernetes-client etcd \
             || fail "helm and Kubernetes could not be installed, which needs micromamba"
         ;;
-    *) fail "usage: setup.sh build|checks|lint|quick|python|libraries|valkey|test|package|package-test|chart-test" ;;
+    *)
+        fail "usage: setup.sh PURPOSE, which is build, checks, lint, quick, python, redis, frameworks, libraries," \
+            "valkey, test, package, package-test or chart-test"
+        ;;
 esac
