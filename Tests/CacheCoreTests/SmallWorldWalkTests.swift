@@ -39,7 +39,7 @@ struct SmallWorldWalk {
             var operations: [ClientOperation] = []
             for _ in 0..<(1 + random.below(5)) {
                 let mode = isSilent && random.below(4) > 0 ? unlogged : .replicated
-                operations.append(Self.operation(mode, &random))
+                operations.append(Self.operation(mode, place: 10 * plan.clients.count + operations.count, &random))
             }
             plan.clients.append(SmallWorldPlan.Client(Int(random.below(3)), operations))
         }
@@ -73,8 +73,10 @@ struct SmallWorldWalk {
         world.begin()
     }
 
-    private static func operation(_ mode: CacheDurability, _ random: inout SeededRandom) -> ClientOperation {
-        let text = "\(random.below(1_000))"
+    /// The place keeps values apart, since the history knows a refused write by its value.
+    private static func operation(_ mode: CacheDurability, place: Int, _ random: inout SeededRandom) -> ClientOperation
+    {
+        let text = "\(Int(random.below(1_000)) * 1_000 + place * 10)"
         switch random.below(12) {
         case 0..<4: return .read
         case 4..<7: return .set(text, mode)
