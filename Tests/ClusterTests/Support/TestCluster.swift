@@ -62,10 +62,10 @@ final class TestCluster {
         for node in nodes { try node.waitUntilReady(within: limit) }
     }
 
-    /// A new cluster reaches level 4 soon after all its nodes have met. From then on its members can change.
+    /// A new cluster reaches the newest level soon after all its nodes have met. From then on its members can change.
     func waitForNewestLevel() throws {
-        try eventually("all nodes are at level 4") {
-            try nodes.allSatisfy { try $0.http("GET", "/v1/cluster").object["level"] as? Int == 4 }
+        try eventually("all nodes are at level 5") {
+            try nodes.allSatisfy { try $0.http("GET", "/v1/cluster").object["level"] as? Int == 5 }
         }
     }
 
