@@ -65,6 +65,24 @@ struct RouterTests {
         #expect(router.pendingCount == 0)
     }
 
+    @Test("however often one node refuses, the try at another stays open", arguments: [false, true])
+    func repeatedRefusal(isRefusedByBoth: Bool) {
+        var router = makeRouter()
+        var effects = RouterEffects()
+        router.leaderChanged(.system, to: second, now: start, into: &effects)
+        router.submit(release("a"), caller: CallerToken(9), timeout: .milliseconds(1), now: start, into: &effects)
+        router.leaderChanged(.system, to: third, now: start, into: &effects)
+        let id = effects.send[0].request.id
+        for node in [third, isRefusedByBoth ? second : third] {
+            router.receive(.notLeader(hint: nil), shard: .system, id: id, from: node, now: start, into: &effects)
+        }
+        router.tick(now: start + .milliseconds(2), into: &effects)
+        let reason = "the shard has no leader that answers"
+        #expect(
+            effects.completed.map(\.response) == [.unavailable(isRefusedByBoth ? .notDone : .unknown, reason: reason)]
+        )
+    }
+
     @Test("a refusal after an earlier try does not say that nothing was done: that try may be in the log")
     func busyAfterRetry() {
         var router = makeRouter()

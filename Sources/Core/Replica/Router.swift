@@ -70,7 +70,7 @@ package struct Router: Sendable {
         var target: NodeID?
         var resendAt = Instant.distantFuture
         /// Sends that nobody has definitely refused: while there are any, the outcome is unknown.
-        var openSends = 0
+        var openSends = OpenSends()
         /// Times it was sent on by a hint; a few are followed at once, then hints are taken with a pause.
         var hops = 0
         var lastReason = "no leader is known"
@@ -208,9 +208,10 @@ package struct Router: Sendable {
         // An answer may come twice, or after its caller was told that the outcome is unknown.
         guard var pending = shards[index].pending[id.number] else { return }
         switch reply {
-        case .answer(.busy(let reason)) where pending.request.isMutation && pending.openSends > 1:
+        case .answer(.busy(let reason))
+        where pending.request.isMutation && !pending.openSends.refused(by: from).isEmpty:
             // An earlier leader may have taken it into the log: only that this one did not is known.
-            pending.openSends -= 1
+            pending.openSends = pending.openSends.refused(by: from)
             pending.lastReason = reason
             if pending.target == from {
                 park(index, id.number, pending, now)
@@ -221,7 +222,7 @@ package struct Router: Sendable {
             if shards[index].leader != from { shards[index].leader = from }
             finish(index, id.number, pending, response, now, &effects)
         case .notLeader(let hint):
-            if pending.openSends > 0 { pending.openSends -= 1 }
+            pending.openSends = pending.openSends.refused(by: from)
             pending.lastReason = "the shard has no leader that answers"
             pending.hops += 1
             shards[index].pending[id.number] = pending
@@ -327,7 +328,7 @@ package struct Router: Sendable {
         _ effects: inout RouterEffects
     ) {
         pending.target = target
-        pending.openSends += 1
+        pending.openSends.sent(to: target)
         let interval = pending.mayWait ? configuration.waitResendInterval : configuration.resendInterval
         pending.resendAt = now + interval
         shards[shardIndex].nextCheck = min(shards[shardIndex].nextCheck, pending.resendAt)
@@ -461,7 +462,7 @@ package struct Router: Sendable {
             else { continue }
             // Nobody may have read what it carried.
             releaseAcknowledgements(index, carrier: number)
-            let isUnknown = pending.request.isMutation && pending.openSends > 0
+            let isUnknown = pending.request.isMutation && !pending.openSends.isEmpty
             let response = Response.unavailable(isUnknown ? .unknown : .notDone, reason: pending.lastReason)
             finish(index, number, pending, response, now, &effects)
         }
