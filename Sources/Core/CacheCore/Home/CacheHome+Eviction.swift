@@ -27,12 +27,29 @@ extension CacheHome {
         }
         for (key, version, bytes) in victims {
             evictor.begin(key, bytes: bytes)
-            if takesBusy, directory[key]?.isAtRest == false {
+            let work = HomeWork(from: own, kind: .evict(version))
+            // Most victims have no holder, and their line only keeps others waiting until the entry is applied.
+            if let place = directory.insertVacant(key) {
+                var lineOperation = newLineOperation(work, context.now)
+                lineOperation.log = .proposed
+                directory[place].lineOperation = lineOperation
+                gatheredEvictions.append(CacheKeyVersion(key, version))
+            } else if takesBusy, directory[key]?.isAtRest == false {
                 gatheredEvictions.append(CacheKeyVersion(key, version))
             } else {
-                accept(HomeWork(from: own, kind: .evict(version)), key, context, &effects)
+                accept(work, key, context, &effects)
             }
         }
+    }
+
+    /// Ends an applied eviction that nobody was told of and nobody waits for, or returns false.
+    mutating func endLoneEviction(_ key: CacheKey) -> Bool {
+        guard let place = directory.find(key), directory[place].queue.isEmpty, directory[place].holders.isEmpty,
+            directory[place].lineOperation?.notice == nil, case .evict? = directory[place].lineOperation?.work.kind
+        else { return false }
+        directory[place].lineOperation = nil
+        directory.removeVacant(place)
+        return true
     }
 
     mutating func evict(

@@ -315,7 +315,7 @@ extension CacheHome {
             statistics.evictions += UInt64(entries.count)
             for entry in entries {
                 evictor.end(entry.key)
-                applied(entry.key, response, isFirst, context, &effects)
+                if !endLoneEviction(entry.key) { applied(entry.key, response, isFirst, context, &effects) }
             }
         default: for key in proposal.command.keys { applied(key, response, isFirst, context, &effects) }
         }

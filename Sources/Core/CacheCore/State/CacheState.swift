@@ -91,8 +91,11 @@ package struct CacheState: Sendable {
                 if current.isExpired(stamp) { change(.remove, entry.key, version, &effects) }
             }
         case .evict(let entries):
-            for entry in entries where store.version(of: entry.key) == entry.version {
-                change(.remove, entry.key, version, &effects)
+            for entry in entries {
+                let expiring = store.expiringCount
+                guard store.evict(entry, at: version) else { continue }
+                if store.expiringCount < expiring { effects.expiries.append((entry.key, 0)) }
+                if effects.wantsChanges { effects.changed.append(entry.key) }
             }
         case .removeAll(let databases):
             effects.discarded.append(store)

@@ -57,7 +57,6 @@ package struct CacheStore: Sendable {
     }
 
     func cost(of key: CacheKey) -> Int? { find(key, key.hash).map { look(at: $0) { $0.cost } } }
-    func version(of key: CacheKey) -> CacheVersion? { find(key, key.hash).map { look(at: $0) { $0.version } } }
 
     /// Nil when nothing is held of the key: it is absent, or Redis has it.
     package func entry(_ key: CacheKey, hash: UInt64) -> CacheEntry? {
@@ -123,6 +122,16 @@ package struct CacheStore: Sendable {
         tables[table].put(entry, at: place)
         account((table, place), 1)
         tables[table].balance(place)
+        return true
+    }
+
+    /// Removes the key if it still has that version, and returns whether it did.
+    mutating func evict(_ entry: CacheKeyVersion, at version: CacheVersion) -> Bool {
+        guard let found = find(entry.key, entry.key.hash), look(at: found, { $0.version == entry.version }) else {
+            return false
+        }
+        drop(found)
+        raiseFloor(to: version)
         return true
     }
 

@@ -5,6 +5,8 @@ struct StoreSlab: Sendable {
     /// The length above which a slab is split, since it is searched from its start and copied when it grows.
     /// glibc allocates blocks below 1 KiB several times as fast as longer ones.
     static var maxBytes: Int { 832 }
+    /// The room that a slab may keep, so that in a full store a new key mostly takes the place of an evicted one.
+    static var spareBytes: Int { 192 }
 
     /// The hash of the first record, by which a slab is found without a look into it.
     private(set) var firstHash: UInt64 = 0
@@ -118,7 +120,17 @@ struct StoreSlab: Sendable {
     /// An array would double its room when it grows, and never give any back.
     private mutating func resize(at offset: Int, from old: Int, to new: Int) {
         guard old != new else { return }
-        var resized = [UInt8](repeating: 0, count: bytes.count + new - old)
+        let (end, count) = (bytes.count, bytes.count + new - old)
+        guard bytes.capacity < count || bytes.capacity > count + Self.spareBytes else {
+            if count > end { bytes.append(contentsOf: repeatElement(0, count: count - end)) }
+            bytes.withUnsafeMutableBytes {
+                let record = $0.baseAddress.unsafelyUnwrapped + offset
+                (record + new).copyMemory(from: record + old, byteCount: end - offset - old)
+            }
+            if count < end { bytes.removeSubrange(count..<end) }
+            return
+        }
+        var resized = [UInt8](repeating: 0, count: count)
         bytes.withUnsafeBytes { source in
             resized.withUnsafeMutableBytes { target in
                 target.copyMemory(from: .init(rebasing: source[..<offset]))

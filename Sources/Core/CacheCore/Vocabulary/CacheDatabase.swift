@@ -35,9 +35,8 @@ package struct CacheDatabase: Hashable, Sendable {
 
     package func needsMark(_ name: UnsafeRawBufferPointer) -> Bool { bits != 0 || Self(markOf: name) != nil }
 
-    /// Lends the name with this database's mark before it.
-    package func withMark<Result>(_ name: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Result) -> Result
-    {
+    /// Lends the name with this database's mark before it. A generic result would not be specialised for a hit.
+    package func withMark(_ name: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Bool) -> Bool {
         withUnsafeTemporaryAllocation(byteCount: Self.markBytes + name.count, alignment: 8) { stored in
             stored.storeBytes(of: (Self.stem | UInt64(bits)).bigEndian, as: UInt64.self)
             UnsafeMutableRawBufferPointer(rebasing: stored[Self.markBytes...]).copyMemory(from: name)

@@ -16,7 +16,14 @@ package struct CacheKey: Sendable {
     package init(_ text: String) { self.init(Array(text.utf8)) }
 
     package init(_ name: UnsafeRawBufferPointer, in database: CacheDatabase) {
-        self.init(database.needsMark(name) ? database.withMark(name) { [UInt8]($0) } : [UInt8](name))
+        var stored: [UInt8] = []
+        let isMarked =
+            database.needsMark(name)
+            && database.withMark(name) {
+                stored = [UInt8]($0)
+                return true
+            }
+        self.init(isMarked ? stored : [UInt8](name))
     }
 
     package init(_ name: [UInt8], in database: CacheDatabase) {
