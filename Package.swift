@@ -174,7 +174,7 @@ let simulator = program("Sources/Proof/syncline-sim", ["Simulator", "Primitives"
 let frontEnds: [Target.Dependency] =
     cores + nio + [
         "ScriptCore", "RESP", "Formats", "LoopSupport", "Secrets", "Telemetry", "HTTPServer", "Ports", "Services",
-        "Encryption", "Catalogue", "RESPFrontEnd", "HTTPFrontEnd", nioHTTP, nioEmbedded, logging,
+        "Catalogue", "RESPFrontEnd", "HTTPFrontEnd", nioHTTP, nioEmbedded, logging,
     ]
 
 let outer: [Target] = [
@@ -216,14 +216,9 @@ let outer: [Target] = [
         ]
     ),
     module(
-        "Sources/Server/Encryption",
-        ["Primitives", "CacheCore", "LoopSupport", "Secrets", "Telemetry", "Ports", nioCore]
-    ),
-    module(
         "Sources/Server/Services",
         cores + [
-            "ScriptCore", "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "Ports", "Encryption", nioCore,
-            nioHTTP, logging,
+            "ScriptCore", "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "Ports", nioCore, nioHTTP, logging,
         ]
     ),
 
@@ -238,19 +233,12 @@ let outer: [Target] = [
             "Catalogue", logging,
         ]
     ),
-    module(
-        "Sources/FrontEnds/SQSFrontEnd",
-        [
-            "Primitives", "QueueCore", "AccessCore", "Formats", "LoopSupport", "Secrets", "TLS", "HTTPServer", "Ports",
-            "Services", nioCore, nioHTTP,
-        ]
-    ),
     cModule("Sources/FrontEnds/CDashboard", exclude: ["Page"]),
     module(
         "Sources/FrontEnds/HTTPFrontEnd",
         cores + [
             "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "HTTPServer", "Ports", "Services", "Catalogue",
-            "SQSFrontEnd", "CDashboard", nioCore, nioHTTP, logging,
+            "CDashboard", nioCore, nioHTTP, logging,
         ]
     ),
 
@@ -258,9 +246,9 @@ let outer: [Target] = [
         "Sources/Program/Node",
         nio + [
             "Primitives", "CacheCore", "AccessCore", "PlacementCore", "Replica", "Secrets", "Telemetry", "TLS",
-            "HTTPServer", "Wire", "Encryption",
+            "HTTPServer", "Wire",
             "Storage", "Transport", "BackingStore", "Ports", "Settings", "Engine", "Services", "RESPFrontEnd",
-            "SQSFrontEnd", "HTTPFrontEnd", logging,
+            "HTTPFrontEnd", logging,
         ]
     ),
     module(
@@ -321,7 +309,6 @@ let outer: [Target] = [
     tests("CatalogueTests", frontEnds + ["FrontEndSupport"]),
     tests("RESPFrontEndTests", frontEnds + ["FrontEndSupport"], data: "Scripts"),
     tests("HTTPFrontEndTests", frontEnds + ["FrontEndSupport"], data: "Scripts"),
-    tests("SQSFrontEndTests", frontEnds + ["SQSFrontEnd", "FrontEndSupport"]),
     tests("NodeTests", ["PlacementCore", "Telemetry", "Wire", "Ports", "Settings", "Engine", "Node"]),
     tests(
         "CommandLineTests",

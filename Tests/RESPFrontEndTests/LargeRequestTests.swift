@@ -3,7 +3,6 @@ import NIOCore
 import NIOEmbedded
 import NIOHTTP1
 import SynclineCacheCore
-import SynclineEncryption
 import SynclineRESP
 import Testing
 

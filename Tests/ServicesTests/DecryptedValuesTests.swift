@@ -5,7 +5,6 @@ import SynclineSecrets
 import SynclineTelemetry
 import Testing
 
-@testable import SynclineEncryption
 @testable import SynclineFrontEndSupport
 @testable import SynclineServices
 

@@ -18,7 +18,7 @@ extension QueueState {
             return respond(.declared(created: false), context, into: &effects)
         }
         guard let queue = makeQueue(name, settings, context, into: &effects) else {
-            return respond(tooManyQueues, context, into: &effects)
+            return respond(.refused(.limit("queues of this shard: \(limits.queues)")), context, into: &effects)
         }
         configure(queue, settings, context, into: &effects)
         respond(.declared(created: true), context, into: &effects)
@@ -26,14 +26,13 @@ extension QueueState {
 
     /// The queue behaves so from here on. Its dead-letter queue is made at once, or a declaration of that queue would
     /// depend on whether something has died.
-    mutating func configure(
+    private mutating func configure(
         _ queue: Slot,
         _ settings: QueueSettings,
         _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         queues[queue].settings = settings
-        queues[queue].nextTransfer = 0
         queues[queue].isUndeclared = false
         if rules > .first { _ = deadLetterQueue(of: queue, context, into: &effects) }
     }
@@ -130,7 +129,6 @@ extension QueueState {
         fresh.isConsumePaused = queues[old].isConsumePaused
         fresh.isUndeclared = queues[old].isUndeclared
         fresh.dwell = queues[old].dwell
-        swap(&fresh.labels, &queues[old].labels)
         swap(&fresh.dedup, &queues[old].dedup)
         swap(&fresh.producers, &queues[old].producers)
         fresh.firstWait = queues[old].firstWait
@@ -155,8 +153,6 @@ extension QueueState {
     }
 
     private mutating func doom(_ queue: Slot, into effects: inout QueueEffects) {
-        closeTransfer(of: queue)
-        setLabels(QueueLabels(), of: queue)
         queues[queue].isDoomed = true
         queues[queue].redrive = nil
         queues[queue].dedup = DedupWindow()
@@ -236,10 +232,10 @@ extension QueueState {
         guard let queue = queueIndex[name] else {
             return respond(.refused(.noQueue(name)), context, into: &effects)
         }
-        guard let record = find(id, in: queue) else {
+        guard let position = store.table.find(id.rawValue), Slot(store.table[position].queue) == queue else {
             return respond(.messageCancelled(.notFound), context, into: &effects)
         }
-        guard record.state != .inFlight, !isLeaving(record.extra) else {
+        guard store.table[position].state != .inFlight else {
             return respond(.messageCancelled(.inFlight), context, into: &effects)
         }
         remove(id.rawValue, into: &effects)

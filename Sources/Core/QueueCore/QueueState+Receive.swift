@@ -172,9 +172,7 @@ extension QueueState {
             bytes: UInt64(details.bytes),
             leaseMilliseconds: leaseMilliseconds,
             cause: details.cause,
-            deadLetter: details.dead == noSlot ? nil : deads[details.dead].letter,
-            firstDelivered: details.firstDelivered,
-            origin: origin(of: extra)
+            deadLetter: details.dead == noSlot ? nil : deads[details.dead].letter
         )
     }
 

@@ -9,7 +9,7 @@ package enum QueuePlacement {
         Router.shard(for: LaneMap.placementKey(of: lane), count: count)
     }
 
-    /// Before rule set 6, messages move only within one entry, so only between queues that share a tag.
+    /// Messages move by index, in one command, so only between lanes of one shard: those whose queues share a tag.
     static func refusal(of command: QueueCommand) -> QueueError? {
         switch command {
         case .declare(let name, let settings), .update(let name, let settings):
@@ -23,9 +23,6 @@ package enum QueuePlacement {
         guard other.byteCount > 0, !LaneMap.areTogether(name, other), let queue = LaneMap.parse(name)?.queue else {
             return nil
         }
-        return .invalid(
-            "messages of \(queue) can move only to queues with its tag, such as {\(queue)}.dead, "
-                + "until all nodes run version 0.7.0 or later"
-        )
+        return .invalid("messages of \(queue) can move only to queues with its tag, such as {\(queue)}.dead")
     }
 }

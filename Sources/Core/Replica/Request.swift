@@ -66,9 +66,7 @@ package enum Request: Sendable, Equatable {
         case .cache(let query) where query.needsDatabases: ClusterMap.databasePeerVersion
         case .cluster: ClusterMap.peerVersion
         case .commit: ClusterMap.transactionPeerVersion
-        case .queue(let command): command.rules.peerVersion
-        case .queueQuery(let query, _): query.rules.peerVersion
-        case .cache(.leave): RuleSet.second.peerVersion
+        case .queueQuery(.page, _), .cache(.leave): RuleSet.second.peerVersion
         default: RuleSet.first.peerVersion
         }
     }

@@ -2,7 +2,6 @@
 import NIOCore
 import NIOEmbedded
 import SynclineCacheCore
-import SynclineEncryption
 import SynclinePrimitives
 import SynclineSecrets
 import SynclineTelemetry

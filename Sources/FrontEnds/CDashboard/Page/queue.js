@@ -15,7 +15,6 @@ function queueDetails(queue) {
     definitions("tiles", [...depthTiles([queue]), ["Waiting receives", count(queue.waiters)]]),
     box("columns", queueCharts([queue]),
       chart("Age of the oldest", [{ label: "Ready", points: queue.timeline.values("oldest_ready_ms") }], duration)),
-    messagesCard(queue),
     card("Totals", definitions("facts", [
       ...totals.map(([name, value]) => [name.replace("_total", "").replace("_", " "), count(value)]),
       ["publish to ack, p50", duration(queue.dwell.p50_ms)],
@@ -30,8 +29,6 @@ const queueView = {
   title: "Queue",
   parent: queuesView,
   service: "queue",
-  // A queue that is missing or forbidden is reported once, and not again for its messages.
-  sources: () => [[oneQueue, parameter("name")],
-    ...(oneQueue.data?.name === parameter("name") && !oneQueue.error ? [[messagePage, wantedMessages()]] : [])],
+  sources: () => [[oneQueue, parameter("name")]],
   render: () => (may("read", "queue") ? oneQueue.show(queueDetails) : queuesView.render()),
 };

@@ -10,7 +10,6 @@ import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineRESPFrontEnd
-import SynclineSQSFrontEnd
 import SynclineServices
 import SynclineSettings
 import SynclineStorage
@@ -189,9 +188,6 @@ struct Node: Sendable {
         configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
         configuration.slowLog = services.slowLog
         configuration.budget = context.budget
-        configuration.sqs.url = settings.sqsURL
-        configuration.sqs.shardCount = settings.shards
-        configuration.sqs.messageBytes = settings.maxMessageBytes
         let capacity = CapacityMetrics(
             dataDirectory: settings.dataDirectory,
             memoryLimit: context.memoryGuard.limit,

@@ -163,8 +163,7 @@ extension QueueModel {
             return wrong(.queueDelivery, "its lifetime ended at \(message.expires)")
         }
         let lease = receive.leaseMilliseconds > 0 ? receive.leaseMilliseconds : lanes[lane].settings.leaseMilliseconds
-        if message.firstDelivered == 0, rules >= .sixth { messages[position].firstDelivered = step.stamp }
-        let expected = expectedDelivery(of: messages[position], in: lanes[lane], lease)
+        let expected = expectedDelivery(of: message, in: lanes[lane], lease)
         guard delivery == expected else { return wrong(.queueDelivery, "\(expected) is right") }
         if let fault = misordered(position, lane, step.stamp) { return wrong(.queueOrder, fault) }
         if message.deliveries > 0 {
@@ -201,9 +200,7 @@ extension QueueModel {
             bytes: UInt64(message.content.storedBytes),
             leaseMilliseconds: lease,
             cause: message.cause,
-            deadLetter: message.letter,
-            firstDelivered: message.firstDelivered,
-            origin: message.origin
+            deadLetter: message.letter
         )
     }
 

@@ -20,7 +20,6 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case replicaDigest = "replica-digest"
     case queueAccounting = "queue-accounting"
     case queueBodies = "queue-bodies"
-    case queueTransfer = "queue-transfer"
     case queueDedup = "queue-dedup"
     case queueDelivery = "queue-delivery"
     case queueLease = "queue-lease"

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-package import SynclineEncryption
 package import SynclinePorts
 
 /// A loop's way to the node's cache.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import SynclineCacheCore
-import SynclineEncryption
 import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives
