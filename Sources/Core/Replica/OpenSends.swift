@@ -1,29 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
 
-/// The sends of one request that nobody has refused. They are counted by node, so that a refusal that arrives twice
-/// does not stand for a send that another node has taken.
+/// The sends of one request that nobody has refused. A refusal does not say which send it answers, so it closes one
+/// only if its node has no other. In doubt the outcome stays unknown.
 struct OpenSends: Sendable {
-    private var latest = (node: NodeID(0), count: 0)
-    private var earlier = (node: NodeID(0), count: 0)
-    /// Whether there were sends to a third node, which stay open for good.
-    private var hasMore = false
+    private var first: NodeID?
+    private var second: NodeID?
+    /// Whether there is a send that no refusal can close.
+    private var isOpenForGood = false
 
-    var isEmpty: Bool { latest.count == 0 && earlier.count == 0 && !hasMore }
+    var isEmpty: Bool { first == nil && second == nil && !isOpenForGood }
 
     mutating func sent(to node: NodeID) {
-        if latest.node != node, latest.count > 0 || earlier.node == node { swap(&latest, &earlier) }
-        if latest.node != node { (hasMore, latest) = (hasMore || latest.count > 0, (node, 0)) }
-        latest.count += 1
+        if first == node || second != nil {
+            isOpenForGood = true
+        } else {
+            (first, second) = (node, first)
+        }
     }
+
+    /// A leader says that it had taken the request.
+    mutating func taken() { isOpenForGood = true }
 
     func refused(by node: NodeID) -> OpenSends {
         var rest = self
-        if latest.node == node, latest.count > 0 {
-            rest.latest.count -= 1
-        } else if earlier.node == node, earlier.count > 0 {
-            rest.earlier.count -= 1
-        }
+        if first == node { rest.first = second }
+        if first == node || second == node { rest.second = nil }
         return rest
     }
 }

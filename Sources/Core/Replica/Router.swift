@@ -239,6 +239,8 @@ package struct Router: Sendable {
                 park(index, id.number, pending, now)
             }
         case .interrupted:
+            pending.openSends.taken()
+            shards[index].pending[id.number] = pending
             guard pending.target == from else { return }
             pending.lastReason = "the shard's leader changed before it could answer"
             if shards[index].leader == from { shards[index].leader = nil }
