@@ -63,6 +63,7 @@ package: $(BUILT) ## Write a .deb and a tarball to .build-package/dist (PROGRAM=
 clean: ## Remove everything that was built.
 	@rm -rf .build .build-core .build-test .build-planted .build-coverage .build-logs .build-venv .build-docker
 	@rm -rf .build-package .build-helm .build-kubernetes .build-prometheus .build-old .build-libraries
+	@rm -rf .build-sqs .build-tofu
 
 ##@ Test
 .PHONY: test test-slow check test-one test-end-to-end core lint coverage old-program
@@ -148,7 +149,7 @@ backup-run: $(BUILT) ## Back up and restore 1 GiB under load, compare every byte
 	@$(RUN).backup_large
 
 ##@ Measure
-.PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures
+.PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures
 
 bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
@@ -178,11 +179,19 @@ cache-figures: $(BUILT) ## Measure the cache's memory, hits, sets and gets besid
 	@scripts/setup.sh redis
 	@$(RUN).cache_figures $(ARGS)
 
+sqs-figures: $(BUILT) ## Measure SQS's sends, batches, wakes and polls beside the native routes, or some (ARGS=polls).
+	@scripts/setup.sh wrk
+	@$(RUN).sqs_figures $(ARGS)
+
 ##@ Try it with other people's software
-.PHONY: library-run valkey-run docker-test package-test chart-test client-test
+.PHONY: library-run sqs-run valkey-run docker-test package-test chart-test client-test
 
 library-run: $(BUILT) ## Try 18 Python libraries (ARGS=libraries), and Laravel, Rails and Django (ARGS=frameworks).
 	@for part in $(or $(ARGS),libraries frameworks); do scripts/setup.sh $$part; $(LIBRARY_RUN).$$part; done
+
+sqs-run: $(BUILT) ## Try real clients of SQS on moto and on three nodes, or some of them (ARGS="celery tofu").
+	@scripts/setup.sh sqs
+	@$(ON_HARNESS) .build-sqs/bin/python -B -m benchmarks.runs.sqs_run $(ARGS)
 
 valkey-run: $(BUILT) ## Run Valkey's tests of MULTI and scripts from a checkout of 8.0.1 (VALKEY=path).
 	@scripts/setup.sh valkey

@@ -174,7 +174,7 @@ let simulator = program("Sources/Proof/syncline-sim", ["Simulator", "Primitives"
 let frontEnds: [Target.Dependency] =
     cores + nio + [
         "ScriptCore", "RESP", "Formats", "LoopSupport", "Secrets", "Telemetry", "HTTPServer", "Ports", "Services",
-        "Catalogue", "RESPFrontEnd", "HTTPFrontEnd", nioHTTP, nioEmbedded, logging,
+        "Encryption", "Catalogue", "RESPFrontEnd", "HTTPFrontEnd", nioHTTP, nioEmbedded, logging,
     ]
 
 let outer: [Target] = [
@@ -216,9 +216,14 @@ let outer: [Target] = [
         ]
     ),
     module(
+        "Sources/Server/Encryption",
+        ["Primitives", "CacheCore", "LoopSupport", "Secrets", "Telemetry", "Ports", nioCore]
+    ),
+    module(
         "Sources/Server/Services",
         cores + [
-            "ScriptCore", "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "Ports", nioCore, nioHTTP, logging,
+            "ScriptCore", "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "Ports", "Encryption", nioCore,
+            nioHTTP, logging,
         ]
     ),
 
@@ -233,12 +238,19 @@ let outer: [Target] = [
             "Catalogue", logging,
         ]
     ),
+    module(
+        "Sources/FrontEnds/SQSFrontEnd",
+        [
+            "Primitives", "QueueCore", "AccessCore", "Formats", "LoopSupport", "Secrets", "TLS", "HTTPServer", "Ports",
+            "Services", nioCore, nioHTTP,
+        ]
+    ),
     cModule("Sources/FrontEnds/CDashboard", exclude: ["Page"]),
     module(
         "Sources/FrontEnds/HTTPFrontEnd",
         cores + [
             "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "HTTPServer", "Ports", "Services", "Catalogue",
-            "CDashboard", nioCore, nioHTTP, logging,
+            "SQSFrontEnd", "CDashboard", nioCore, nioHTTP, logging,
         ]
     ),
 
@@ -246,9 +258,9 @@ let outer: [Target] = [
         "Sources/Program/Node",
         nio + [
             "Primitives", "CacheCore", "AccessCore", "PlacementCore", "Replica", "Secrets", "Telemetry", "TLS",
-            "HTTPServer", "Wire",
+            "HTTPServer", "Wire", "Encryption",
             "Storage", "Transport", "BackingStore", "Ports", "Settings", "Engine", "Services", "RESPFrontEnd",
-            "HTTPFrontEnd", logging,
+            "SQSFrontEnd", "HTTPFrontEnd", logging,
         ]
     ),
     module(
@@ -309,6 +321,7 @@ let outer: [Target] = [
     tests("CatalogueTests", frontEnds + ["FrontEndSupport"]),
     tests("RESPFrontEndTests", frontEnds + ["FrontEndSupport"], data: "Scripts"),
     tests("HTTPFrontEndTests", frontEnds + ["FrontEndSupport"], data: "Scripts"),
+    tests("SQSFrontEndTests", frontEnds + ["SQSFrontEnd", "FrontEndSupport"]),
     tests("NodeTests", ["PlacementCore", "Telemetry", "Wire", "Ports", "Settings", "Engine", "Node"]),
     tests(
         "CommandLineTests",

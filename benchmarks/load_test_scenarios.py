@@ -32,6 +32,8 @@ REQUEST_TIMEOUT_SECONDS = 15
 # Keys and messages expire, so that a test leaves no data behind.
 DATA_TTL_MS = 600_000
 RECEIVE_COUNT = 10
+# SQS allows no dot in a name.
+SQS_PREFIX = "load-"
 
 
 def at_least(least: int, text: str) -> int:
@@ -107,20 +109,21 @@ class Service:
 
         `normal` has the codes of problems that are no failures. They are counted in rows of their own and give None.
         """
-        url = f"{self.urls[self.position % len(self.urls)]}/v1/{path}"
+        url = self.urls[self.position % len(self.urls)] + (path if path.startswith("/") else f"/v1/{path}")
         with self.client.request(method, url, name=name, catch_response=True, **request) as response:
             status = response.status_code
             is_json = status and "json" in response.headers.get("Content-Type", "")
             if 200 <= status < 300:
                 response.success()
                 return response.json() if is_json else response.content
-            code = response.json().get("code") if is_json else None
+            problem = response.json() if is_json else {}
+            code = problem.get("code") or problem.get("__type", "").partition("#")[2]
             if code in (normal or {}):
                 response.request_meta["name"] = f"{name} ({normal[code]})"
                 response.success()
                 return None
             # A problem's detail is left out, because Locust makes a row of each different text.
-            response.failure(f"HTTP {status} {code or ''}" if status else response.error)
+            response.failure(f"HTTP {status} {code}" if status else response.error)
         if not status or status >= 500 or code == "not_served":
             self.position += 1
         raise RescheduleTask
@@ -262,3 +265,41 @@ class CacheHeavyUser(SynclineUser):
     """Reads or writes the cache in eight tasks of ten."""
 
     tasks = mix(locks=1, queues=1, cache=8)
+
+
+class SQSUser(SynclineUser):
+    """Sends, receives and deletes by the JSON protocol of Amazon SQS, with its token in place of a signature."""
+
+    def __init__(self, environment: Environment) -> None:
+        super().__init__(environment)
+        self.urls: dict[str, str] = {}
+        # `--tags` may have taken all its tasks, which Locust would report as an error at every turn.
+        self.tasks = self.tasks or [lambda _: time.sleep(1)]
+
+    def ask(self, action: str, **members: Any) -> Any:
+        """Returns the answer to an action."""
+        headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"AmazonSQS.{action}"}
+        return self.queues.call(f"sqs {action}", "POST", "/", data=json.dumps(members), headers=headers)
+
+    def some_url(self) -> str:
+        """Returns the URL of a queue, which is created at its first use."""
+        name = f"{SQS_PREFIX}{random.randrange(self.options.queues)}"
+        if name not in self.urls:
+            attributes = {"MessageRetentionPeriod": str(DATA_TTL_MS // 1000)}
+            self.urls[name] = self.ask("CreateQueue", QueueName=name, Attributes=attributes)["QueueUrl"]
+        return self.urls[name]
+
+    @tag("queues")
+    def send(self) -> None:
+        """Sends one message, which SQS does not allow to be empty."""
+        self.ask("SendMessage", QueueUrl=self.some_url(), MessageBody=self.body.decode() or "x")
+
+    @tag("queues")
+    def receive(self) -> None:
+        """Receives a few messages and deletes them."""
+        url = self.some_url()
+        if messages := self.ask("ReceiveMessage", QueueUrl=url, MaxNumberOfMessages=RECEIVE_COUNT).get("Messages"):
+            entries = [{"Id": each["MessageId"], "ReceiptHandle": each["ReceiptHandle"]} for each in messages]
+            self.ask("DeleteMessageBatch", QueueUrl=url, Entries=entries)
+
+    tasks = {send: 7, receive: 3}

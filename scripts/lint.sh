@@ -22,7 +22,8 @@ case ${1:-} in
         mypy --strict --cache-dir .build-venv/mypy-cache "${typed[@]}"
         # These use the tests' harness, which has no annotations.
         mypy --strict --cache-dir .build-venv/mypy-cache --ignore-missing-imports \
-            benchmarks/runs/{soak_run,stall_run,cache_figures,frameworks}.py
+            benchmarks/runs/{soak_run,stall_run,cache_figures,frameworks,sqs_run,sqs_figures}.py \
+            benchmarks/runs/sqs_clients/*.py
         mypy --strict --cache-dir .build-venv/mypy-cache --follow-imports=silent --package benchmarks.stages
         ;;
     shellcheck)

@@ -29,6 +29,11 @@ ensure() {
     [ ${#missing[@]} -eq 0 ] || install "${missing[@]}"
 }
 
+# This is for libraries, which have no tool to look for.
+ensure_packages() {
+    [ "$(dpkg-query -s "$@" 2>/dev/null | grep -c '^Status: .* installed')" = $# ] || install "$@"
+}
+
 install() {
     if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
         skipped "Packages are missing. Run: sudo apt-get install $*"
@@ -108,15 +113,26 @@ case ${1:-build} in
         python_packages
         ;;
     frameworks)
-        packages=(php-cli php-redis php-illuminate-cache php-illuminate-redis ruby ruby-activesupport ruby-redis)
-        [ "$(dpkg-query -s "${packages[@]}" 2>/dev/null | grep -c '^Status: .* installed')" = ${#packages[@]} ] \
-            || install "${packages[@]}"
+        ensure_packages php-cli php-redis php-illuminate-cache php-illuminate-redis ruby ruby-activesupport ruby-redis
         scripts/setup.sh libraries
         ;;
     libraries)
         ensure python3:python3 setpriv:util-linux redis-server:redis-server redis-benchmark:redis-tools
         list=benchmarks/runs/compatibility/requirements.txt
         packages_into .build-libraries "$list" "$(cat "$list")"
+        ;;
+    sqs)
+        ensure python3:python3 setpriv:util-linux haproxy:haproxy go:golang-go
+        ensure_packages php-cli php-symfony-amazon-sqs-messenger golang-github-aws-aws-sdk-go{,-v2}-dev ruby-aws-sdk \
+            libamazon-sqs-simple-perl
+        list=benchmarks/runs/sqs_clients/requirements.txt
+        packages_into .build-sqs "$list" "$(cat "$list" ./*/requirements.txt)"
+        from_conda_forge .build-tofu opentofu terraform-provider-aws \
+            || skipped "OpenTofu and its provider for AWS could not be installed with micromamba."
+        ;;
+    wrk)
+        ensure python3:python3 setpriv:util-linux wrk:wrk
+        python_packages
         ;;
     valkey)
         ensure python3:python3 setpriv:util-linux tclsh:tcl
@@ -148,6 +164,6 @@ case ${1:-build} in
         ;;
     *)
         fail "usage: setup.sh PURPOSE, which is build, checks, lint, quick, python, redis, frameworks, libraries," \
-            "valkey, test, package, package-test or chart-test"
+            "sqs, wrk, valkey, test, package, package-test or chart-test"
         ;;
 esac

@@ -76,6 +76,8 @@ def scrape(release, pods):
 def test_the_nodes_form_a_cluster_that_requires_tls_and_tokens(release, pods):
     run(*pods[0].command("env", "-u", "SYNCLINE_AUTH_TOKEN_FILE", "syncline", "cache", "get", "card:7"), status=77)
     assert "TLS only" in release.run("redis-cli", "-h", pods[0].address, "-p", 7700, "PING").stdout
+    (credentials,) = {pod.exec("syncline", "token", "sqs") for pod in pods}
+    assert "AWS_SECRET_ACCESS_KEY=" in credentials
 
 
 def test_the_service_monitor_can_scrape_a_node(release, pods):

@@ -92,7 +92,23 @@ def test_a_zone_and_a_certificate_for_clients_are_passed_only_on_request(usual):
 
 def test_no_revision_holds_a_secret_that_a_rollback_could_write_back(usual):
     same([each["metadata"]["annotations"]["helm.sh/hook"] for (kind, _), each in usual.items() if kind == "Secret"],
-         ["pre-install,pre-upgrade"] * 3)
+         ["pre-install,pre-upgrade"] * 4)
+
+
+@pytest.mark.parametrize("values, secret", [
+    ({"sqs": None}, "syncline-sqs"),
+    ({"sqs": {"existingSecret": "own"}}, "own"),
+    ({"sqs": {"enabled": False}}, None),
+    ({"auth": {"existingSecret": "own"}}, None),
+    ({"image": {"repository": "syncline", "tag": "0.6.0"}}, None),
+    ({"image": {"repository": "syncline", "tag": "0.10.0"}}, "syncline-sqs"),
+    (PLAIN, None),
+])
+def test_the_nodes_get_an_sqs_key_only_if_it_lasts_and_they_can_use_it(values, secret):
+    objects = render(values)
+    mounted = {each["name"]: each.get("secret", {}).get("secretName") for each in template(objects)["spec"]["volumes"]}
+    same((mounted.get("sqs"), "SYNCLINE_SQS_KEY_FILE" in variables(objects)), (secret, bool(secret)))
+    same(("Secret", "syncline-sqs") in objects, secret == "syncline-sqs")
 
 
 def test_the_certificate_lasts_at_most_825_days(usual):

@@ -14,7 +14,7 @@ from harness import DEADLINE, HOST, ROOT, Cluster, eventually, run, same, spawn
 from support.certificates import Authority, protect, settled
 
 LOCUST = [sys.executable, "-m", "locust", "-f", f"{ROOT}/benchmarks/load_test_scenarios.py", "--headless",
-          "--only-summary", "--users", 4, "--spawn-rate", 100, "--think-ms", 10]
+          "--only-summary", "--users", 5, "--spawn-rate", 100, "--think-ms", 10]
 ONE_LOCK = ["LockHeavyUser", "--tags", "locks", "--locks", 1, "--wait-ms", 0]
 
 
@@ -28,6 +28,7 @@ def cluster():
         # reads and compiles them for all others, and only the limit of the whole test applies to it.
         same(spawn(*LOCUST, "--list", env=python_variables(cluster), stdin=subprocess.DEVNULL).wait(), 0)
         cluster.start()
+        settled(cluster)
         grants = re.findall("--grant '(.*?)'", (ROOT / "benchmarks/README.md").read_text())
         cluster.write("token", f"{cluster[0].create_token('load', *grants)}\r\n".encode("utf-16"))
         yield cluster
@@ -87,12 +88,18 @@ def locust(cluster, *words, until, status, **changes):
 
 
 def test_all_users_succeed_and_close_their_sessions(cluster):
-    names = ["lock acquire", "lock release", "queue publish", "queue ack", "cache get", "cache get (miss)", "cache set"]
+    names = ["lock acquire", "lock release", "queue publish", "queue ack", "cache get", "cache get (miss)", "cache set",
+             "sqs SendMessage", "sqs DeleteMessageBatch"]
     _, printed = locust(cluster, until=names, status=0, LOCKS_URLS=url(cluster[0]), QUEUES_URLS=url(cluster[1]) + "/",
                         CACHE_URLS=url(cluster[2]))
-    assert '{"CacheHeavyUser": 1, "LockHeavyUser": 1, "MixedUser": 1, "QueueHeavyUser": 1}' in printed
+    assert '{"CacheHeavyUser": 1, "LockHeavyUser": 1, "MixedUser": 1, "QueueHeavyUser": 1, "SQSUser": 1}' in printed
     same(cluster[0].http("GET", "/v1/sessions").json["sessions"], [])
-    assert sum(queue["acked_total"] for queue in cluster[1].http("GET", "/v1/queues").json["queues"]) > 0
+    queues = cluster[1].http("GET", "/v1/queues").json["queues"]
+    same({queue["name"][:5] for queue in queues if queue["acked_total"]}, {"load.", "load-"})
+
+
+def test_a_tag_that_leaves_a_user_no_task_is_no_failure(cluster):
+    locust(cluster, "--tags", "cache", until=["cache set"], status=0, URLS=url(cluster[2]))
 
 
 def test_a_busy_lock_is_no_failure(cluster, rival):

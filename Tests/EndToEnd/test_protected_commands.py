@@ -99,8 +99,24 @@ def written(operator):
 def test_init_keeps_its_secrets_private(offline):
     files = written(offline)
     secrets = [path for path, text in files.items() if "PRIVATE KEY" in text or len(text) == 65]
-    same([path.stat().st_mode & 0o777 for path in secrets], [0o600] * 11)
+    same([path.stat().st_mode & 0o777 for path in secrets], [0o600] * 14)
     assert not any(files[path].strip() in offline.printed for path in secrets)
+
+
+def test_init_gives_all_nodes_one_sqs_key(offline):
+    offline(f"init my-cluster --add sqs={HOST}:7732")
+    keys = [path.read_text() for path in offline.folder.glob("my-cluster/*/sqs.keys")]
+    same((keys, len(bytes.fromhex(keys[0]))), (keys[:1] * 4, 32))
+    for name in ("node-0", "sqs"):
+        assert "\nsqs.key.file = sqs.keys\n" in (offline.folder / f"my-cluster/{name}/node.conf").read_text()
+        offline.run(program(), "config", "check", "--config", f"my-cluster/{name}/node.conf")
+
+
+def test_init_adds_a_node_to_a_folder_without_an_sqs_key(offline):
+    offline.run("sh", "-ec", "rm my-cluster/*/sqs.keys; sed -i /^sqs/d my-cluster/*/node.conf")
+    offline(f"init my-cluster --add node-3={HOST}:7732")
+    same(list(offline.folder.glob("my-cluster/*/sqs.keys")), [])
+    offline.run(program(), "config", "check", "--config", "my-cluster/node-3/node.conf")
 
 
 def test_init_never_overwrites(offline):

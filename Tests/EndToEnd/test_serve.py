@@ -14,7 +14,7 @@ SERVICES = ["locks", "queues", "cache"]
 GROUPS = {"locks": ["@session", "@lock", "@semaphore", "@election"], "queues": ["@queue"], "cache": ["@cache"]}
 TAGS = {"locks": ["sessions", "locks", "semaphores", "elections"], "queues": ["queues", "messages", "consumers"],
         "cache": ["cache"]}
-EVERYWHERE = {"listLocks", "breakLock", "listQueues", "purgeQueue", "redriveQueue", "getLine"}
+EVERYWHERE = {"listLocks", "breakLock", "listQueues", "purgeQueue", "redriveQueue", "peek", "cancelMessage", "getLine"}
 
 
 @contextlib.contextmanager

@@ -19,6 +19,13 @@ struct DescriptorPlanTests {
         #expect(plan.wantedLimit == nil)
     }
 
+    @Test("max-http-connections may have all that max-clients leaves")
+    func manyWorkers() throws {
+        let flags = ["--max-clients", "500", "--max-http-connections", "15000"]
+        let plan = DescriptorPlan(limit: 20_000, settings: try Settings.resolve(flags: flags, environment: [:]))
+        #expect(plan.clients == 500 && plan.httpConnections == 15_000)
+    }
+
     @Test("clients leave room for the log, the other nodes and health checks", arguments: [200, 256, 512, 700])
     func few(limit: Int) throws {
         let plan = DescriptorPlan(limit: limit, settings: settings)

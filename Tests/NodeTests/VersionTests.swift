@@ -15,6 +15,7 @@ struct VersionTests {
         "0.4.0": ProgramFormats(level: 4, ruleSet: 3, peerVersion: 8),
         "0.5.0": ProgramFormats(level: 4, ruleSet: 4, peerVersion: 9),
         "0.6.0": ProgramFormats(level: 5, ruleSet: 5, peerVersion: 10),
+        "0.7.0": ProgramFormats(level: 5, ruleSet: 6, peerVersion: 11),
     ]
 
     @Test("it changes whenever the level, the rule set or the peer version does")

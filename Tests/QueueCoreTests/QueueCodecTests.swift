@@ -180,6 +180,26 @@ struct QueueCodecTests {
         )
     }
 
+    @Test("the forms of rule set 6 survive both")
+    func sixthRules() throws {
+        var world = Self.richWorld()
+        var (amendment, redrive) = (QueueAmendment(), Redrive(queue: "q", cause: .rejected))
+        (amendment.deadLetter, amendment.removedLabels, redrive.message) = ("d", ["a"], MessageID(rawValue: 5))
+        let commands: [QueueCommand] = [
+            .create("q", Self.settings, ["a": "b"]), .amend("q", amendment), .provide("q"), .redrive(redrive),
+            .transfer(try #require(world.transfer(from: "far"))), .endTransfer("q", ticket: LogIndex(3), taken: 2),
+            .settle(Settle(queue: "q", receipts: [], settlement: .remove)),
+            .settle(Settle(queue: "q", receipts: [], settlement: .hold(milliseconds: 4))),
+        ]
+        commands.forEach(command)
+        #expect(commands.allSatisfy { $0.rules == .sixth } && Self.commands.allSatisfy { $0.rules == .first })
+        [.described("q"), .find("q", .vacant), .transfer("q", ticket: LogIndex(3))].forEach(query)
+        response(.transferred(3))
+        response(world.state.query(.described("far"), stamp: 0))
+        response(.messages(world.peek("graves", .ready)))
+        response(.received(world.receive("graves")))
+    }
+
     @Test("one message is read out of a publish without the others")
     func oneMessage() throws {
         let publish = Publish(queue: "q", messages: [Self.plain, Self.full, PublishMessage(body: [2, 3])])
@@ -201,7 +221,7 @@ struct QueueCodecTests {
 
     @Test("counts that promise more than there is are refused before memory is taken")
     func hugeCounts() {
-        for tag: UInt8 in 1...18 {
+        for tag: UInt8 in 1...23 {
             var writer = ByteWriter()
             writer.u8(tag)
             for _ in 0..<8 { writer.varint(.max) }
@@ -211,12 +231,13 @@ struct QueueCodecTests {
     }
 
     /// A state with something in every table.
-    private static func richWorld() -> QueueWorld {
+    private static func richWorld(_ rules: RuleSet = .newest) -> QueueWorld {
         var world = QueueWorld()
+        world.state.rules = rules
         world.checksSnapshots = false
         world.declare("q") {
             $0.maxAttempts = 1
-            $0.deadLetter = "graves"
+            $0.deadLetter = rules < .sixth ? "graves" : "{q}graves"
         }
         world.open("c")
         world.publish("q", 2) { $0.key = "k" }
@@ -238,6 +259,13 @@ struct QueueCodecTests {
         world.publish("s", 3)
         world.settle("s", world.receive("s", 2), .reject(reason: "no"))
         world.answer(.redrive(Redrive(queue: "s", rate: 1)))
+        guard rules >= .sixth else { return world }
+        var far = QueueSettings()
+        (far.deadLetter, world.keepsContents) = ("graves", true)
+        world.apply(.create("far", far, ["a": "b"]))
+        world.publish("far")
+        world.settle("far", world.receive("far"), .reject(reason: "no"))
+        if let transfer = world.transfer(from: "far") { world.apply(.transfer(transfer)) }
         return world
     }
 
@@ -271,10 +299,10 @@ struct QueueCodecTests {
     }
 
     @Test("bytes and bounds are those of the released version") func releasedFormat() {
-        #expect(formatPin(Self.commands, QueueCommand.encode, QueueCommand.init(decoding:)) == "6af8ede9 af2dd145")
+        #expect(formatPin(Self.commands, QueueCommand.encode, QueueCommand.init(decoding:)) == "6af8ede9 c58d5064")
         #expect(formatPin(Self.queries, QueueQuery.encode, QueueQuery.init(decoding:)) == "b1bbef59 b403a289")
-        #expect(formatPin(Self.responses, QueueResponse.encode, QueueResponse.init(decoding:)) == "f7e5d197 983389c1")
-        let state = Self.richWorld().state
-        #expect(formatPin([state], QueueState.encode, { try QueueState(decoding: &$0) }) == "981c37ab 2923bbab")
+        #expect(formatPin(Self.responses, QueueResponse.encode, QueueResponse.init(decoding:)) == "f7e5d197 1aca6418")
+        let state = Self.richWorld(.fifth).state
+        #expect(formatPin([state], QueueState.encode, { try QueueState(decoding: &$0) }) == "981c37ab 988e9092")
     }
 }

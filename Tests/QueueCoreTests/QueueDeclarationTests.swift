@@ -24,23 +24,23 @@ struct QueueDeclarationTests {
     @Test("so does one that was made for dead letters, and it is there as soon as it is named")
     func deadLetters() {
         var world = QueueWorld()
-        world.declare("q") { $0.deadLetter = "q.dead" }
-        #expect(world.view("q.dead") != nil)
-        world.answer(.purge("q.dead"))
-        #expect(world.declare("q.dead") { $0.maxLength = 5 } == .declared(created: false))
-        #expect(isExists(world.declare("q.dead") { _ in }))
+        world.declare("q") { $0.deadLetter = "{q}.dead" }
+        #expect(world.view("{q}.dead") != nil)
+        world.answer(.purge("{q}.dead"))
+        #expect(world.declare("{q}.dead") { $0.maxLength = 5 } == .declared(created: false))
+        #expect(isExists(world.declare("{q}.dead") { _ in }))
         world.declare("p") { _ in }
         var settings = QueueSettings()
-        settings.deadLetter = "p.dead"
+        settings.deadLetter = "{p}.dead"
         settings.lanes = 2
         #expect(world.answer(.update("p", settings)) == .updated)
         settings = QueueSettings()
         settings.lanes = 3
         // Lanes are raised with those of its queue: that is no declaration.
-        #expect(world.answer(.update("p.dead", settings)) == .updated)
-        #expect(isExists(world.declare("p.dead") { $0.maxLength = 5 }))
+        #expect(world.answer(.update("{p}.dead", settings)) == .updated)
+        #expect(isExists(world.declare("{p}.dead") { $0.maxLength = 5 }))
         #expect(
-            world.declare("p.dead") {
+            world.declare("{p}.dead") {
                 $0.maxLength = 5; $0.lanes = 3
             } == .declared(created: false)
         )
@@ -77,7 +77,7 @@ struct QueueDeclarationTests {
         world.state.rules = .first
         world.publish("q")
         #expect(isExists(world.declare("q") { $0.maxLength = 3 }))
-        world.declare("p") { $0.deadLetter = "p.dead" }
-        #expect(world.view("p.dead") == nil)
+        world.declare("p") { $0.deadLetter = "{p}.dead" }
+        #expect(world.view("{p}.dead") == nil)
     }
 }

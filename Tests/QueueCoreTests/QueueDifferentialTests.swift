@@ -8,7 +8,7 @@ import Testing
 /// The queue state and the model side by side: every command goes to both, and they must agree on the answer, on
 /// every message's state, on every order, and on what the queues count.
 struct QueueDuel {
-    static let names = ["plain", "small", "dropping", "graves"]
+    static let names = ["{q}plain", "{q}small", "{q}dropping", "{q}graves"]
 
     var world: QueueWorld
     var model: QueueModel
@@ -27,12 +27,12 @@ struct QueueDuel {
             settings.leaseMilliseconds = 300
             settings.maxAttempts = 3
             switch name {
-            case "plain": settings.deadLetter = "graves"
-            case "small":
+            case "{q}plain": settings.deadLetter = "{q}graves"
+            case "{q}small":
                 settings.maxLength = 8
                 settings.maxBytes = 60_000
                 settings.ttlMilliseconds = 2_000
-            case "dropping":
+            case "{q}dropping":
                 settings.maxLength = 6
                 settings.overflow = .dropOldest
             default:
@@ -348,7 +348,7 @@ struct QueueDifferentialTests {
     }
 
     private static func settlement(_ random: inout SeededRandom, _ queue: String) -> Settlement {
-        switch queue == "graves" ? random.below(7) : random.below(12) {
+        switch queue == "{q}graves" ? random.below(7) : random.below(12) {
         case 0..<5: .ack
         case 5..<7: .nack(delayMilliseconds: 0, reason: "no")
         case 7..<8: .nack(delayMilliseconds: Int64(1 + random.below(300)), reason: "later")
@@ -368,7 +368,7 @@ struct QueueDifferentialTests {
             if random.chance(1, in: 3) { message.priority = UInt8(random.below(10)) }
             if random.chance(1, in: 6) { message.dedup = Name("d\(random.below(6))") }
             messages.append(message)
-            if queue == "graves" { continue }
+            if queue == "{q}graves" { continue }
             if random.chance(1, in: 5) { message.schedule = .after(milliseconds: Int64(random.below(300))) }
             if random.chance(1, in: 5) { message.ttlMilliseconds = 1 + random.below(600) }
             messages[messages.count - 1] = message

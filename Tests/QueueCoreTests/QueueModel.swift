@@ -303,6 +303,7 @@ struct QueueModel {
                 queues[queue(settle.queue.text)].acked += 1
             case .nack(let delay, _): comeBack(receipt.message, .nacked, delay: UInt64(delay))
             case .giveBack(let delay): comeBack(receipt.message, .givenBack, delay: UInt64(delay))
+            case .remove, .hold: invariantFailure("the duel settles nothing late")
             case .extend(let lease): messages[index].due = stamp + lease
             case .reject:
                 messages[index].failures += 1

@@ -69,16 +69,16 @@ struct QueueRuleTests {
     @Test("a full dead-letter queue loses nothing: the letter stays where it died")
     func fullDeadLetterQueue() {
         var world = QueueWorld()
-        world.declare("graves") { $0.maxLength = 1 }
+        world.declare("{q}graves") { $0.maxLength = 1 }
         world.declare("q") {
-            $0.deadLetter = "graves"
+            $0.deadLetter = "{q}graves"
             $0.maxAttempts = 1
         }
         world.publish("q", 3)
         world.nack("q", world.receive("q", 3))
-        #expect(world.view("graves")?.depth.ready == 1)
+        #expect(world.view("{q}graves")?.depth.ready == 1)
         #expect(world.view("q")?.depth.dead == 2)
-        world.settle("graves", world.receive("graves"))
+        world.settle("{q}graves", world.receive("{q}graves"))
         #expect(world.answer(.redrive(Redrive(queue: "q"))) == .redrive(moved: 2, left: 0))
         #expect(world.view("q")?.depth.ready == 2)
     }

@@ -29,7 +29,10 @@ struct QueueInterpreter {
     private var names: [(letter: String, id: MessageID)] = []
     private var receipts: [(label: String, receipt: Receipt)] = []
 
-    init() {}
+    /// The transfers that were sent, with their answers.
+    private var sent: [(transfer: Transfer, taken: UInt64)] = []
+
+    init() { world.keepsContents = true }
 
     mutating func run(_ command: Command) -> String {
         switch command.name {
@@ -42,6 +45,9 @@ struct QueueInterpreter {
         case "restart":
             world.restart()
             return ""
+        case "send": return world.transfer(from: command[0]).map { send($0) } ?? "no transfer"
+        case "resend": return send(sent[Int(command[0]) ?? 0].transfer)
+        case "labels": return describe(world.state.query(.described(Name(command[0])), stamp: 0))
         case "show": return show(command[0])
         case "peek":
             let states: [(String, MessageState)] = [
@@ -62,6 +68,26 @@ struct QueueInterpreter {
         }
     }
 
+    /// The copy of message a in the target is named a'.
+    private mutating func send(_ transfer: Transfer) -> String {
+        for (ordinal, item) in transfer.items.enumerated() {
+            names.append((letter(item.id) + "'", MessageID(entry: LogIndex(world.index + 1), ordinal: ordinal)))
+        }
+        let effects = world.apply(.transfer(transfer))
+        for case (_, .transferred(let taken)) in effects.responses { sent.append((transfer, taken)) }
+        return describe(effects)
+    }
+
+    /// `amend q a:1 b` sets the label a and removes b.
+    private func amendment(_ command: Command) -> QueueAmendment {
+        var amendment = QueueAmendment()
+        (amendment.leaseMilliseconds, amendment.maxAttempts) = (command.number("lease"), command.number("attempts"))
+        for parts in command.arguments.dropFirst().map({ $0.components(separatedBy: ":") }) {
+            if parts.count == 2 { amendment.labels[parts[0]] = parts[1] } else { amendment.removedLabels += parts }
+        }
+        return amendment
+    }
+
     private mutating func change(_ command: Command) -> QueueCommand? {
         let queue = Name(command[0])
         let reason = command.option("reason") ?? ""
@@ -76,6 +102,11 @@ struct QueueInterpreter {
         switch command.name {
         case "declare": return .declare(queue, settings(command, QueueSettings()))
         case "update": return .update(queue, settings(command, world.view(command[0])?.settings ?? QueueSettings()))
+        case "create": return .create(queue, settings(command, QueueSettings()), amendment(command).labels)
+        case "amend": return .amend(queue, amendment(command))
+        case "finish": return sent.last.map { .endTransfer(queue, ticket: $0.transfer.ticket, taken: $0.taken) }
+        case "remove": return settle(.remove)
+        case "hold": return settle(.hold(milliseconds: UInt64(delay)))
         case "delete": return .delete(queue)
         case "publish": return .publish(publish(command))
         case "receive":
@@ -109,19 +140,18 @@ struct QueueInterpreter {
         case "purge": return .purge(queue)
         case "pause": return .pause(queue, command[1] == "publish" ? .publish : .consume)
         case "resume": return .resume(queue, command[1] == "publish" ? .publish : .consume)
-        case "redrive":
-            return .redrive(
-                Redrive(
-                    queue: queue,
-                    count: command.number("count") ?? 0,
-                    rate: command.number("rate") ?? 0,
-                    target: Name(command.option("to") ?? ""),
-                    cause: command.option("cause").map { $0 == "rejected" ? .rejected : .attempts }
-                )
-            )
+        case "redrive": return .redrive(redrive(command))
         case "cancel-redrive": return .cancelRedrive(queue)
         default: return nil
         }
+    }
+
+    private func redrive(_ command: Command) -> Redrive {
+        var redrive = Redrive(queue: Name(command[0]), target: Name(command.option("to") ?? ""))
+        (redrive.count, redrive.rate) = (command.number("count") ?? 0, command.number("rate") ?? 0)
+        redrive.cause = command.option("cause").map { $0 == "rejected" ? .rejected : .attempts }
+        redrive.message = names.first { $0.letter == command.option("only") }?.id
+        return redrive
     }
 
     private func settings(_ command: Command, _ from: QueueSettings) -> QueueSettings {
@@ -215,6 +245,9 @@ extension QueueInterpreter {
         case .pausedOrResumed: return "so be it"
         case .redrive(let moved, let left): return "redriven \(moved), \(left) left"
         case .waitCancelled(let found): return found ? "wait cancelled" : "no such wait"
+        case .queue(let view?):
+            let labels = view.labels.entries.map { " \($0.name):\($0.value)" }.joined()
+            return "lease=\(view.settings.leaseMilliseconds) attempts=\(view.settings.maxAttempts)" + labels
         case .refused(.exists): return "refused exists"
         case .refused(let error): return "refused \(error)"
         default: return "\(response)"

@@ -13,6 +13,9 @@ struct QueueWorld {
     let layout: IndexLayout
     var checksSnapshots = true
     var checksInvariants = true
+    private var contents: [MessageID: PublishMessage] = [:]
+    /// Whether `transfer` can supply the contents.
+    var keepsContents = false
     /// Bodies reported dead so far, each once.
     var deadBodies: [BodyRange] = []
 
@@ -34,7 +37,22 @@ struct QueueWorld {
         if checksInvariants { state.checkInvariants() }
         if checksSnapshots { checkSnapshot() }
         deadBodies += effects.deadBodies
+        if keepsContents, case .publish(let publish) = command { keep(publish) }
+        if case .transfer(let transfer) = command { keep(transfer.publish) }
         return effects
+    }
+
+    private mutating func keep(_ publish: Publish) {
+        for (ordinal, message) in publish.messages.enumerated() {
+            contents[MessageID(entry: LogIndex(index), ordinal: ordinal)] = message
+        }
+    }
+
+    /// Returns the lane's open transfer as its leader would send it, by a calendar that is 1 ms ahead of the stamps.
+    func transfer(from lane: String) -> Transfer? {
+        guard var transfer = state.transfer(from: Name(lane), date: { $0 + 1 }) else { return nil }
+        transfer.publish.messages = MessageList(transfer.items.compactMap { contents[$0.id] })
+        return transfer
     }
 
     /// Applies a command and returns its own answer, nil when it waits.

@@ -3,6 +3,7 @@ import NIOCore
 import NIOEmbedded
 import NIOHTTP1
 import SynclineCacheCore
+import SynclineEncryption
 import SynclineRESP
 import Testing
 

@@ -197,9 +197,30 @@ struct QueueReplicaTests {
         #expect(reply == .notLeader(hint: nil))
     }
 
-    @Test("messages move only between queues that share their shard lane by lane")
-    func deadLetterPlace() throws {
+    @Test("a leader reads a transfer's bodies, sends them, tries again after a failure, and logs the answer")
+    func transfer() throws {
         var solo = try SoloReplica()
+        var settings = QueueSettings()
+        (settings.deadLetter, settings.maxAttempts, settings.leaseMilliseconds) = ("graves", 1, 1)
+        for command in [.declare("q", settings), publish([[7]]), .receive(Receive(queue: "q"))] {
+            _ = try solo.queue(command)
+        }
+        var call = try #require(solo.pass(milliseconds: 100).transferCalls.first)
+        #expect(solo.step(.transferAnswered(call, .busy(reason: ""))).transferCalls.isEmpty)
+        call = try #require(solo.pass(milliseconds: 600).transferCalls.first)
+        let bodies = try solo.answer(call.request)
+        call = try #require(solo.step(.transferAnswered(call, bodies)).transferCalls.first)
+        _ = solo.step(.transferAnswered(call, try solo.answer(call.request)))
+        #expect(solo.replica.state.queues.messageCount == 1)
+        #expect(try solo.queue(.receive(Receive(queue: "graves"))).contents.map(body) == [[7]])
+    }
+
+    @Test("below rule set 6, messages move only between queues of one tag, and its commands wait")
+    func deadLetterPlace() throws {
+        var solo = try SoloReplica { $0.newestRules = .fifth }
+        for request in [Request.queue(.provide("q")), .queueQuery(.described("q"), .readIndex)] {
+            guard case .busy = try solo.answer(request) else { throw SoloReplica.UnexpectedReply() }
+        }
         var settings = QueueSettings()
         settings.deadLetter = "graves"
         guard case .refused(.invalid(let reason)) = try solo.queue(.declare("q", settings)).response else {

@@ -46,6 +46,7 @@ struct SoloReplica {
             next = effects.persistMark.map { [.persisted(mark: $0)] } ?? []
             all.replies += effects.replies
             all.bodyReads += effects.bodyReads
+            all.transferCalls += effects.transferCalls
             all.queueEvents += effects.queueEvents
             all.cacheNotices += effects.cacheNotices
             all.cacheFills += effects.cacheFills

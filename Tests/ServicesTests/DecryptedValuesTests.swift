@@ -5,6 +5,7 @@ import SynclineSecrets
 import SynclineTelemetry
 import Testing
 
+@testable import SynclineEncryption
 @testable import SynclineFrontEndSupport
 @testable import SynclineServices
 

@@ -7,6 +7,7 @@ import SynclineSecrets
 import SynclineTelemetry
 import Testing
 
+@testable import SynclineEncryption
 @testable import SynclineFrontEndSupport
 @testable import SynclinePorts
 @testable import SynclineServices

@@ -104,6 +104,15 @@ struct ScenarioTests {
         #expect(probes[.consumerExpired] > 0 && probes[.consumerResumed] > 0 && probes[.notResumed] > 0)
     }
 
+    @Test("a dead letter that changes its shard is neither lost nor stored twice", .slow)
+    func deadLetters() throws {
+        let probes = try run("dead-letters", seeds: 1..<13)
+        let expected: [Probe] = [
+            .deadLetterTransferred, .redriveTransferred, .transferRefused, .transferRepeated, .settledLate,
+        ]
+        for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
+    }
+
     @Test("lines are coherent while homes move and leases run out", .slow)
     func cacheHomes() throws {
         let probes = try run("cache-homes", seeds: 1..<21)
@@ -278,7 +287,7 @@ struct ScenarioTests {
             "tokens", "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
             "commits-lag", "commits-redis", "commits-moving", "commits-upgrade", "copied-disks", "forgotten-log",
             "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones", "convoys",
-            "cache-eviction", "commits-eviction",
+            "cache-eviction", "commits-eviction", "dead-letters",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

@@ -50,16 +50,18 @@ struct LayerTests {
         ],
         "Ports": cores + ["Secrets", "NIOCore"],
         "Settings": process + cores + common + diskAndPeers + ["Ports"],
+        "Encryption": network + cores + common + ["Ports"],
         // Neither of these two knows the other, so they compile side by side.
         "Engine": process + cores + common + diskAndPeers + ["Ports", "Settings"],
-        "Services": network + cores + common + ["Ports", "ScriptCore", "NIOHTTP1"],
+        "Services": network + cores + common + ["Ports", "Encryption", "ScriptCore", "NIOHTTP1"],
 
         "Catalogue": frontEnd + ["RESP"],
         "RESPFrontEnd": frontEnd + ["Catalogue", "RESP", "ScriptCore"],
-        "HTTPFrontEnd": frontEnd + ["Catalogue", "HTTPServer", "CDashboard", "NIOHTTP1"],
+        "SQSFrontEnd": frontEnd + ["HTTPServer", "NIOHTTP1"],
+        "HTTPFrontEnd": frontEnd + ["Catalogue", "SQSFrontEnd", "HTTPServer", "CDashboard", "NIOHTTP1"],
 
         "Node": process + frontEnd + diskAndPeers + [
-            "Settings", "Engine", "HTTPServer", "RESPFrontEnd", "HTTPFrontEnd",
+            "Settings", "Engine", "Encryption", "HTTPServer", "RESPFrontEnd", "SQSFrontEnd", "HTTPFrontEnd",
         ],
         "CommandSupport": commandLine + ["Settings", "Storage", "NIOHTTP1"],
         "ClientCommands": commandLine + frontEnd + ["CommandSupport", "Settings", "Storage", "Catalogue"],

@@ -31,8 +31,8 @@ def isolate():
     run(find("ip"), "-batch", "-", input=BRIDGE)
 
 
-def secrets(name):
-    return [listed("secrets")[f"{name}-{kind}"]["data"] for kind in ("tls", "admin")]
+def secrets(name, kinds=("tls", "admin")):
+    return [listed("secrets")[f"{name}-{kind}"]["data"] for kind in kinds]
 
 
 def pods(name):
@@ -155,7 +155,7 @@ def check_the_pause_between_pods(name):
 
 def check_secrets(name):
     install(name)
-    certificate, _ = secrets(name)
+    certificate, key = secrets(name, ("tls", "sqs"))
     kubectl(f"delete secret {name}-tls")
     patch(f"secret {name}-admin", stringData={"token": "7" * 48})
     helm("upgrade", name, values={"tls": {"extraNames": ["shop.example"]}})
@@ -165,7 +165,7 @@ def check_secrets(name):
     run("openssl", "verify", "-CAfile", "ca.pem", "-verify_hostname", "shop.example",
         input=base64.b64decode(renewed["tls.crt"]).decode())
     on_release(f"rollback {name} 1")
-    same(secrets(name), fresh)
+    same(secrets(name, ("tls", "admin", "sqs")), [*fresh, key])
 
 
 def add_disks(name, count):
@@ -201,6 +201,7 @@ def check_the_released_chart(name):
     kubectl(f"annotate secret {name}-admin helm.sh/resource-policy=keep")
     before, made, files = pods(name), secrets(name), listed("configmaps")[name]["data"]
     notes = helm("upgrade", name, "--reuse-values", values=DEBUG).stdout
+    made += secrets(name, ("sqs",))
     kubectl(next(line for line in notes.splitlines() if "delete secret" in line).split("shop ", 1)[1])
     assert "no 1 version" in on_release(f"rollback {name} 1", status=1).stderr
     for number in (2, 1, 0):
@@ -209,7 +210,7 @@ def check_the_released_chart(name):
         report("ready", f"{name}-{number}")
     helm("upgrade", name, values=DEBUG)
     assert name not in listed("configmaps")
-    same(secrets(name), made)
+    same(secrets(name, ("tls", "admin", "sqs")), made)
 
 
 def check_fixed_members(name):

@@ -9,6 +9,8 @@ x-environment: &environment
   SYNCLINE_ADMIN_TOKEN_FILE: /run/secrets/admin-token
   SYNCLINE_CACHE_KEYS_FILE: /run/secrets/cache-keys
   SYNCLINE_CACHE_SEALED: "${SYNCLINE_CACHE_SEALED:-sealed:}"
+  # This is passed on only if .env sets it.
+  SYNCLINE_SQS_KEY_FILE:
 
 services:
   node-0:
@@ -19,6 +21,7 @@ services:
       - { source: node-0-key, target: tls-key }
       - admin-token
       - cache-keys
+      - sqs-key
 
   node-1:
     environment: *environment
@@ -28,6 +31,7 @@ services:
       - { source: node-1-key, target: tls-key }
       - admin-token
       - cache-keys
+      - sqs-key
 
   node-2:
     environment: *environment
@@ -37,6 +41,7 @@ services:
       - { source: node-2-key, target: tls-key }
       - admin-token
       - cache-keys
+      - sqs-key
 
 secrets:
   tls-ca:
@@ -45,6 +50,9 @@ secrets:
     file: ${SYNCLINE_SECRETS:-./secrets}/admin.token
   cache-keys:
     file: ${SYNCLINE_SECRETS:-./secrets}/node-0/cache.keys
+  # Compose has no optional secrets, so a public file stands in, unused, until init.sh has made this one.
+  sqs-key:
+    file: ${SYNCLINE_SECRETS:-./secrets}/${SYNCLINE_SQS_SECRET:-ca.pem}
   node-0-cert:
     file: ${SYNCLINE_SECRETS:-./secrets}/node-0/node-0.pem
   node-0-key:

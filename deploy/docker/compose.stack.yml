@@ -48,6 +48,7 @@ x-settings: &settings
   SYNCLINE_CACHE_KEYS_FILE: /run/secrets/cache-keys
   SYNCLINE_CACHE_SEALED: "${SYNCLINE_CACHE_SEALED:-sealed:}"
   # These are passed on only if .env sets them, so the node's own defaults apply.
+  SYNCLINE_SQS_KEY_FILE:
   SYNCLINE_LOG_LEVEL:
   SYNCLINE_SESSION_TTL_MS:
   SYNCLINE_SHARDS:
@@ -85,6 +86,7 @@ services:
       - { source: node-0-key, target: tls-key }
       - admin-token
       - cache-keys
+      - sqs-key
       - redis-password
 
   node-1: &node-1
@@ -104,6 +106,7 @@ services:
       - { source: node-1-key, target: tls-key }
       - admin-token
       - cache-keys
+      - sqs-key
       - redis-password
 
   node-2: &node-2
@@ -123,6 +126,7 @@ services:
       - { source: node-2-key, target: tls-key }
       - admin-token
       - cache-keys
+      - sqs-key
       - redis-password
 
   # With `--scale node=N`, the cluster has N nodes. The three above count, so the first three containers only sleep.
@@ -152,6 +156,7 @@ services:
       - { source: scaled-key, target: tls-key }
       - admin-token
       - cache-keys
+      - sqs-key
       - redis-password
 
   # Each component takes the place of one node, with its name, certificate, ports and volume.
@@ -327,6 +332,8 @@ secrets:
   tls-ca: { file: "${SYNCLINE_SECRETS:-./secrets}/ca.pem" }
   admin-token: { file: "${SYNCLINE_SECRETS:-./secrets}/admin.token" }
   cache-keys: { file: "${SYNCLINE_SECRETS:-./secrets}/node-0/cache.keys" }
+  # Compose has no optional secrets, so a public file stands in, unused, until init.sh has made this one.
+  sqs-key: { file: "${SYNCLINE_SECRETS:-./secrets}/${SYNCLINE_SQS_SECRET:-ca.pem}" }
   node-0-cert: { file: "${SYNCLINE_SECRETS:-./secrets}/node-0/node-0.pem" }
   node-0-key: { file: "${SYNCLINE_SECRETS:-./secrets}/node-0/node-0.key" }
   node-1-cert: { file: "${SYNCLINE_SECRETS:-./secrets}/node-1/node-1.pem" }

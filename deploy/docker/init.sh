@@ -106,12 +106,16 @@ chmod 700 "$secrets"
 [ -e "$secrets/ca.pem" ] || make_certificates
 [ -e "$secrets/scaled" ] || make_scaled_certificate \
     || echo "No certificate could be made with $secrets/ca.key, so --scale cannot add nodes." >&2
-for file in redis.password grafana.password prometheus.token locust.token; do
+for file in redis.password grafana.password prometheus.token locust.token node-0/sqs.keys; do
     [ -s "$secrets/$file" ] || od -vAn -N32 -tx1 /dev/urandom | tr -d ' \n' | awk 1 >"$secrets/$file"
 done
 shopt -s extglob
 find "$secrets"/{ca.pem,*.token,*.password,@(node-?|scaled)} stack ../monitoring \
     ../../benchmarks/load_test_scenarios.py -type f ! -perm -444 -exec chmod a+r {} +
+# No node would start if .env named the key before it exists.
+store SYNCLINE_SQS_SECRET node-0/sqs.keys
+store SYNCLINE_SQS_KEY_FILE /run/secrets/sqs-key
+echo "$settings" >.env
 
 address=$(setting SYNCLINE_PUBLISH 127.0.0.1)
 [ "$address" != 0.0.0.0 ] || address=127.0.0.1

@@ -32,6 +32,13 @@ auth:
   # The Secret with the admin token as `token`. Without it, the chart makes one.
   existingSecret: ""
 
+# The key from which the credentials of SQS clients are derived. It counts only with `auth.enabled`.
+sqs:
+  # Whether the nodes get a key. An image of 0.6 or earlier needs `false`, unless its tag is its version.
+  enabled: true
+  # The Secret with the key as `keys`. Without it, the chart makes one if it also makes the admin token.
+  existingSecret: ""
+
 # The Secret with the keys of encrypted values as `keys`. Set `cache-sealed` in the settings too.
 cacheKeysSecret: ""
 # The Secret with the password of the backing Redis as `password`. Set `memory` and `redis-url` in the settings too.

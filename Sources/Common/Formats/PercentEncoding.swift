@@ -7,6 +7,11 @@ package enum PercentEncoding {
         bytes(text.utf8, plusIsBlank: plusIsBlank).flatMap { String(validating: $0, as: UTF8.self) }
     }
 
+    /// Does the same for a form's value. That may have megabytes, for which other modules' generic calls are too slow.
+    package static func decode(form text: ArraySlice<UInt8>) -> String? {
+        bytes(text, plusIsBlank: true).flatMap { String(validating: $0, as: UTF8.self) }
+    }
+
     /// Returns nil when an escape is malformed.
     package static func bytes(_ text: some Collection<UInt8>, plusIsBlank: Bool = false) -> [UInt8]? {
         var bytes: [UInt8] = []

@@ -20,10 +20,7 @@ struct EncryptionKey: Sendable, CustomReflectable {
 
     /// Accepts only 64 hexadecimal digits, because HKDF does nothing to slow down the guessing of a passphrase.
     init?(_ line: Secret) {
-        let text = line.revealed.utf8
-        let digits = text.compactMap { Character(Unicode.Scalar($0)).hexDigitValue.map { UInt8($0) } }
-        guard text.count == 2 * Self.keyBytes, digits.count == text.count else { return nil }
-        let bytes = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
+        guard let bytes = line.keyBytes else { return nil }
         let material = SymmetricKey(data: bytes)
         derived = DerivedKeys { Self.derive(Self.keyBytes, from: material, salt: $0, "syncline value") }
         id = Self.derive(Self.idPlace.count, from: material, salt: [], "syncline key id").withUnsafeBytes { Array($0) }

@@ -15,8 +15,11 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
     case fourth = 4
     /// Keys can be evicted from the store.
     case fifth = 5
+    /// Dead letters move between any two queues. Queues have labels, a receipt outlasts its lease for `remove` and
+    /// `hold`, and a message knows when it was first delivered.
+    case sixth = 6
 
-    package static let newest: RuleSet = .fifth
+    package static let newest: RuleSet = .sixth
 
     /// The first version of the peer protocol whose nodes know these rules.
     package var peerVersion: UInt16 {
@@ -25,6 +28,7 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
         case .third: 7
         case .fourth: 9
         case .fifth: 10
+        case .sixth: 11
         }
     }
 

@@ -97,17 +97,9 @@ package struct Receipt: Hashable, Sendable, CustomStringConvertible {
     /// Forty lower-case hexadecimal digits.
     package var description: String {
         String(unsafeUninitializedCapacity: Self.textBytes) { digits in
-            var place = 0
-            func put(_ value: UInt64, _ count: UInt64) {
-                for shift in stride(from: Int(4 * count) - 4, through: 0, by: -4) {
-                    let digit = UInt8(truncatingIfNeeded: value >> UInt64(shift)) & 0xf
-                    digits.initializeElement(at: place, to: digit < 10 ? 0x30 + digit : 0x57 + digit)
-                    place += 1
-                }
-            }
-            put(UInt64(shard.rawValue) << 16 | UInt64(lane), 8)
-            put(message.rawValue, 16)
-            put(UInt64(tag) << 32 | UInt64(delivery), 16)
+            digits.putHexadecimal(UInt64(shard.rawValue) << 16 | UInt64(lane), at: 0..<8)
+            digits.putHexadecimal(message.rawValue, at: 8..<24)
+            digits.putHexadecimal(UInt64(tag) << 32 | UInt64(delivery), at: 24..<40)
             return Self.textBytes
         }
     }
@@ -142,5 +134,15 @@ package struct Receipt: Hashable, Sendable, CustomStringConvertible {
             message: MessageID(rawValue: message),
             delivery: UInt32(truncatingIfNeeded: rest)
         )
+    }
+}
+
+extension UnsafeMutableBufferPointer<UInt8> {
+    /// Writes as many of the value's lowest digits as there are places.
+    func putHexadecimal(_ value: UInt64, at places: Range<Int>) {
+        for place in places {
+            let digit = UInt8(truncatingIfNeeded: value >> (4 * (places.upperBound - 1 - place))) & 0xf
+            initializeElement(at: place, to: digit < 10 ? 0x30 + digit : 0x57 + digit)
+        }
     }
 }

@@ -3,6 +3,7 @@ package import SynclinePrimitives
 
 extension QueueCommand: ByteCodable {
     static let publishTag: UInt8 = 4
+    static let transferTag: UInt8 = 22
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
@@ -24,6 +25,11 @@ extension QueueCommand: ByteCodable {
         case .cancelWait(let request): writer.put(Byte(16), request)
         case .tick(let term): writer.put(Byte(17), term)
         case .expireConsumer(let name, let opened, let term): writer.put(Byte(18), name, opened, term)
+        case .create(let name, let settings, let labels): writer.put(Byte(19), name, settings, labels)
+        case .amend(let name, let amendment): writer.put(Byte(20), name, amendment)
+        case .provide(let name): writer.put(Byte(21), name)
+        case .transfer(let transfer): writer.put(Byte(Self.transferTag), transfer)
+        case .endTransfer(let name, let ticket, let taken): writer.put(Byte(23), name, ticket, taken)
         }
     }
 
@@ -47,6 +53,11 @@ extension QueueCommand: ByteCodable {
         case 16: self = try .cancelWait(reader.read())
         case 17: self = try .tick(term: reader.read())
         case 18: self = try .expireConsumer(reader.read(), opened: reader.read(), term: reader.read())
+        case 19: self = try .create(reader.read(), reader.read(), reader.read())
+        case 20: self = try .amend(reader.read(), reader.read())
+        case 21: self = try .provide(reader.read())
+        case Self.transferTag: self = try .transfer(reader.read())
+        case 23: self = try .endTransfer(reader.read(), ticket: reader.read(), taken: reader.read())
         case let tag: throw .unknownTag(what: "queue command", value: UInt64(tag))
         }
     }
@@ -110,6 +121,8 @@ extension Settlement: ByteCodable {
         case .giveBack(let delay): writer.put(Byte(3), delay)
         case .extend(let lease): writer.put(Byte(4), lease)
         case .reject(let reason): writer.put(Byte(5), reason)
+        case .remove: writer.u8(6)
+        case .hold(let milliseconds): writer.put(Byte(7), milliseconds)
         }
     }
 
@@ -120,6 +133,8 @@ extension Settlement: ByteCodable {
         case 3: self = try .giveBack(delayMilliseconds: reader.read())
         case 4: self = try .extend(leaseMilliseconds: reader.read())
         case 5: self = try .reject(reason: reader.read())
+        case 6: self = .remove
+        case 7: self = try .hold(milliseconds: reader.read())
         case let tag: throw .unknownTag(what: "settlement", value: UInt64(tag))
         }
     }
@@ -145,8 +160,20 @@ extension Redrive: FieldList {
         try coder.field(&rate)
         try coder.field(&target)
         var tag = cause?.rawValue ?? 0
-        try coder.byte(&tag)
+        try coder.byte(&tag, followedBy: &message)
         cause = DeadCause(rawValue: tag)
         guard tag == 0 || cause != nil else { throw .unknownTag(what: "cause", value: UInt64(tag)) }
+    }
+}
+
+extension FieldCoder {
+    /// Adds a field to a released form: the high bit of one of its bytes says whether the field follows.
+    mutating func byte(_ value: inout UInt8, followedBy addition: inout (some ByteCodable)?) throws(DecodingError) {
+        var marked = addition == nil ? value : value | 0x80
+        try byte(&marked)
+        value = marked & 0x7f
+        guard marked != value else { return }
+        try field(&addition)
+        try require(addition != nil, "added field")
     }
 }

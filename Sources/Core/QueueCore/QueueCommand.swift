@@ -181,6 +181,18 @@ package enum Settlement: Sendable, Equatable {
     case extend(leaseMilliseconds: UInt64)
     /// Failed for good: a dead letter at once.
     case reject(reason: String)
+    /// An ack that takes any receipt of the message, in any state, as long as it is in this queue.
+    case remove
+    /// An extension, or with zero a nack. After the lease it delays a waiting message without a key that nobody has
+    /// received since.
+    case hold(milliseconds: UInt64)
+
+    package var outlastsLease: Bool {
+        switch self {
+        case .remove, .hold: true
+        case .ack, .nack, .giveBack, .extend, .reject: false
+        }
+    }
 }
 
 package struct Settle: Sendable, Equatable {
@@ -222,10 +234,12 @@ package struct Redrive: Sendable, Equatable {
     package var count: UInt64
     /// Messages per second; zero for as fast as the shard can.
     package var rate: UInt64
-    /// Another lane of the shard; empty for each one's origin.
+    /// Another lane; empty for each one's origin.
     package var target: Name
     /// Only dead letters of this cause.
     package var cause: DeadCause?
+    /// Only this dead letter.
+    package var message: MessageID?
 
     package init(queue: Name, count: UInt64 = 0, rate: UInt64 = 0, target: Name = "", cause: DeadCause? = nil) {
         self.queue = queue
@@ -260,6 +274,14 @@ package enum QueueCommand: Sendable, Equatable {
     case cancelRedrive(Name)
     /// The client that waits for this request has gone: leave the wait queue.
     case cancelWait(RequestID)
+    /// Makes the queue or adopts an undeclared one, and otherwise changes nothing.
+    indirect case create(Name, QueueSettings, QueueLabels)
+    indirect case amend(Name, QueueAmendment)
+    /// Makes an undeclared queue for dead letters, unless there is one of that name.
+    case provide(Name)
+    indirect case transfer(Transfer)
+    /// The target has stored the first `taken` letters of the lane's transfer, and will never store the others.
+    case endTransfer(Name, ticket: LogIndex, taken: UInt64)
     // Proposed by a leader about itself; `term` is its term, and the command does nothing in an entry of another term.
     /// Whatever the entry's stamp has made due is carried out, up to a bound; `QueueState.nextDue` tells of the rest.
     case tick(term: Term)
@@ -287,6 +309,11 @@ package enum QueueQuery: Sendable, Equatable {
     case page(Name, MessageState, after: MessagePlace, limit: Int)
     case message(Name, MessageID)
     case consumer(Name)
+    /// The view of a queue with its labels.
+    case described(Name)
+    case find(Name, MessageUUID)
+    /// The messages of a lane's transfer, or none if that has ended.
+    case transfer(Name, ticket: LogIndex)
 }
 
 extension QueueCommand {
@@ -294,13 +321,25 @@ extension QueueCommand {
     package var lane: Name? {
         switch self {
         case .declare(let lane, _), .update(let lane, _), .delete(let lane), .cancelMessage(let lane, _),
-            .purge(let lane), .pause(let lane, _), .resume(let lane, _), .cancelRedrive(let lane):
+            .purge(let lane), .pause(let lane, _), .resume(let lane, _), .cancelRedrive(let lane),
+            .create(let lane, _, _), .amend(let lane, _), .provide(let lane), .endTransfer(let lane, _, _):
             lane
         case .publish(let publish): publish.queue
+        case .transfer(let transfer): transfer.publish.queue
         case .receive(let receive): receive.queue
         case .settle(let settle): settle.queue
         case .redrive(let redrive): redrive.queue
         case .openConsumer, .closeConsumer, .resumeConsumer, .cancelWait, .tick, .expireConsumer: nil
+        }
+    }
+
+    /// The first rules that know the command.
+    package var rules: RuleSet {
+        switch self {
+        case .create, .amend, .provide, .transfer, .endTransfer: .sixth
+        case .settle(let settle) where settle.settlement.outlastsLease: .sixth
+        case .redrive(let redrive) where redrive.message != nil: .sixth
+        default: .first
         }
     }
 
@@ -313,9 +352,9 @@ extension QueueCommand {
     /// what consumers need to get there.
     package var needsRoom: Bool {
         switch self {
-        case .declare, .update, .publish, .redrive: true
+        case .declare, .update, .publish, .redrive, .create, .amend, .provide, .transfer: true
         case .receive, .openConsumer, .delete, .settle, .closeConsumer, .resumeConsumer, .cancelMessage, .purge, .pause,
-            .resume, .cancelRedrive, .cancelWait, .tick, .expireConsumer:
+            .resume, .cancelRedrive, .cancelWait, .tick, .expireConsumer, .endTransfer:
             false
         }
     }
@@ -326,7 +365,17 @@ extension QueueQuery {
     package var lane: Name? {
         switch self {
         case .queue(let lane), .peek(let lane, _, _), .page(let lane, _, _, _), .message(let lane, _): lane
+        case .described(let lane), .find(let lane, _), .transfer(let lane, _): lane
         case .queues, .consumer: nil
+        }
+    }
+
+    /// The first rules whose nodes know the query.
+    package var rules: RuleSet {
+        switch self {
+        case .described, .find, .transfer: .sixth
+        case .page: .second
+        case .queue, .queues, .peek, .message, .consumer: .first
         }
     }
 }

@@ -22,6 +22,8 @@ package struct QueueLimits: Sendable, Equatable {
     package var producersPerQueue = 10_000
     /// Dead letters that stay in their own queue; the oldest is dropped above it.
     package var deadPerQueue = 1_000_000
+    /// Bytes of the labels of all queues.
+    package var queueLabelBytes = 16 << 20
     /// Messages that one tick moves, over all queues, and how many of those may be of one queue.
     package var workPerCommand = 1_024
     package var workPerQueue = 256
@@ -63,6 +65,9 @@ package struct QueueLimits: Sendable, Equatable {
     package static let delayMilliseconds: UInt64 = 31_622_400_000
     /// One day.
     package static let dedupMilliseconds: UInt64 = 86_400_000
+    /// The bytes of a transfer of several messages, and the pause after one that found no room.
+    static let transferBytes = 1 << 20
+    static let transferPauseMilliseconds: UInt64 = 5_000
     package static let redriveRate: UInt64 = 1_000_000
     package static let length: UInt64 = 1_000_000_000_000
     /// Cluster time stays below this; a stamp takes 48 bits of a message's record.
@@ -85,7 +90,7 @@ package struct QueueLimits: Sendable, Equatable {
 
 #if PLANTED_BUGS
     /// Classic faults of queue services that the simulator must find. Test builds only.
-    package enum PlantedQueueBug: Sendable, Equatable, CaseIterable {
+    package enum PlantedQueueBug: String, Sendable, Equatable, CaseIterable {
         /// A receipt is good as long as its message is in flight, whichever delivery it was for.
         case staleReceiptAccepted
         /// A message that was put off lets the next of its key overtake it.
@@ -100,5 +105,11 @@ package struct QueueLimits: Sendable, Equatable {
         case extendIgnored
         /// The lowest priority goes first once there are three.
         case priorityInverted
+        /// A transfer that is sent again is stored again.
+        case transferRepeated
+        /// The source removes the letters for which the target had no room.
+        case refusedLettersRemoved
+        /// A receipt delays a message that others have received since.
+        case holdAfterRedelivery
     }
 #endif

@@ -10,6 +10,9 @@ extension QueueQuery: ByteCodable {
         case .message(let name, let id): writer.put(Byte(4), name, id)
         case .consumer(let id): writer.put(Byte(5), id)
         case .page(let name, let state, let place, let limit): writer.put(Byte(6), name, state, place, limit)
+        case .described(let name): writer.put(Byte(7), name)
+        case .find(let name, let uuid): writer.put(Byte(8), name, uuid)
+        case .transfer(let name, let ticket): writer.put(Byte(9), name, ticket)
         }
     }
 
@@ -21,6 +24,9 @@ extension QueueQuery: ByteCodable {
         case 4: self = try .message(reader.read(), reader.read())
         case 5: self = try .consumer(reader.read())
         case 6: self = try .page(reader.read(), reader.read(), after: reader.read(), limit: reader.read())
+        case 7: self = try .described(reader.read())
+        case 8: self = try .find(reader.read(), reader.read())
+        case 9: self = try .transfer(reader.read(), ticket: reader.read())
         case let tag: throw .unknownTag(what: "queue query", value: UInt64(tag))
         }
     }

@@ -23,6 +23,8 @@ struct ExtraRecord: HeapRecord {
     var expires: UInt64 = 0
     /// Stamp of the latest delivery.
     var delivered: UInt64 = 0
+    /// Stamp of the first delivery since the publish or the last redrive, or zero.
+    var firstDelivered: UInt64 = 0
     var bytes: UInt32
     var deliveries: UInt32 = 0
     var failures: UInt32 = 0
@@ -38,9 +40,11 @@ struct ExtraRecord: HeapRecord {
     var nextInGroup: Slot = noSlot
     var previousInGroup: Slot = noSlot
     var dead: Slot = noSlot
-    /// In the queue's `leases`, `delays` or `expiries`, as its state says.
+    /// In the queue's `leases`, `delays`, `expiries` or `deaths`, as its state says.
     var heapPlace: Int32 = -1
     var cause = ReturnCause.none
+    /// Whether `QueueState.messageOrigins` has an entry for it.
+    var hasOrigin = false
 
     mutating func countFailure() {
         if failures < .max { failures += 1 }
@@ -79,6 +83,8 @@ struct DeadRecord: SlotRecord {
     var letter: DeadLetter
     /// Stands in its queue's list of dead letters: those in state dead, and those ready in a dead-letter queue.
     var isListed = false
+    /// Whether it is in its queue's transfer.
+    var isLeaving = false
     var next: Slot = noSlot
     var previous: Slot = noSlot
 
@@ -156,6 +162,10 @@ struct RedriveJob: Sendable, Equatable {
     var left: UInt64
     var moved: UInt64 = 0
     var began: UInt64
+    /// Lanes that did not take a transfer. Their later letters are passed over, or they could overtake.
+    var refusedBy: [Name] = []
+
+    static let maxRefusals = 64
 }
 
 struct QueueRecord: HeapRecord {
@@ -188,6 +198,8 @@ struct QueueRecord: HeapRecord {
     var delays = DeadlineHeap()
     /// Ready messages that have a lifetime.
     var expiries = DeadlineHeap()
+    /// Messages in state dead.
+    var deaths = DeadlineHeap()
     var firstInFlight: Slot = noSlot
     var lastInFlight: Slot = noSlot
     var firstDead: Slot = noSlot
@@ -198,6 +210,10 @@ struct QueueRecord: HeapRecord {
     var lastWait: Slot = noSlot
     var waits: Int32 = 0
     var redrive: RedriveJob?
+    var transfer: OutgoingTransfer?
+    /// The stamp at which a dead-letter queue that had no room is tried again, or zero.
+    var nextTransfer: UInt64 = 0
+    var labels = QueueLabels()
     var dedup = DedupWindow()
     var producers = ProducerTable()
     var dwell: [UInt64] = []

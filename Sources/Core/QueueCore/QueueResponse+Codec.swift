@@ -20,6 +20,8 @@ extension QueueResponse: ByteCodable {
         case .waitCancelled(let found): writer.put(Byte(14), found)
         case .noted: writer.u8(15)
         case .renewed(let milliseconds): writer.put(Byte(16), milliseconds)
+        case .queue(let view?) where view.labels != QueueLabels(): writer.put(Byte(24), view, view.labels)
+        case .transferred(let count): writer.put(Byte(25), count)
         case .queue(let view): writer.put(Byte(17), view)
         case .queues(let views, let next): writer.put(Byte(18), views, next)
         case .messages(let views): writer.put(Byte(19), views)
@@ -58,6 +60,11 @@ extension QueueResponse: ByteCodable {
             let views: [MessageView] = try reader.read()
             let next: MessageID = try reader.read()
             self = .page(views, next: next == .zero ? nil : next)
+        case 24:
+            var view: QueueView = try reader.read()
+            view.labels = try reader.read()
+            self = .queue(view)
+        case 25: self = try .transferred(reader.read())
         case let tag: throw .unknownTag(what: "queue response", value: UInt64(tag))
         }
     }
@@ -122,8 +129,11 @@ extension Published: ByteCodable {
 
 extension Delivery: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
-        writer.put(id, receipt, attempt, key, Byte(priority))
+        // The high bit of the priority announces the fields of rule set 6.
+        let hasHistory = firstDelivered > 0 || origin != nil
+        writer.put(id, receipt, attempt, key, Byte(hasHistory ? priority | 0x80 : priority))
         writer.put(published, bytes, leaseMilliseconds, cause, deadLetter)
+        if hasHistory { writer.put(firstDelivered, origin) }
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
@@ -139,5 +149,27 @@ extension Delivery: ByteCodable {
             cause: reader.read(),
             deadLetter: reader.read()
         )
+        guard priority >= 0x80 else { return }
+        (priority, firstDelivered, origin) = try (priority & 0x7f, reader.read(), reader.read())
+    }
+}
+
+extension QueueResponse {
+    /// The response as a node reads it that does not know rule set 6.
+    package var withoutHistories: QueueResponse {
+        func older(_ view: MessageView) -> MessageView {
+            var view = view
+            view.origin = nil
+            return view
+        }
+        switch self {
+        case .received(var deliveries):
+            for place in deliveries.indices { (deliveries[place].firstDelivered, deliveries[place].origin) = (0, nil) }
+            return .received(deliveries)
+        case .messages(let views): return .messages(views.map(older))
+        case .page(let views, let next): return .page(views.map(older), next: next)
+        case .message(let view): return .message(view.map(older))
+        default: return self
+        }
     }
 }

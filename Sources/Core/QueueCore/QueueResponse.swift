@@ -60,6 +60,9 @@ package struct Delivery: Sendable, Equatable {
     package var cause: ReturnCause
     /// Set when it comes from a dead-letter queue.
     package var deadLetter: DeadLetter?
+    /// Cluster time of the first delivery in this lane's shard, or zero before rule set 6.
+    package var firstDelivered: UInt64
+    package var origin: MessageOrigin?
 
     package init(
         id: MessageID,
@@ -71,7 +74,9 @@ package struct Delivery: Sendable, Equatable {
         bytes: UInt64,
         leaseMilliseconds: UInt64,
         cause: ReturnCause,
-        deadLetter: DeadLetter?
+        deadLetter: DeadLetter?,
+        firstDelivered: UInt64 = 0,
+        origin: MessageOrigin? = nil
     ) {
         self.id = id
         self.receipt = receipt
@@ -83,6 +88,8 @@ package struct Delivery: Sendable, Equatable {
         self.leaseMilliseconds = leaseMilliseconds
         self.cause = cause
         self.deadLetter = deadLetter
+        self.firstDelivered = firstDelivered
+        self.origin = origin
     }
 }
 
@@ -113,7 +120,7 @@ package enum SettleOutcome: UInt8, ByteCodable, Sendable, CaseIterable {
 package enum CancelOutcome: UInt8, ByteCodable, Sendable, CaseIterable {
     case cancelled = 1
     case notFound = 2
-    /// A consumer has it.
+    /// A consumer has it, or it is on its way to another queue.
     case inFlight = 3
 }
 
@@ -174,6 +181,8 @@ package enum QueueResponse: Sendable, Equatable {
     /// `left` are still to come.
     case redrive(moved: UInt64, left: UInt64)
     case waitCancelled(found: Bool)
+    /// How many of a transfer's messages are stored, from the first on.
+    case transferred(UInt64)
     /// A leader's own command was carried out or found to be out of date.
     case noted
     case renewed(milliseconds: UInt64)

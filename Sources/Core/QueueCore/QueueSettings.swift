@@ -16,8 +16,8 @@ package struct QueueSettings: Sendable, Equatable {
     package var leaseMilliseconds: UInt64 = 30_000
     /// Failed attempts after which a message is a dead letter; zero tries for ever.
     package var maxAttempts: UInt64 = 10
-    /// The line of the same shard that dead letters move to, made with defaults when there is none; empty keeps them
-    /// in this queue in state dead.
+    /// The queue that dead letters move to, made with defaults when there is none; empty keeps them in this queue in
+    /// state dead.
     package var deadLetter: Name = ""
     /// Messages ready, in flight and delayed.
     package var maxLength: UInt64 = 0

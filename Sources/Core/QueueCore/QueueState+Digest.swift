@@ -25,6 +25,11 @@ extension QueueResponse {
         case .redrive(let moved, let left): 14 &+ moved &* 31 &+ left &* 1_000_003
         case .waitCancelled(let found): found ? 15 : 16
         case .noted: 17
+        case .transferred(let count): 20 &+ count &* 31
+        case .queue(let view?):
+            view.labels.entries.reduce(21) {
+                StableHash.combine($0, StableHash.fnv1a($1.name.utf8) &* 31 &+ StableHash.fnv1a($1.value.utf8))
+            }
         case .renewed, .queue, .queues, .messages, .message, .consumer, .page: 18
         case .refused(let error): 19 &+ error.code &* 31
         }

@@ -314,6 +314,8 @@ extension QueueState {
             if isWrong(queue.leases, .inFlight, { $0.due })
                 || isWrong(queue.delays, .delayed, { $0.expires > 0 ? min($0.due, $0.expires) : $0.due })
                 || isWrong(queue.expiries, .ready, { $0.expires })
+                || isWrong(queue.deaths, .dead, { $0.dead == noSlot ? 0 : deads[$0.dead].letter.died })
+                || UInt64(queue.deaths.count) != queue.depth.dead
                 || UInt64(queue.leases.count) != queue.depth.inFlight
                 || UInt64(queue.delays.count) != queue.depth.delayed
             {
@@ -324,7 +326,9 @@ extension QueueState {
             if let pending, queue.heapPlace < 0 || queue.dueAt > max(pending, stamp) {
                 return "queue \(slot) is not watched"
             }
-            guard queue.redrive == nil || queue.heapPlace >= 0 else { return "queue \(slot) does not go on" }
+            guard queue.redrive == nil || queue.transfer != nil || queue.heapPlace >= 0 else {
+                return "queue \(slot) does not go on"
+            }
         }
         if isFaulty(waitTimers, { waits.contains($1.slot) && Int(waits[$1.slot].heapPlace) == $0 })
             || waitTimers.count != waits.count
@@ -392,6 +396,9 @@ extension QueueState {
             guard queue.depth.total == queue.totals.balance else { return "queue \(slot) does not add up" }
         }
         guard named == queueNames.count, waiting == waits.count else { return "a queue or wait is lost" }
+        guard labelBytes == queueNames.reduce(0, { $0 + queues[$1.value].labels.bytes }) else {
+            return "the labels do not add up"
+        }
         guard present == totals.balance else { return "the shard does not add up" }
         guard present + doomed == UInt64(store.table.count) else { return "messages are in no queue" }
         return dirty.isEmpty ? nil : "queues were left unserved"

@@ -14,6 +14,10 @@ extension QueueState {
 
     func record(_ id: UInt64) -> MessageRecord { store.table[position(id)] }
 
+    func find(_ id: MessageID, in queue: Slot) -> MessageRecord? {
+        store.table.find(id.rawValue).map { store.table[$0] }.flatMap { Slot($0.queue) == queue ? $0 : nil }
+    }
+
     /// The extra record of a message, made when it has none.
     mutating func makeExtra(_ id: UInt64) -> Slot {
         let position = position(id)
@@ -123,7 +127,7 @@ extension QueueState {
         queues[queue].tenants[tenant].lists[priority].insert(ids, store)
     }
 
-    private mutating func withdraw(_ record: MessageRecord) {
+    mutating func withdraw(_ record: MessageRecord) {
         let list = ReadyList.Key(queue: Slot(record.queue), tenant: Int(record.tenant), priority: record.priority)
         queues[list.queue].tenants[list.tenant].lists[list.priority].leave(store, list)
         guard queues[list.queue].tenants[list.tenant].lists[list.priority].live == 0 else { return }
@@ -144,6 +148,9 @@ extension QueueState {
         let extra = store.table[position].extra
         store.extras[extra].deliveries &+= 1
         store.extras[extra].delivered = context.stamp
+        if store.extras[extra].firstDelivered == 0, rules >= .sixth {
+            store.extras[extra].firstDelivered = context.stamp
+        }
         store.extras[extra].due = due
         queues[queue].leases.insert(extra, due: due, order: id, &store.extras)
         queues[queue].depth.inFlight += 1
@@ -262,6 +269,7 @@ extension QueueState {
         leaveQueue(record)
         if record.extra != noSlot {
             if store.extras[record.extra].dead != noSlot { deads.remove(store.extras[record.extra].dead) }
+            if store.extras[record.extra].hasOrigin { removeOrigin(of: record.extra) }
             store.extras.remove(record.extra)
         }
         store.table.remove(position(id))

@@ -39,32 +39,14 @@ extension QueueState {
         case .ready: return readyPage(queue, after: place.id, limit)
         case .inFlight: return .page(views(queues[queue].leases, after: place, limit), next: nil)
         case .delayed: return .page(views(queues[queue].delays, after: place, limit), next: nil)
-        case .dead: return .page(dead(queue, after: place, limit), next: nil)
+        case .dead: return .page(views(queues[queue].deaths, after: place, limit), next: nil)
         }
     }
 
     private func views(_ heap: DeadlineHeap, after place: MessagePlace, _ limit: Int) -> [MessageView] {
         var first = FirstPlaces(after: place, limit)
         for node in heap.nodes { first.offer(MessagePlace(time: node.due, id: MessageID(rawValue: node.order))) }
-        return views(first)
-    }
-
-    private func views(_ first: FirstPlaces) -> [MessageView] { first.found.map { view(record($0.id.rawValue)) } }
-
-    /// The first letters behind a place in the order of their deaths. Their list has nearly that order: a redrive puts
-    /// those that it passes over behind the others. So all are looked at, most of them at nothing but their time.
-    func dead(_ queue: Slot, after place: MessagePlace, _ limit: Int) -> [MessageView] {
-        var first = FirstPlaces(after: place, limit)
-        var dead = queues[queue].firstDead
-        while dead != noSlot {
-            let time = deads[dead].letter.died
-            if first.mayTake(time) {
-                let id = store.extras[deads[dead].extra].id
-                if record(id).state == .dead { first.offer(MessagePlace(time: time, id: MessageID(rawValue: id))) }
-            }
-            dead = deads[dead].next
-        }
-        return views(first)
+        return first.found.map { view(record($0.id.rawValue)) }
     }
 
     private func readyPage(_ queue: Slot, after id: MessageID, _ limit: Int) -> QueueResponse {
@@ -91,11 +73,6 @@ private struct FirstPlaces {
     init(after start: MessagePlace, _ limit: Int) {
         self.start = start
         self.limit = limit
-    }
-
-    /// False when no place of that time can be among them.
-    func mayTake(_ time: UInt64) -> Bool {
-        time >= start.time && (found.count < limit || time <= found.last?.time ?? 0)
     }
 
     mutating func offer(_ place: MessagePlace) {

@@ -197,19 +197,7 @@ extension QueueState {
         guard let tenant = makeTenant(message.tenant, in: queue) else {
             invariantFailure("a tenant that was admitted has no place")
         }
-        let bytes = UInt32(clamping: message.storedBytes)
-        store.table.append(
-            MessageRecord(
-                id: id.rawValue,
-                published: min(context.stamp, QueueLimits.stamp),
-                priority: message.priority,
-                bytes: bytes,
-                queue: UInt16(truncatingIfNeeded: queue),
-                tenant: UInt16(truncatingIfNeeded: tenant)
-            )
-        )
-        queues[queue].tenants[tenant].live += 1
-        queues[queue].bytes += UInt64(bytes)
+        append(message, id, queue, tenant: tenant, context)
         queues[queue].totals.published += 1
         totals.published += 1
         let settings = queues[queue].settings
@@ -234,6 +222,29 @@ extension QueueState {
         } else {
             enterReady(id.rawValue, atFront: false)
         }
+    }
+
+    /// Adds a message that is in no state yet.
+    mutating func append(
+        _ message: PublishMessage,
+        _ id: MessageID,
+        _ queue: Slot,
+        tenant: Int,
+        _ context: ApplyContext
+    ) {
+        let bytes = UInt32(clamping: message.storedBytes)
+        store.table.append(
+            MessageRecord(
+                id: id.rawValue,
+                published: min(context.stamp, QueueLimits.stamp),
+                priority: message.priority,
+                bytes: bytes,
+                queue: UInt16(truncatingIfNeeded: queue),
+                tenant: UInt16(truncatingIfNeeded: tenant)
+            )
+        )
+        queues[queue].tenants[tenant].live += 1
+        queues[queue].bytes += UInt64(bytes)
     }
 
     /// Whether so much fits, after dropping the oldest messages where the queue allows that. Drops none when it would

@@ -21,14 +21,13 @@ extension QueueState {
             }
         case .message(let name, let id):
             if let queue = queueIndex[name] {
-                .message(
-                    store.table.find(id.rawValue).flatMap { position in
-                        Slot(store.table[position].queue) == queue ? view(store.table[position]) : nil
-                    }
-                )
+                .message(find(id, in: queue).map(view))
             } else {
                 .refused(.noQueue(name))
             }
+        case .described(let name): queueIndex[name].map { describe($0, stamp) } ?? .queue(nil)
+        case .find(let name, let uuid): self.query(.message(name, id(of: uuid)), stamp: stamp)
+        case .transfer(let name, let ticket): .messages(leavingMessages(of: name, ticket))
         case .consumer(let id): .consumer(consumerIndex[id].map { view(consumer: $0, stamp) })
         }
     }
@@ -45,7 +44,7 @@ extension QueueState {
         return .queues(views, next: "")
     }
 
-    private func view(_ queue: Slot, _ stamp: UInt64) -> QueueView {
+    func view(_ queue: Slot, _ stamp: UInt64) -> QueueView {
         let record = queues[queue]
         var view = QueueView(name: record.name, settings: record.settings)
         view.depth = record.depth
@@ -83,7 +82,7 @@ extension QueueState {
         case .ready: return ready(queue, limit).map { view(record($0)) }
         case .inFlight: return queues[queue].leases.prefix(limit).map { view(record($0.order)) }
         case .delayed: return queues[queue].delays.prefix(limit).map { view(record($0.order)) }
-        case .dead: return dead(queue, after: MessagePlace(time: 0, id: .zero), limit)
+        case .dead: return queues[queue].deaths.prefix(limit).map { view(record($0.order)) }
         }
     }
 
@@ -132,6 +131,7 @@ extension QueueState {
         view.priority = UInt8(truncatingIfNeeded: record.priority)
         guard record.extra != noSlot else { return view }
         let extra = store.extras[record.extra]
+        view.origin = origin(of: record.extra)
         view.failures = UInt64(extra.failures)
         view.returns = UInt64(extra.returns)
         view.deliveries = UInt64(extra.deliveries)

@@ -18,7 +18,7 @@ extension QueueState {
             return respond(.declared(created: false), context, into: &effects)
         }
         guard let queue = makeQueue(name, settings, context, into: &effects) else {
-            return respond(.refused(.limit("queues of this shard: \(limits.queues)")), context, into: &effects)
+            return respond(tooManyQueues, context, into: &effects)
         }
         configure(queue, settings, context, into: &effects)
         respond(.declared(created: true), context, into: &effects)
@@ -26,13 +26,14 @@ extension QueueState {
 
     /// The queue behaves so from here on. Its dead-letter queue is made at once, or a declaration of that queue would
     /// depend on whether something has died.
-    private mutating func configure(
+    mutating func configure(
         _ queue: Slot,
         _ settings: QueueSettings,
         _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
         queues[queue].settings = settings
+        queues[queue].nextTransfer = 0
         queues[queue].isUndeclared = false
         if rules > .first { _ = deadLetterQueue(of: queue, context, into: &effects) }
     }
@@ -129,6 +130,7 @@ extension QueueState {
         fresh.isConsumePaused = queues[old].isConsumePaused
         fresh.isUndeclared = queues[old].isUndeclared
         fresh.dwell = queues[old].dwell
+        swap(&fresh.labels, &queues[old].labels)
         swap(&fresh.dedup, &queues[old].dedup)
         swap(&fresh.producers, &queues[old].producers)
         fresh.firstWait = queues[old].firstWait
@@ -153,6 +155,8 @@ extension QueueState {
     }
 
     private mutating func doom(_ queue: Slot, into effects: inout QueueEffects) {
+        closeTransfer(of: queue)
+        setLabels(QueueLabels(), of: queue)
         queues[queue].isDoomed = true
         queues[queue].redrive = nil
         queues[queue].dedup = DedupWindow()
@@ -232,10 +236,10 @@ extension QueueState {
         guard let queue = queueIndex[name] else {
             return respond(.refused(.noQueue(name)), context, into: &effects)
         }
-        guard let position = store.table.find(id.rawValue), Slot(store.table[position].queue) == queue else {
+        guard let record = find(id, in: queue) else {
             return respond(.messageCancelled(.notFound), context, into: &effects)
         }
-        guard store.table[position].state != .inFlight else {
+        guard record.state != .inFlight, !isLeaving(record.extra) else {
             return respond(.messageCancelled(.inFlight), context, into: &effects)
         }
         remove(id.rawValue, into: &effects)

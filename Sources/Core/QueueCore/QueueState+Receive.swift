@@ -172,7 +172,9 @@ extension QueueState {
             bytes: UInt64(details.bytes),
             leaseMilliseconds: leaseMilliseconds,
             cause: details.cause,
-            deadLetter: details.dead == noSlot ? nil : deads[details.dead].letter
+            deadLetter: details.dead == noSlot ? nil : deads[details.dead].letter,
+            firstDelivered: details.firstDelivered,
+            origin: origin(of: extra)
         )
     }
 

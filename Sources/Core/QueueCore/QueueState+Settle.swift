@@ -9,9 +9,10 @@ extension QueueState {
         var outcomes: [SettleOutcome] = []
         outcomes.reserveCapacity(settle.receipts.count)
         for receipt in settle.receipts {
-            let outcome =
+            var outcome =
                 receipt.tag == queues[queue].tag ? judge(receipt, context, in: queue) : SettleOutcome.foreign
             if outcome == .done { carryOut(settle.settlement, receipt.message.rawValue, context, into: &effects) }
+            if outcome == .stale { outcome = settleLate(settle.settlement, receipt, queue, context, into: &effects) }
             outcomes.append(outcome)
         }
         respond(.settled(outcomes), context, into: &effects)
@@ -59,6 +60,37 @@ extension QueueState {
         return named ?? queue == queue ? .done : .foreign
     }
 
+    /// Does what a receipt can still do after its delivery has ended.
+    private mutating func settleLate(
+        _ settlement: Settlement,
+        _ receipt: Receipt,
+        _ queue: Slot,
+        _ context: ApplyContext,
+        into effects: inout QueueEffects
+    ) -> SettleOutcome {
+        guard settlement.outlastsLease else { return .stale }
+        guard let record = find(receipt.message, in: queue), !isLeaving(record.extra) else { return .gone }
+        let extra = record.extra == noSlot ? .vacant : store.extras[record.extra]
+        let number = delivery(of: receipt)
+        guard number > 0, number <= extra.deliveries else { return .stale }
+        guard case .hold(let milliseconds) = settlement else {
+            carryOut(settlement, record.id, context, into: &effects)
+            return .done
+        }
+        guard record.state == .ready || record.state == .delayed else { return .stale }
+        if milliseconds == 0, record.state == .ready { return .done }
+        guard extra.group == noSlot, number == extra.deliveries || isPlanted("holdAfterRedelivery") else {
+            return .stale
+        }
+        leaveState(record.id)
+        if milliseconds == 0 {
+            enterReady(record.id, atFront: true)
+        } else {
+            enterDelayed(record.id, due: context.stamp + milliseconds)
+        }
+        return .done
+    }
+
     private mutating func carryOut(
         _ settlement: Settlement,
         _ id: UInt64,
@@ -68,10 +100,10 @@ extension QueueState {
         let record = record(id)
         let queue = Slot(record.queue)
         switch settlement {
-        case .ack:
+        case .ack, .remove:
             count(dwell: context.stamp - min(context.stamp, record.published), queue)
-            leaveInFlight(id)
-            discard(id, into: &effects)
+            if record.state == .inFlight { leaveInFlight(id) } else { leaveState(id) }
+            discard(id, countsBytes: record.state != .dead, into: &effects)
             queues[queue].totals.acked += 1
             totals.acked += 1
         case .nack(let delay, let reason):
@@ -80,7 +112,8 @@ extension QueueState {
             comeBack(id, .nacked, delay: UInt64(clamping: delay), reason: reason, context, into: &effects)
         case .giveBack(let delay):
             comeBack(id, .givenBack, delay: UInt64(clamping: delay), context, into: &effects)
-        case .extend(let milliseconds):
+        case .hold(0): carryOut(.nack(delayMilliseconds: 0, reason: ""), id, context, into: &effects)
+        case .extend(let milliseconds), .hold(let milliseconds):
             extendLease(record.extra, queue, to: context.stamp + milliseconds)
         case .reject(let reason):
             store.extras[record.extra].countFailure()

@@ -6,10 +6,11 @@ package import SynclinePrimitives
 // names those that a snapshot needs beside it.
 
 extension QueueState {
-    private static var formatVersion: UInt8 { 1 }
+    /// Below rule set 6, version 1 is written, which lacks the additions.
+    private static var formatVersion: UInt8 { 2 }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.put(Byte(Self.formatVersion), shard, Fixed(digest))
+        writer.put(Byte(rules < .sixth ? 1 : Self.formatVersion), shard, Fixed(digest))
         writer.put(stamp, term, leaseFloor, turn, totals)
         writer.table(consumers)
         #if PLANTED_BUGS
@@ -24,6 +25,7 @@ extension QueueState {
         writer.table(deads)
         writer.table(waits)
         store.table.encode(into: &writer)
+        if rules >= .sixth { encodeAdditions(into: &writer) }
     }
 
     /// A copy for nothing but `encode`, while this state goes on. It lacks the indexes: they are not in a snapshot, and
@@ -35,6 +37,7 @@ extension QueueState {
         copy.groupIndex = LookupTable()
         copy.consumerIndex = LookupTable()
         copy.waitIndex = LookupTable()
+        copy.originIndex = LookupTable()
         copy.waitTimers = DeadlineHeap()
         copy.dueQueues = DeadlineHeap()
         return copy
@@ -48,7 +51,10 @@ extension QueueState {
         index: IndexLayout = IndexLayout(),
         applied: LogIndex = LogIndex(.max)
     ) throws(DecodingError) {
-        try reader.version(Self.formatVersion, "queue snapshot")
+        let version = try reader.u8()
+        guard (1...Self.formatVersion).contains(version) else {
+            throw .otherVersion(what: "queue snapshot", found: version, known: Self.formatVersion)
+        }
         self.init(shard: ShardID(try reader.u16()), limits: limits, index: index)
         digest = try reader.u64()
         stamp = try reader.varint()
@@ -78,8 +84,46 @@ extension QueueState {
             throw .invalidValue(what: "queue snapshot: a message of a later entry")
         }
         if let fault = faultyReference() { throw .invalidValue(what: "queue snapshot: \(fault)") }
+        if version > 1 { try decodeAdditions(&reader) }
         guard rebuild() else { throw .invalidValue(what: "queue snapshot: a name stands twice") }
         if let fault = inconsistency() { throw .invalidValue(what: "queue snapshot: \(fault)") }
+        if version == 1 { rules = .fifth }
+    }
+
+    private func encodeAdditions(into writer: inout ByteWriter) {
+        for slot in 0..<queues.end where queues.contains(slot) {
+            writer.put(queues[slot].labels, queues[slot].nextTransfer, queues[slot].transfer)
+            if let job = queues[slot].redrive { writer.put(job.refusedBy) }
+        }
+        for slot in 0..<store.extras.end where store.extras.contains(slot) {
+            writer.put(store.extras[slot].firstDelivered, origin(of: slot))
+        }
+        writer.put(transferResults.values)
+    }
+
+    private mutating func decodeAdditions(_ reader: inout ByteReader) throws(DecodingError) {
+        for slot in 0..<queues.end where queues.contains(slot) {
+            setLabels(try reader.read(), of: slot)
+            try reader.amount(&queues[slot].nextTransfer)
+            try reader.field(&queues[slot].transfer)
+            if queues[slot].redrive != nil { queues[slot].redrive?.refusedBy = try reader.read() }
+            guard let open = queues[slot].transfer else { continue }
+            transfers[queues[slot].name] = open.ticket
+            for letter in open.letters {
+                guard let record = find(MessageID(rawValue: letter.id), in: slot), record.state == .dead,
+                    store.extras[record.extra].dead != noSlot, !isLeaving(record.extra), !queues[slot].isDoomed
+                else { throw .invalidValue(what: "queue snapshot: transfer") }
+                deads[store.extras[record.extra].dead].isLeaving = true
+            }
+        }
+        for slot in 0..<store.extras.end where store.extras.contains(slot) {
+            try reader.amount(&store.extras[slot].firstDelivered)
+            if let origin = try MessageOrigin?(decoding: &reader) { setOrigin(origin, of: slot) }
+        }
+        for _ in 0..<(try reader.varint()) {
+            let result: TransferResult = try reader.read()
+            transferResults[result.sender] = result
+        }
     }
 
     /// Builds what follows from the records. False when a name or key stands twice.
@@ -140,6 +184,13 @@ extension QueueState {
         case .delayed:
             let wake = extra.expires > 0 ? min(extra.due, extra.expires) : extra.due
             queues[list.queue].delays.insert(record.extra, due: wake, order: record.id, &store.extras)
+        case .dead where extra.dead != noSlot:
+            queues[list.queue].deaths.insert(
+                record.extra,
+                due: deads[extra.dead].letter.died,
+                order: record.id,
+                &store.extras
+            )
         default: break
         }
     }

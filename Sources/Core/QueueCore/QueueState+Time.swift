@@ -70,7 +70,8 @@ extension QueueState {
         if let lease = queues[queue].leases.first { due = min(due, max(lease.due, leaseFloor)) }
         if let delay = queues[queue].delays.first { due = min(due, delay.due) }
         if let expiry = queues[queue].expiries.first { due = min(due, expiry.due) }
-        if let job = queues[queue].redrive { due = min(due, job.nextDue) }
+        if let job = queues[queue].redrive, queues[queue].transfer == nil { due = min(due, job.nextDue) }
+        if awaitedTarget(of: queue) != nil { due = min(due, queues[queue].nextTransfer) }
         // Deliveries that were too many for one command go on in a tick.
         if budget <= 0, queues[queue].firstWait != noSlot, !queues[queue].active.isEmpty,
             !queues[queue].isConsumePaused

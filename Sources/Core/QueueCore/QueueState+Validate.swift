@@ -22,7 +22,11 @@ extension QueueState {
         case .closeConsumer(let id): check(consumer: id)
         case .resumeConsumer(let id, let receipts): check(consumer: id) ?? check(receipts, isEmptyAllowed: true)
         case .redrive(let redrive): check(redrive)
-        case .cancelWait, .tick, .expireConsumer: nil
+        case .create(let name, let settings, let labels): check(name) ?? check(settings) ?? labels.refusal
+        case .amend(let name, let amendment): check(name) ?? check(amendment)
+        case .provide(let name): check(name)
+        case .transfer(let transfer): check(transfer)
+        case .cancelWait, .tick, .endTransfer, .expireConsumer: nil
         }
     }
 
@@ -131,8 +135,8 @@ extension QueueState {
 
     private func check(_ settlement: Settlement) -> QueueError? {
         switch settlement {
-        case .ack: return nil
-        case .extend(let milliseconds): return check(lease: milliseconds)
+        case .ack, .remove, .hold(0): return nil
+        case .extend(let milliseconds), .hold(let milliseconds): return check(lease: milliseconds)
         case .giveBack(let delay): return check(delay: delay)
         case .nack(let delay, let reason): return check(delay: delay) ?? check(reason: reason)
         case .reject(let reason): return check(reason: reason)

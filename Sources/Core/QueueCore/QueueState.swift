@@ -43,6 +43,13 @@ package struct QueueState: Sendable {
     /// Queues that a tick has something to do for, by when.
     var dueQueues = DeadlineHeap()
     var turn: UInt64 = 0
+    var labelBytes = 0
+    /// The tickets of the transfers that are open, by their source.
+    package internal(set) var transfers = OrderedMap<Name, LogIndex>()
+    var transferResults = OrderedMap<UInt32, TransferResult>()
+    /// The origins of transferred messages by their extra records, and the ids that they have here.
+    var messageOrigins = LookupTable<Slot, MessageOrigin>()
+    var originIndex = LookupTable<MessageUUID, UInt64>()
     /// Of the latest command, in milliseconds of cluster time. Never falls.
     package internal(set) var stamp: UInt64 = 0
     /// The term of the latest command, and the stamp before which no lease runs out in it: a leader that was away
@@ -104,6 +111,7 @@ package struct QueueState: Sendable {
         beginCommand(context)
         if let refusal = validate(command) {
             if case .publish(let publish) = command { dropBodies(publish, context, into: &effects) }
+            if case .transfer(let transfer) = command { dropBodies(transfer.publish, context, into: &effects) }
             respond(.refused(refusal), context, into: &effects)
         } else {
             carryOut(command, context, into: &effects)
@@ -155,6 +163,14 @@ package struct QueueState: Sendable {
         case .redrive(let redrive): startRedrive(redrive, context, into: &effects)
         case .cancelRedrive(let name): cancelRedrive(name, context, into: &effects)
         case .cancelWait(let request): cancelWait(request, context, into: &effects)
+        case .create(let name, let settings, let labels):
+            respond(create(name, settings, labels, context, into: &effects), context, into: &effects)
+        case .amend(let name, let change):
+            respond(amend(name, change, context, into: &effects), context, into: &effects)
+        case .provide(let name): respond(provide(name, context, into: &effects), context, into: &effects)
+        case .transfer(let transfer): accept(transfer, context, into: &effects)
+        case .endTransfer(let name, let ticket, let taken):
+            endTransfer(name, ticket, taken: taken, context, into: &effects)
         case .tick(let term): tick(term, context, into: &effects)
         case .expireConsumer(let id, let opened, let term):
             expireConsumer(id, opened: opened, term: term, context, into: &effects)
@@ -164,6 +180,15 @@ package struct QueueState: Sendable {
     func respond(_ response: QueueResponse, _ context: ApplyContext, into effects: inout QueueEffects) {
         guard context.request != .internal else { return }
         effects.responses.append((context.request, response))
+    }
+
+    /// Whether a test build has planted the `PlantedQueueBug` of this name.
+    func isPlanted(_ bug: @autoclosure () -> String) -> Bool {
+        #if PLANTED_BUGS
+            limits.plantedBug?.rawValue == bug()
+        #else
+            false
+        #endif
     }
 
     /// The queue may have something to deliver, or its next time due may have changed.
@@ -182,6 +207,7 @@ package struct QueueState: Sendable {
             // Swept away in this command; the record itself is large and not to be copied to ask.
             guard queues[queue].declared != .zero else { continue }
             serve(queue, context, into: &effects)
+            transferDeadLetters(of: queue, context)
             updateDue(queue, context, takesTurn: false)
             queues[queue].isDirty = false
         }

@@ -67,7 +67,7 @@ extension MessageView: FieldList {
         try coder.field(&bytes)
         try coder.field(&key)
         try coder.field(&tenant)
-        try coder.byte(&priority)
+        try coder.byte(&priority, followedBy: &origin)
         try coder.field(&published)
         try coder.field(&failures)
         try coder.field(&returns)

@@ -65,6 +65,8 @@ package struct QueueView: Sendable, Equatable {
     package var dwell: [UInt64] = []
     /// Messages that a redrive under way has still to move.
     package var redriveLeft: UInt64 = 0
+    /// The labels, which only `described`, `create` and `amend` show.
+    package var labels = QueueLabels()
 
     package init(name: Name, settings: QueueSettings) {
         self.name = name
@@ -92,6 +94,7 @@ package struct MessageView: Sendable, Equatable {
     /// Who has it in flight; empty for nobody, or for a receive without a consumer.
     package var consumer: Name = ""
     package var deadLetter: DeadLetter?
+    package var origin: MessageOrigin?
 
     package init(id: MessageID, state: MessageState, bytes: UInt64, published: UInt64) {
         self.id = id

@@ -33,7 +33,8 @@ package struct StoredMessages: Sendable {
     /// - Parameter command: stands before an encoded `QueueCommand`.
     package init(_ command: ByteReader) throws(DecodingError) {
         reader = command
-        guard try reader.u8() == QueueCommand.publishTag else { return }
+        let tag = try reader.u8()
+        guard tag == QueueCommand.publishTag || tag == QueueCommand.transferTag else { return }
         _ = try Publish.decodeHead(&reader)
         count = try reader.count(limit: MessageID.perEntry, "messages")
     }

@@ -20,6 +20,7 @@ package struct LeaderState: Sendable {
     var hasProposedPlacement = false
     /// The rules by which this leader's entries will be applied, once it has raised them.
     var proposedRules: RuleSet?
+    var transfers = TransferAttempts()
 
     // MARK: Who waits for an answer
 
@@ -93,6 +94,7 @@ package struct LeaderState: Sendable {
         (isLeading, proposedRules) = (false, nil)
         proposed.removeAll()
         publishing.removeAll()
+        transfers = TransferAttempts()
         if !keepsOldTime { timekeeper.stopLeading() }
         queueTimekeeper.stopLeading()
         cacheTimekeeper.stopLeading()

@@ -9,7 +9,7 @@ package enum QueuePlacement {
         Router.shard(for: LaneMap.placementKey(of: lane), count: count)
     }
 
-    /// Messages move by index, in one command, so only between lanes of one shard: those whose queues share a tag.
+    /// Before rule set 6, messages move only within one entry, so only between queues that share a tag.
     static func refusal(of command: QueueCommand) -> QueueError? {
         switch command {
         case .declare(let name, let settings), .update(let name, let settings):
@@ -23,6 +23,9 @@ package enum QueuePlacement {
         guard other.byteCount > 0, !LaneMap.areTogether(name, other), let queue = LaneMap.parse(name)?.queue else {
             return nil
         }
-        return .invalid("messages of \(queue) can move only to queues with its tag, such as {\(queue)}.dead")
+        return .invalid(
+            "messages of \(queue) can move only to queues with its tag, such as {\(queue)}.dead, "
+                + "until all nodes run version 0.7.0 or later"
+        )
     }
 }

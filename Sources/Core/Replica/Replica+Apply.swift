@@ -35,7 +35,10 @@ extension Replica {
             if entry.index.rawValue % configuration.digestInterval == 0 { publishDigest(now, &effects) }
         }
         statistics.applied += entries.count
-        if isLeading { answerHeldRenewals(now, &effects) }
+        if isLeading {
+            answerHeldRenewals(now, &effects)
+            sendTransfers(now, &effects)
+        }
         if isSnapshotDue { takeSnapshot(now, &effects) }
     }
 

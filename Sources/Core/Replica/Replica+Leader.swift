@@ -43,6 +43,7 @@ extension Replica {
         noteDate(now, &effects)
         if now >= time.nextQuestion { askClocks(now, &effects) }
         endOrphans(now, &effects)
+        sendTransfers(now, &effects)
         driveCluster(now, &effects)
         reportWaits(now, &effects)
         emitDetection(now, &effects)
@@ -63,7 +64,7 @@ extension Replica {
     /// Before anything else that this leader appends, if it can be: what the new rules allow is then allowed at once.
     mutating func raiseRules(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard time.isSettled, nextRules < configuration.newestRules,
-            let rules = [RuleSet.fifth, .fourth, .third, .second].first(where: {
+            let rules = [RuleSet.sixth, .fifth, .fourth, .third, .second].first(where: {
                 $0 <= configuration.newestRules && allSpeak($0.peerVersion)
             }),
             rules > nextRules, proposeInternal(.rules(rules), now, &effects)

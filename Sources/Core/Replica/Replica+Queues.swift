@@ -20,8 +20,9 @@ extension Replica {
         case .lock(let response): reply(.answer(.lock(response)), id, to: node, &effects)
         case .queue(let response):
             var found = withBodies(response)
-            if let first = response.firstStamp, speaks(node, .second) {
-                found.answer.calendar = state.calendar.part(from: first)
+            if let first = response.firstStamp {
+                if speaks(node, .second) { found.answer.calendar = state.calendar.part(from: first) }
+                if !speaks(node, .sixth) { found.answer.response = found.answer.response.withoutHistories }
             }
             reply(found, id, to: node, &effects)
         case .access(let response): reply(.answer(.access(response)), id, to: node, &effects)

@@ -86,9 +86,11 @@ extension Replica {
             placementState.awaited = raft.lastIndex
             return
         }
+        if nextRules < .newest, case .queue(let change) = command, change.rules > nextRules {
+            return refuse(routed, to: from, Self.olderRules, &effects)
+        }
         if let refusal = state.validate(command, by: nextRules) {
-            reply(refusal, routed.id, to: from, &effects)
-            return
+            return reply(refusal, routed.id, to: from, &effects)
         }
         if case .access(let change) = command, refusalAsFirst(change) != nil {
             // The refusal rests on there being no principal, which only a confirmed leader knows.
@@ -117,6 +119,7 @@ extension Replica {
 
     private static let maxScratch = 64 << 10
     private static let full = "too many requests are waiting for this shard"
+    private static let olderRules = "the shard takes this request after the upgrade of all its nodes to 0.7.0"
     static let crowded = "too many bytes wait to be committed"
 
     static func refusal(for shortage: Shortage) -> String {
@@ -142,6 +145,9 @@ extension Replica {
         _ effects: inout ReplicaEffects
     ) {
         switch routed.request {
+        // SQS begins with this query, and must not hand out what it could not delete.
+        case .queueQuery(.described, _) where isLeading && nextRules < .sixth:
+            refuse(routed, to: from, Self.olderRules, &effects)
         case .lockQuery(_, let mode), .queueQuery(_, let mode):
             read(.request(routed.request, routed.id, from: from), mode, now, &effects)
         case .renew, .renewConsumer, .accessTable:

@@ -143,6 +143,7 @@ package struct Replica: Sendable {
         case .bodiesDamaged(let reason): haltUntilReplaced(reason, now, &effects)
         case .snapshotDamaged: renewSnapshot(now, &effects)
         case .ownerWaits, .waitsConfirmed, .confirmWaits, .abortWait: detect(input, now, &effects)
+        case .transferAnswered(let call, let response): answered(call, response, now, &effects)
         case .cache(let input): cache(input, now, &effects)
         case .cluster(let input): cluster(input, now, &effects)
         case .paused:

@@ -48,6 +48,7 @@ package enum ReplicaInput: Sendable {
     /// The cross-namespace deadlock detector at the system shard's leader has spoken.
     case confirmWaits(from: NodeID, query: UInt64, [RequestID])
     case abortWait(RequestID, cycle: [CycleEdge])
+    indirect case transferAnswered(TransferCall, Response)
     case cache(CacheInput)
     indirect case cluster(ClusterInput)
     /// The machine has, and the clock with it: what a lease allowed may be over.
@@ -155,6 +156,7 @@ package struct ReplicaEffects: Sendable {
     package var bodyReads: [BodyRead] = []
     package var events: [LockEvent] = []
     package var queueEvents: [QueueEvent] = []
+    package var transferCalls: [TransferCall] = []
     /// Whether the replica led when the turn was flushed.
     package var isLeading = false
     package var roleChange: RoleChange?
@@ -202,6 +204,7 @@ package struct ReplicaEffects: Sendable {
         bodyReads.clear()
         events.clear()
         queueEvents.clear()
+        transferCalls.clear()
         roleChange = nil
         digests.clear()
         snapshotJob = nil

@@ -66,7 +66,9 @@ package enum Request: Sendable, Equatable {
         case .cache(let query) where query.needsDatabases: ClusterMap.databasePeerVersion
         case .cluster: ClusterMap.peerVersion
         case .commit: ClusterMap.transactionPeerVersion
-        case .queueQuery(.page, _), .cache(.leave): RuleSet.second.peerVersion
+        case .queue(let command): command.rules.peerVersion
+        case .queueQuery(let query, _): query.rules.peerVersion
+        case .cache(.leave): RuleSet.second.peerVersion
         default: RuleSet.first.peerVersion
         }
     }

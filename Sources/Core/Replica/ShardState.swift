@@ -203,7 +203,9 @@ package struct ShardState: Sendable {
         switch command {
         case .lock(let command): locks.validate(command).map { .lock(.refused($0)) }
         case .queue(let command):
-            (queues.validate(command, by: rules) ?? QueuePlacement.refusal(of: command)).map { .queue(.refused($0)) }
+            (queues.validate(command, by: rules) ?? (rules < .sixth ? QueuePlacement.refusal(of: command) : nil)).map {
+                .queue(.refused($0))
+            }
         case .access(let command): AccessState.validate(command).map { .access(.refused($0)) }
         case .cache, .placement, .rules, .date, .clock, .cluster: nil
         }

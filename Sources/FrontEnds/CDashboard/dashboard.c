@@ -38,6 +38,8 @@ const unsigned char *syncline_dashboard_script(void) {
 #embed "Page/wait-graph.js" suffix(,)
 #embed "Page/locks.js" suffix(,)
 #embed "Page/queues.js" suffix(,)
+#embed "Page/message.js" suffix(,)
+#embed "Page/messages.js" suffix(,)
 #embed "Page/queue.js" suffix(,)
 #embed "Page/cache.js" suffix(,)
 #embed "Page/line.js" suffix(,)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineFormats
 package import SynclinePrimitives
 import SynclineQueueCore
 package import SynclineRESP
@@ -64,8 +65,8 @@ package enum DeliveryEncoder {
             reply.pair("died", letter.died)
             reply.pair("died_at", dates.date(of: letter.died))
         }
-        reply.pair("published_at", dates.date(of: delivery.published))
-        reply.pair("age_ms", dates.age(of: delivery.published))
+        reply.pair("published_at", message.publishedDate)
+        reply.pair("age_ms", message.publishedDate.map(WallClock.age(of:)))
     }
 
     /// Pushes one delivery to a subscriber.

@@ -31,7 +31,7 @@ final class HTTPAdmission: Sendable {
     func glance(at head: HTTPRequestHead, _ route: HTTPRoute, _ authenticator: Authenticator) -> AccessContext? {
         guard !head.isCrossSite, let accessContext = try? identify(head, authenticator),
             accessContext.login.kind != .nobody,
-            accessContext.debt(at: route) == .zero
+            route.operation.isFree || accessContext.debt == .zero
         else { return nil }
         return accessContext
     }
@@ -60,79 +60,34 @@ final class HTTPAdmission: Sendable {
             problem.closesConnection = head.hasBody
             throw problem
         }
-        let debt = accessContext.debt(at: route)
-        guard debt > .zero else { return accessContext }
-        authenticator.count(.throttled, 1)
-        var problem = Problem(
-            .rateLimited,
-            "the caller is over its rate at this node; nothing was done, try again later"
-        )
-        problem.retryAfterSeconds = Int((debt.nanoseconds + 999_999_999) / 1_000_000_000)
-        throw problem
+        if !route.operation.isFree { try accessContext.requireRate() }
+        return accessContext
     }
 
+    /// Frees the seat, because the connection has proved a token.
+    func loggedIn() { seat.withLock { exchange(&$0, with: ([], nil)) }.deadline?.cancel() }
+
     private func anonymous(_ head: HTTPRequestHead, _ authenticator: Authenticator) -> AccessContext {
-        let client = ClientAddress(address).behind(
-            authenticator.proxies,
-            clients: head["x-forwarded-for"],
-            scheme: head["x-forwarded-proto"]
-        )
-        return AccessContext(authenticator, for: client)
+        AccessContext(authenticator, of: head, from: address)
     }
 
     private func identify(_ head: HTTPRequestHead, _ authenticator: Authenticator) throws(Problem) -> AccessContext {
         var accessContext = anonymous(head, authenticator)
         guard authenticator.mode != .off, let token = head.bearerToken else { return accessContext }
         accessContext.login = try authenticator.login(token, as: nil)
-        seat.withLock { exchange(&$0, with: ([], nil)) }.deadline?.cancel()
+        loggedIn()
         return accessContext
     }
 }
 
 extension AccessContext {
-    /// Held RESP commands keep a busy rate bucket slightly in debt at all times, which must not shut HTTP out.
-    private static let toleratedDebt = TimeAmount.milliseconds(250)
-
-    fileprivate func debt(at route: HTTPRoute) -> TimeAmount {
-        guard !route.operation.isFree, let bucket else { return .zero }
-        return max(.zero, bucket.charge(at: .now()) - Self.toleratedDebt)
-    }
-
     func charge(_ route: HTTPRoute, operations: Int = 0, bytes: Int = 0) {
         if !route.operation.isFree { bucket?.charge(operations: operations, bytes: bytes, at: .now()) }
     }
 }
 
 extension HTTPRequestHead {
-    /// Other schemes are meant for a proxy. There are no cookies, so a foreign page cannot borrow a login.
-    fileprivate var bearerToken: [UInt8]? {
-        guard let value = self["authorization"], value.prefix(7).lowercased() == "bearer " else { return nil }
-        return Array(value.utf8.dropFirst(7).drop { $0 == UInt8(ascii: " ") })
-    }
-
     fileprivate var hasBody: Bool {
         headers.contains(name: "transfer-encoding") || self["content-length"] ?? "0" != "0"
-    }
-
-    /// A browser sends a simple POST for any page without asking first, but it names the page's origin.
-    var isCrossSite: Bool {
-        guard method != .GET, method != .HEAD, headers.contains(name: "origin"), let origin = self["origin"] else {
-            return false
-        }
-        // A proxy may have replaced Host. No page can forge the first of these fields, and a foreign page could add the
-        // second only with a consent that the node never gives.
-        if self["sec-fetch-site"] == "same-origin" || self["x-requested-with"] == "syncline" { return false }
-        // Sandboxed pages and local files have the origin `null`.
-        guard let scheme = origin.firstRange(of: "://") else { return true }
-        let host = Self.host(of: origin[scheme.upperBound...])
-        let isLoopback =
-            host == "localhost" || host == "::1"
-            || host.hasPrefix("127.") && (try? SocketAddress(ipAddress: host, port: 0)) != nil
-        return !isLoopback && host != self["host"].map { Self.host(of: $0[...]) }
-    }
-
-    private static func host(of authority: Substring) -> String {
-        (authority.first == "[" ? authority.dropFirst().prefix { $0 != "]" } : authority.prefix { $0 != ":" })
-            .lowercased()
     }
 }

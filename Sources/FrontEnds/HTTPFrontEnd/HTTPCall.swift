@@ -40,8 +40,5 @@ struct HTTPCall: Sendable {
     }
 
     /// Takes the places that a wait or a stream holds, because it keeps its connection for long.
-    func takePlaces() throws(Problem) -> [Budget.Part] {
-        let own = try accessContext.login.bucket?.takeConnection()
-        return [try services.longRequests.take()] + (own.map { [$0] } ?? [])
-    }
+    func takePlaces() throws(Problem) -> [Budget.Part] { try services.longRequests.take(for: accessContext.login) }
 }

@@ -3,6 +3,7 @@ package import NIOCore
 import SynclineHTTPServer
 package import SynclineLoopSupport
 import SynclinePorts
+package import SynclineSQSFrontEnd
 package import SynclineServices
 
 /// The settings and bounds of the HTTP front end.
@@ -41,6 +42,8 @@ package struct HTTPConfiguration: HTTPServerConfiguration {
     package var nodeName = ""
     package var filter = ServiceFilter()
     package var slowLog = SlowLog.disabled
+    /// The settings of the SQS front end, which takes its bounds, filter and slow log from those above.
+    package var sqs = SQSConfiguration()
 
     package init(
         host: String = "127.0.0.1",

@@ -6,6 +6,7 @@ import Synchronization
 import SynclineCatalogue
 import SynclineHTTPServer
 import SynclinePorts
+import SynclineSQSFrontEnd
 package import SynclineServices
 package import SynclineTLS
 
@@ -65,6 +66,9 @@ package final class HTTPPort: Sendable {
         func accept(_ connection: AcceptedConnection) throws -> @Sendable (Stream) async -> Void {
             let (admission, signal) = (
                 HTTPAdmission(connection.channel, httpPort.table?.services), connection.exchanges.signal
+            )
+            try connection.channel.pipeline.syncOperations.addHandler(
+                SQSHandler(connection, services: { httpPort.table?.services.sqs }, loggedIn: admission.loggedIn)
             )
             if connection.hasPlace, answersDirectly {
                 let handler = HTTPDirectHandler(connection.exchanges, connection.deadlines, admission) {

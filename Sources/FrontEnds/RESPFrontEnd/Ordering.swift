@@ -74,12 +74,12 @@ struct Ordering: Equatable {
             mayWait = receive.waitMilliseconds > 0
             bytes = Int(clamping: receive.maxBytes)
         case .settle: kind = .consume
-        case .stats, .list, .consumer, .renewConsumer: kind = .queueRead
-        case .peek, .message:
+        case .stats, .list, .describe, .listUsable, .consumer, .renewConsumer: kind = .queueRead
+        case .peek, .message, .find:
             kind = .queueRead
             isExclusive = true
         case .declare, .update, .delete, .cancel, .purge, .pause, .resume, .redrive, .cancelRedrive, .openConsumer,
-            .closeConsumer, .resumeConsumer:
+            .closeConsumer, .resumeConsumer, .create, .amend, .redriveMessage:
             kind = .administration
             isExclusive = true
         }

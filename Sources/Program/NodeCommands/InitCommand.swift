@@ -32,6 +32,14 @@ struct InitCommand: ParsableCommand {
     )
     var add: String?
 
+    private static let sqsKeys = "sqs.keys"
+    private static let sqsSetting = """
+
+        # The credentials of SQS clients are derived from this key. All nodes need the same one.
+        sqs.key.file = \(sqsKeys)
+
+        """
+
     func run() throws {
         guard !folder.isEmpty else { throw ValidationError("the name of the folder is empty") }
         if let add { return try extend(by: add) }
@@ -80,7 +88,9 @@ struct InitCommand: ParsableCommand {
                 return try Settings.resolve(flags: [], environment: [:], file: file)
             }
             plan = try ClusterPlan(adding: list, to: settings)
-            let shared = try ["ca.pem", "admin.token", "cache.keys"].map {
+            // A cluster without an SQS key gets none here, because only the added nodes would know it.
+            let optional = [Self.sqsKeys].filter { FileManager.default.fileExists(atPath: "\(model)/\($0)") }
+            let shared = try (["ca.pem", "admin.token", "cache.keys"] + optional).map {
                 ($0, try String(contentsOfFile: "\(model)/\($0)", encoding: .utf8))
             }
             let authority = try Credentials(certificateFile: "\(folder)/ca.pem", keyFile: "\(folder)/ca.key")
@@ -116,7 +126,7 @@ struct InitCommand: ParsableCommand {
 
             """
         let files = [(".gitignore", "*\n"), ("ca.key", authority.key.revealed), ("client.env", variables)] + shared
-        let secrets = shared + [("cache.keys", Self.randomLine())]
+        let secrets = shared + [("cache.keys", Self.randomLine()), (Self.sqsKeys, Self.randomLine())]
         return try files + Self.folders(plan, authority, secrets, beside: files.map(\.0))
     }
 
@@ -126,14 +136,15 @@ struct InitCommand: ParsableCommand {
         _ shared: [(String, String)],
         beside taken: [String]
     ) throws -> [(String, String)] {
-        try plan.nodes.flatMap { node in
+        let sqs = shared.contains { $0.0 == sqsKeys } ? sqsSetting : ""
+        return try plan.nodes.flatMap { node in
             guard !taken.contains(node.name), !taken.contains(node.name + ".pem") else {
                 throw ValidationError("a node cannot be called \(node.name), because a file has that name")
             }
             let own = try authority.issue(node: node.name, hosts: [node.host], days: Credentials.nodeDays)
             let contents = [
                 ("\(node.name).pem", own.certificate), ("\(node.name).key", own.key.revealed),
-                ("node.conf", node.settings),
+                ("node.conf", node.settings + sqs),
             ]
             return (shared + contents).map { ("\(node.name)/\($0)", $1) }
         }

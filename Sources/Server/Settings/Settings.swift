@@ -77,6 +77,8 @@ package struct Settings: Sendable {
     }
     package var auth: Protection { values.text("auth").flatMap(Protection.init) ?? .off }
     package var adminToken: SecretSetting? { values.secret("admin-token") }
+    package var sqsKey: SecretSetting? { values.secret("sqs-key") }
+    package var sqsURL: String? { values.text("sqs-url").map { $0.hasSuffix("/") ? String($0.dropLast()) : $0 } }
     package var rateOperations: Int { values.integer("rate-ops") }
     package var rateBytes: Int { values.integer("rate-bytes") }
     package var cacheSealed: String? { values.text("cache-sealed") }
@@ -96,6 +98,7 @@ package struct Settings: Sendable {
     package var scrubPause: Duration { .milliseconds(values.integer("scrub-ms")) }
 
     package var sessionTTL: Interval { values.interval("session-ttl-ms") }
+    package var maxHTTPConnections: Int { values.integer("max-http-connections") }
     package var maxClients: Int { values.integer("max-clients") }
     package var pipelineDepth: Int { values.integer("pipeline-depth") }
     package var isPipelineStrict: Bool { values.text("pipeline-order") == "strict" }

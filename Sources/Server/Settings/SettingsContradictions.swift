@@ -201,7 +201,7 @@ struct SettingsContradictions {
 
     private mutating func checkCache() {
         checkStorePolicy()
-        problems += settings.sealingProblems
+        problems += settings.sealingProblems + settings.sqsProblems
         let namespaces = settings.cacheNamespaces
         if DurabilityRules.namespaces(namespaces) == nil {
             add(

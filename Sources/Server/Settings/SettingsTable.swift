@@ -112,10 +112,18 @@ extension SettingDefinition {
             ),
         Self("trusted-proxies", .networks)
             .common("The addresses of proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed."),
+        Self("sqs-url", .text(maximumBytes: 300))
+            .advanced(
+                "The scheme, host and port in the URLs of SQS queues. Without it, they are those of the request."
+            ),
         Self("auth", .choice(["off", "optional", "required"]), default: "off")
             .common("Whether clients need a token. With `admin-token` the default is `required`."),
         Self("admin-token", .text(maximumBytes: 4096), secret: true).onlyFromFile
             .common("The token whose holder may do everything. Its file may have two, one on each line."),
+        Self("sqs-key", .text(maximumBytes: 4096), secret: true).onlyFromFile
+            .common(
+                "The key from which tokens get their SQS credentials. Its file may have two, and the first issues."
+            ),
         Self("rate-ops", .integer(0...1_000_000_000), default: "0")
             .common(
                 "The number of operations a second that each principal, or each address without one, may ask of this "
@@ -170,6 +178,11 @@ extension SettingDefinition {
             .common(
                 "The number of client connections beyond which the node refuses more. If the limit of open files "
                     + "allows fewer, the node logs a warning."
+            ),
+        Self("max-http-connections", .integer(2...1_000_000), default: "2000")
+            .common(
+                "The number of HTTP connections, SQS included, beyond which the node refuses more. Half of them may "
+                    + "wait or stream events."
             ),
         Self("pipeline-depth", .integer(1...1_000_000), default: "1024")
             .advanced("The number of unanswered requests beyond which the node stops reading from a connection."),

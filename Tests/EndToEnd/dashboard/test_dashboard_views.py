@@ -85,6 +85,7 @@ def test_a_queue_has_a_view_of_its_own(page):
     page.activate(MARKUP)
     page.shows(MARKUP, "h2")
     same(page.figures()["published"], "3")
+    agree("the messages", lambda: cells(page, "Messages", "Body"), lambda: [("body",)] * 3)
     audit(page, "queue")
 
 

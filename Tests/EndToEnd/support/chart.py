@@ -13,7 +13,7 @@ PLAIN = {"nodes": 1, "tls": {"enabled": False}, "auth": {"enabled": False}, "set
 EVERYTHING = {
     "nodes": 5, "antiAffinity": "required", "priorityClassName": "high", "imagePullSecrets": [{"name": "pull"}],
     "tls": {"existingSecret": "own-tls"}, "auth": {"existingSecret": "own-admin"},
-    "cacheKeysSecret": "own-keys", "redisPasswordSecret": "own-redis",
+    "cacheKeysSecret": "own-keys", "redisPasswordSecret": "own-redis", "sqs": {"existingSecret": "own-sqs"},
     "settings": {"cache-sealed": "card:", "memory": "redis", "redis-url": "redis://redis", "max-locks": 20_000_000},
     "persistence": {"storageClass": "fast"}, "service": {"type": "LoadBalancer", "annotations": {"a": "b"}},
     "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "data", "operator": "Exists"}],

@@ -139,6 +139,8 @@ class Shell:
     def __init__(self, folder, endpoint):
         (folder / "bin").mkdir()
         (folder / "bin/syncline").symlink_to(program())
+        for tool in "aws", "celery":
+            (folder / "bin" / tool).symlink_to(pathlib.Path(sys.executable).with_name(tool))
         environment = {
             "PATH": f"{folder}/bin:{os.environ['PATH']}", "HOME": str(folder), "TERM": "dumb",
             "SYNCLINE_ENDPOINTS": endpoint, "SWIFT_BACKTRACE": "enable=no",

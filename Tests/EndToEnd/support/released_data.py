@@ -62,6 +62,7 @@ def fill(cluster, admin):
     def stage(name):
         fill_databases(cluster[1], name)
         fill_commits(three, name)
+        fill_transfers(cluster[2], name)
         fill_transactions(cluster[2], name)
         one.must("SET", f"sealed:{name}", f"{SEALED} {name}")
         access[name] = secrets.token_hex(24)
@@ -96,6 +97,29 @@ def fill_databases(node, stage):
     store(two, [f"cleared:{i}" for i in range(12)], stage)
     two.must("FLUSHDB")
     two.must("SET", f"after:{stage}", stage)
+
+
+def sqs(node, action, **members):
+    headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"AmazonSQS.{action}"}
+    return node.http("POST", "/", json.dumps(members), headers).json
+
+
+def fill_transfers(node, stage):
+    """Of three letters in a queue with labels, one is removed late, one is transferred, and one comes back."""
+    client, queue, graves = node.resp(), f"sqs-{stage}", f"graves-{stage}"
+    sqs(node, "CreateQueue", QueueName=queue, tags={"made": stage})
+    sqs(node, "TagQueue", QueueUrl=queue, Tags={"amended": stage})
+    client.must("QUEUE.UPDATE", queue, "DEADLETTER", graves)
+    client.must("QUEUE.PUBLISHMANY", queue, "removed", "redriven", "dead")
+    late, *others = (fields(message)["receipt"] for message in client.must("QUEUE.RECEIVE", queue, "COUNT", 3))
+    for seconds in (0, 600):
+        sqs(node, "ChangeMessageVisibility", QueueUrl=queue, ReceiptHandle=late, VisibilityTimeout=seconds)
+    sqs(node, "DeleteMessage", QueueUrl=queue, ReceiptHandle=late)
+    for receipt in others:
+        client.must("QUEUE.REJECT", queue, receipt, "REASON", stage)
+    eventually("the letters have moved", lambda: len(client.must("QUEUE.PEEK", graves)) == 2)
+    client.must("QUEUE.REDRIVE", graves, "COUNT", 1)
+    eventually("one is back", lambda: client.must("QUEUE.PEEK", queue))
 
 
 def fill_commits(client, prefix):
@@ -168,6 +192,11 @@ def state(cluster, kept):
         parts = ("id", "state", "body", "key", "priority", "headers", "failures", "deliveries", "answer")
         return [found.get(part) for part in parts]
 
+    def transferred(queue):
+        found = one("QUEUE.PEEK", queue)
+        parts = ("id", "body", "deliveries", "published_at", "dead_letter")
+        return [[fields(each).get(part) for part in parts] for each in found] if isinstance(found, list) else found
+
     def rights(name, secret):
         client = cluster[2].resp()
         return [client("AUTH", name, secret), client("GET", "key:1"), str(client("GET", "counter")).split()[0]]
@@ -190,6 +219,8 @@ def state(cluster, kept):
         "leader": "host:1" in str(one("ELECTION.LEADER", "chief")),
         "jobs": [message("jobs", name) for name in kept["ids"]],
         "wide": [message("wide", name) for name in kept["wide"]],
+        "transfers": [transferred(f"{queue}-{stage}") for queue in ("sqs", "graves") for stage in STAGES],
+        "labels": [sqs(cluster[1], "ListQueueTags", QueueUrl=f"sqs-{stage}") for stage in STAGES],
         "receipt": one("QUEUE.EXTEND", "jobs", kept["receipt"], "LEASE", HOUR),
         "dedup": one("QUEUE.PUBLISH", "jobs", "again", "ID", "once"),
         "keys": [two("GET", f"key:{i}") for i in range(0, 2000, 7)],

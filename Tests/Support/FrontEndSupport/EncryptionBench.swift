@@ -2,6 +2,7 @@
 import NIOCore
 import NIOEmbedded
 import SynclineCacheCore
+import SynclineEncryption
 import SynclinePrimitives
 import SynclineSecrets
 import SynclineTelemetry

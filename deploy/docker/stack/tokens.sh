@@ -20,7 +20,7 @@ register() {
 register_all() {
     register prometheus --grant 'read node:*' \
         && register locust --grant 'write lock:default/load.*' --grant 'read,write queue:load.*' \
-            --grant 'read,write cache:load.*'
+            --grant 'read,write cache:load.*' --grant 'read,write,admin queue:load-*'
 }
 
 until output=$(register_all 2>&1); do

@@ -132,6 +132,8 @@ step "the same data with TLS, tokens and sealed values from Docker secrets"
 export SYNCLINE_SECRETS=$WORK/secrets
 docker run --rm --user "$(id -u)" --volume "$WORK:$WORK" --entrypoint syncline "$SYNCLINE_IMAGE" \
     init "$SYNCLINE_SECRETS" >/dev/null
+# A folder from an earlier version lacks this key, until init.sh adds it below.
+rm "$SYNCLINE_SECRETS"/node-*/sqs.keys
 chmod a+r "$SYNCLINE_SECRETS"/admin.token "$SYNCLINE_SECRETS"/node-*/*
 quietly compose -f compose.yml -f compose.protected.yml up --detach
 for number in 0 1 2; do IDS[number]=$(compose ps -q "node-$number"); done
@@ -148,6 +150,7 @@ step "the same data and secrets under compose.stack.yml"
 COMPOSE_PROFILES=nodes ./init.sh --no-build >/dev/null
 up
 [ "$(cli cache get sealed:key)" = value ] || fail "The sealed value did not survive the move."
+quietly cli token sqs
 quietly compose down --volumes
 rm .env
 

@@ -27,6 +27,7 @@ SYNCLINE_BACKING_STORE=cluster refused "would not use this Redis" compose run --
 step "the whole stack"
 up
 cli cluster status
+[[ $(cli token sqs) = *AWS_SECRET_ACCESS_KEY=* ]] || fail "The nodes have no SQS key."
 [[ $(api 0 admin /) = *"<title>"*Syncline* ]] || fail "The dashboard is not served."
 [[ $(docker exec "$(container node-1)" syncline config print) = *" 777 "* ]] || fail "A setting of .env was lost."
 quietly docker exec "$(container node-0)" grep -q "BEGIN CERTIFICATE" /etc/ssl/certs/ca-certificates.crt

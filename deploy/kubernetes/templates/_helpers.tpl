@@ -82,11 +82,25 @@ labels:
 {{ .Values.auth.existingSecret | default (printf "%s-admin" (include "syncline.name" .)) }}
 {{- end }}
 
+{{/*
+Is empty if the nodes get no SQS key. Images up to 0.6 refuse its setting. Whoever brings the admin token may render
+without `lookup`, where a key of the chart's would change at every run. With --reuse-values, `sqs` may be missing.
+*/}}
+{{- define "syncline.sqsSecret" -}}
+{{- $sqs := .Values.sqs | default dict }}
+{{- $isEarlier := regexMatch `^v?0\.[0-6]($|\D)` (toString .Values.image.tag) }}
+{{- if and .Values.auth.enabled (dig "enabled" true $sqs) (not $isEarlier) }}
+{{- $own := empty .Values.auth.existingSecret | ternary (printf "%s-sqs" (include "syncline.name" .)) "" }}
+{{- $sqs.existingSecret | default $own }}
+{{- end }}
+{{- end }}
+
 {{/* Maps each folder below /etc/syncline to the Secret that is mounted there. */}}
 {{- define "syncline.secrets" -}}
 {{ if .Values.tls.enabled }}tls: {{ include "syncline.tlsSecret" . | quote }}{{ end }}
 {{ with .Values.tls.serverSecret }}tls-server: {{ quote . }}{{ end }}
 {{ if .Values.auth.enabled }}admin: {{ include "syncline.adminSecret" . | quote }}{{ end }}
+{{ with include "syncline.sqsSecret" . }}sqs: {{ quote . }}{{ end }}
 {{ with .Values.cacheKeysSecret }}cache: {{ quote . }}{{ end }}
 {{ with .Values.redisPasswordSecret }}redis: {{ quote . }}{{ end }}
 {{- end }}

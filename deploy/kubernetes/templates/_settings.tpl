@@ -15,6 +15,9 @@ tls-server-key: /etc/syncline/tls-server/tls.key
 {{- if .Values.auth.enabled }}
 admin-token-file: /etc/syncline/admin/token
 {{- end }}
+{{- if include "syncline.sqsSecret" . }}
+sqs-key-file: /etc/syncline/sqs/keys
+{{- end }}
 {{- if .Values.cacheKeysSecret }}
 cache-keys-file: /etc/syncline/cache/keys
 {{- end }}
@@ -31,7 +34,7 @@ would hand a wrong setting to every container that restarts.
 {{- $settings := include "syncline.ownSettings" . | fromYaml }}
 {{- $reserved := list "config" "node-id" "client-port" "http-port" "peer-port" "accept-data-loss" }}
 {{- $reserved = concat $reserved (list "peers" "seeds" "bootstrap-expect" "advertise" "rejoin" "data-pool") }}
-{{- $reserved = concat $reserved (keys $settings) (list "admin-token" "cache-keys" "redis-password") }}
+{{- $reserved = concat $reserved (keys $settings) (list "admin-token" "cache-keys" "sqs-key" "redis-password") }}
 {{- if .Values.zoneLabel }}
 {{- $reserved = append $reserved "zone" }}
 - { name: SYNCLINE_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ .Values.zoneLabel }}']" } } }

@@ -65,3 +65,11 @@ data:
   token: {{ randAlphaNum 48 | b64enc }}
 {{- end }}
 {{- end }}
+
+{{- with include "syncline.sqsSecret" . }}
+{{- if not (or ($.Values.sqs).existingSecret (lookup "v1" "Secret" $.Release.Namespace .)) }}
+{{- include "syncline.missingSecret" (list $ .) }}
+data:
+  keys: {{ randBytes 32 | sha256sum | b64enc }}
+{{- end }}
+{{- end }}

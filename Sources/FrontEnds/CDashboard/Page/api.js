@@ -4,18 +4,21 @@
 const REQUEST_TIMEOUT_MS = 15000;
 const REFRESH_MS = 2000;
 
-async function request(path, { body, token = login.token, signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS) } = {}) {
+async function request(path, {
+  body, method = body ? "POST" : "GET", token = login.token, signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+} = {}) {
   // Behind a proxy that replaces Host, X-Requested-With shows the node that the request comes from its own page.
   const headers = { "Content-Type": "application/json", "X-Requested-With": "syncline" };
   if (token) headers.Authorization = `Bearer ${token}`;
-  const options = { method: body ? "POST" : "GET", headers, body: JSON.stringify(body), signal };
+  const options = { method, headers, body: JSON.stringify(body), signal };
   const response = await fetch(path, options).catch(() => {
-    throw new Error(`This node does not answer${body ? ", so the outcome is unknown" : ""}.`);
+    throw new Error(`This node does not answer${method === "GET" ? "" : ", so the outcome is unknown"}.`);
   });
   if (response.ok) return response;
   if (response.status === 401 && token && token === login.token) logOut("The token has expired or was revoked.");
   const problem = await response.json().catch(() => ({}));
-  throw new Error(sentence(problem.detail ?? `the answer has the status ${response.status}`));
+  const { status } = response;
+  throw Object.assign(new Error(sentence(problem.detail ?? `the answer has the status ${status}`)), { status });
 }
 
 const get = async (path, query = {}) => (await request(`${path}?${new URLSearchParams(query)}`)).json();

@@ -6,10 +6,13 @@ const TABS = { cluster: clusterView, locks: locksView, queues: queuesView, cache
 const VIEWS = new Map(Object.entries({ ...TABS, queue: queueView, login: loginView }));
 const page = { isPaused: false };
 
-const parameter = name => new URLSearchParams(location.hash.split("?")[1]).get(name) ?? "";
+const parameters = () => new URLSearchParams(location.hash.split("?")[1]);
+const parameter = name => parameters().get(name) ?? "";
 
 function setParameter(name, value) {
-  history.replaceState(null, "", `${location.hash.split("?")[0] || "#"}?${new URLSearchParams({ [name]: value })}`);
+  const query = parameters();
+  query.set(name, value);
+  history.replaceState(null, "", `${location.hash.split("?")[0] || "#"}?${query}`);
   render();
 }
 

@@ -15,6 +15,7 @@ function queueDetails(queue) {
     definitions("tiles", [...depthTiles([queue]), ["Waiting receives", count(queue.waiters)]]),
     box("columns", queueCharts([queue]),
       chart("Age of the oldest", [{ label: "Ready", points: queue.timeline.values("oldest_ready_ms") }], duration)),
+    messagesCard(queue),
     card("Totals", definitions("facts", [
       ...totals.map(([name, value]) => [name.replace("_total", "").replace("_", " "), count(value)]),
       ["publish to ack, p50", duration(queue.dwell.p50_ms)],
@@ -29,6 +30,8 @@ const queueView = {
   title: "Queue",
   parent: queuesView,
   service: "queue",
-  sources: () => [[oneQueue, parameter("name")]],
+  // A queue that is missing or forbidden is reported once, and not again for its messages.
+  sources: () => [[oneQueue, parameter("name")],
+    ...(oneQueue.data?.name === parameter("name") && !oneQueue.error ? [[messagePage, wantedMessages()]] : [])],
   render: () => (may("read", "queue") ? oneQueue.show(queueDetails) : queuesView.render()),
 };

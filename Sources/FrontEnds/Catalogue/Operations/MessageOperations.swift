@@ -31,6 +31,9 @@ enum MessageOperations {
         .means("The id of a message. Those that follow it in its state are shown.")
     private static let id = Field("id", .messageID)
         .means("The message's id, such as 1205-0, or 1205-0-3 in lane 3.")
+    private static let anyID = Field("id", FieldType<String>.text().map { try AnyMessageID($0, $1) }).means(
+        "The message's id, or the UUID that SQS shows."
+    )
 
     static let all: [QueueDefinition] = [
         QueueDefinition("receive", "Leases messages to the caller, or returns none if none came in time.")
@@ -48,7 +51,7 @@ enum MessageOperations {
             .takes([name, credit, lease, consumer]) { try receive($0[credit], $0) }
             .answersRESP(Int.view) { _ in nil },
         QueueDefinition("peek", "Shows the first messages in a state without taking them.")
-            .command(.queuePeek, "QUEUE.PEEK", "readonly").route(.get, "/v1/queues/{name}/messages")
+            .command(.queuePeek, "QUEUE.PEEK", "readonly").route(.get, "/v1/queues/{name}/messages").everywhere
             .takes([name, state, pageSize, after]) {
                 try .peek($0[name], $0[state], after: $0[after], limit: $0[pageSize])
             }
@@ -57,19 +60,24 @@ enum MessageOperations {
             },
         QueueDefinition("getMessage", "Shows one message in any state.")
             .command(.queueGet, "QUEUE.GET", "readonly").route(.get, "/v1/queues/{name}/messages/{id}")
-            .takes([name, id]) { try .message($0[name], $0[id]) }
+            .takes([name, anyID]) { given in
+                switch try given[anyID] {
+                case .own(let id): try .message(given[name], id)
+                case .uuid(let uuid): try .find(given[name], uuid)
+                }
+            }
             .answers(PeekedMessage.view) { if case .message(let message) = $0 { message } else { nil } }
-            .absent(when: "the queue has no such message", noMessage),
+            .absent(when: "the queue has no such message") { try noMessage($0[anyID]) },
         QueueDefinition("cancelMessage", "Removes a message that is not in flight and tells whether it existed.")
-            .command(.queueCancel, "QUEUE.CANCEL", "write").route(.delete, "/v1/queues/{name}/messages/{id}")
+            .command(.queueCancel, "QUEUE.CANCEL", "write").route(.delete, "/v1/queues/{name}/messages/{id}").everywhere
             .takes([name, id]) { try .cancel($0[name], $0[id]) }
             .answersRESP(Bool.view, isCancelled)
             .answersHTTP(.single(.flag("cancelled"))) { result, given in
                 let isDone = try isCancelled(result)
-                if isDone == false { throw try noMessage(given) }
+                if isDone == false { throw try noMessage(given[id]) }
                 return isDone
             }
-            .status(404, "The queue has no such message.").status(409, "A consumer has the message."),
+            .status(404, "The queue has no such message.").status(409, "A consumer has the message, or it is moving."),
     ]
 
     private static func receive(_ count: UInt64, _ given: Arguments) throws -> QueueOperation {
@@ -87,18 +95,40 @@ enum MessageOperations {
     private static func isCancelled(_ result: QueueResult) throws -> Bool? {
         guard case .cancelled(let outcome) = result else { return nil }
         guard outcome == .inFlight else { return outcome == .cancelled }
-        throw Problem(.inFlight, "a consumer has the message; it was not cancelled; try again if it comes back")
+        throw Problem(
+            .inFlight,
+            "a consumer has the message, or it is moving to another queue; "
+                + "it was not cancelled; try again if it comes back"
+        )
     }
 
-    private static func noMessage(_ given: Arguments) throws -> Problem {
+    private static func noMessage(_ id: some CustomStringConvertible) -> Problem {
         let reasons = "it was acknowledged, expired, was removed or never existed"
-        return Problem(.noMessage, "the queue has no message '\(try given[id])': \(reasons)")
+        return Problem(.noMessage, "the queue has no message '\(id)': \(reasons)")
     }
 }
 
 extension FieldType<QueueMessageID> {
-    fileprivate static let messageID: Self = FieldType<String>.text().map { text, field in
+    static let messageID: Self = FieldType<String>.text().map { try read($0, $1) }
+
+    fileprivate static func read(_ text: String, _ field: FieldInfo) throws -> QueueMessageID {
         if text.utf8.count <= 64, let id = QueueMessageID(text) { return id }
         throw BadRequest.notAllowed(field, reason: "'\(text.prefix(48))' is not a message id such as 1205-0")
+    }
+}
+
+private enum AnyMessageID: CustomStringConvertible {
+    case own(QueueMessageID)
+    case uuid(MessageUUID)
+
+    init(_ text: String, _ field: FieldInfo) throws {
+        self = try MessageUUID(text).map(Self.uuid) ?? .own(FieldType<QueueMessageID>.read(text, field))
+    }
+
+    var description: String {
+        switch self {
+        case .own(let id): id.description
+        case .uuid(let uuid): uuid.description
+        }
     }
 }

@@ -2,6 +2,7 @@
 import SynclineAccessCore
 package import SynclinePorts
 import SynclinePrimitives
+import SynclineSecrets
 import SynclineServices
 import SynclineTelemetry
 
@@ -81,6 +82,12 @@ package enum NodeOperations {
         NodeDefinition("whoami", "Shows the caller's principal and grants.").route(.get, "/v1/whoami").permissions()
             .serves(.pair(.named("name", String.view), .named("grants", Grant.view.list))) {
                 ($1.accessContext.login.name, $1.accessContext.login.grants)
+            },
+        NodeDefinition("sqsCredentials", "Shows the credentials with which an SQS client acts as the caller's token.")
+            .route(.get, "/v1/whoami/sqs").permissions().status(409, "The node has no `sqs-key`.")
+            .serves(.pair(.named("access_key_id", String.view), .named("secret_access_key", String.view))) {
+                let (id, secret) = try $1.accessContext.sqsCredentials()
+                return (id, secret.revealed)
             },
         NodeDefinition("openapi", "Returns the OpenAPI document of all routes.").route(.get, "/openapi.json").open
             .servesRaw("application/json") { _, _ in .page(.openAPI) },

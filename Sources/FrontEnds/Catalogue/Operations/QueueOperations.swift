@@ -18,10 +18,11 @@ package enum QueueOperations {
     private static let rate = Field("RATE n", .number(0...QueueLimits.redriveRate)).or(0)
         .means("The maximum number to move in a second; 0 sets no limit.")
     private static let target = Field("TO queue", .queue(mayBeEmpty: true)).or("")
-        .means("The queue of the same tag to which they move; empty sends each back to where it died.")
+        .means("The queue to which they move; empty sends each back to where it died.")
     private static let cause = Field("CAUSE", .word(DeadCause.self)).optional
         .means("The cause that a dead letter must have to be moved.")
 
+    private static let letter = Field("ID id", .messageID).optional.means("The id of the only dead letter to move.")
     private static let next = ReplyFormat<Name>(
         schema: .nullable(.text()),
         json: { $0.byteCount == 0 ? .null : $0.json },
@@ -80,10 +81,15 @@ package enum QueueOperations {
             .answersHTTP(paused) { try ($1[name], $1[side], false) },
         QueueDefinition("redriveQueue", "Sends dead letters back and returns how many have moved and are left.")
             .command(.queueRedrive, "QUEUE.REDRIVE", "write").route(.post, "/v1/queues/{name}/redrive").everywhere
-            .takes([name, count, rate, target, cause]) {
-                try .redrive(
-                    Redrive(queue: $0[name], count: $0[count], rate: $0[rate], target: $0[target], cause: $0[cause])
+            .takes([name, count, rate, target, cause, letter]) {
+                let redrive = try Redrive(
+                    queue: $0[name],
+                    count: $0[count],
+                    rate: $0[rate],
+                    target: $0[target],
+                    cause: $0[cause]
                 )
+                return try $0[letter].map { .redriveMessage(redrive, $0) } ?? .redrive(redrive)
             }
             .answers(progress) { if case .redrive(let moved, let left) = $0 { (moved, left) } else { nil } },
         QueueDefinition("cancelRedrive", "Stops a redrive. The messages that it has moved stay where they are.")

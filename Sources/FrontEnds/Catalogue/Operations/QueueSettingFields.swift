@@ -14,7 +14,7 @@ package struct QueueSetting: AnyField {
         Self("MAXATTEMPTS n", "max_attempts", \.maxAttempts, .number(0...QueueLimits.maxAttempts))
             .means("The number of failed attempts after which a message becomes a dead letter; 0 tries forever."),
         Self("DEADLETTER queue", "dead_letter", \.deadLetter, .queue(mayBeEmpty: true))
-            .means("The queue of the same tag to which dead letters move, such as {orders}.dead; empty keeps them."),
+            .means("The queue to which dead letters move; empty keeps them."),
         Self("MAXLEN n", "max_length", \.maxLength, .number(0...QueueLimits.length))
             .means("The maximum number of messages in the queue; 0 sets no limit."),
         Self("MAXBYTES n", "max_bytes", \.maxBytes, .number())

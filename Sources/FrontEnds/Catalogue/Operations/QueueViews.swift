@@ -62,8 +62,8 @@ extension ReceivedMessage: ReplyFormatted {
         Member("lease_ms", \.delivery.leaseMilliseconds),
         Member("cause", \.delivery.cause, "The reason why the message came back."),
         Member("dead_letter", ifAny: { DatedDeadLetter($0.delivery.deadLetter, $0.calendar) }),
-        Member("published_at", { $0.calendar.date(of: $0.delivery.published) }, date),
-        Member("age_ms", { $0.calendar.age(of: $0.delivery.published) }),
+        Member("published_at", \.publishedDate, date),
+        Member("age_ms", { $0.publishedDate.map(WallClock.age(of:)) }),
     ]
 }
 
@@ -88,8 +88,8 @@ extension PeekedMessage: ReplyFormatted {
             $0.content != nil
         },
         Member("dead_letter", ifAny: { DatedDeadLetter($0.record.deadLetter, $0.calendar) }),
-        Member("published_at", { $0.calendar.date(of: $0.record.published) }, date),
-        Member("age_ms", { $0.calendar.age(of: $0.record.published) }),
+        Member("published_at", \.publishedDate, date),
+        Member("age_ms", { $0.publishedDate.map(WallClock.age(of:)) }),
         Member("due_at", { $0.record.due.flatMap($0.calendar.date(of:)) }, date),
         Member("expires_at", { $0.record.expires.flatMap($0.calendar.date(of:)) }, date),
     ]
@@ -134,12 +134,11 @@ extension QueueMessageID: ReplyFormatted { static let view: ReplyFormat<Self> = 
 
 extension Receipt: ReplyFormatted { static let view: ReplyFormat<Self> = String.view.of(\.description) }
 
-extension ClusterCalendar {
-    /// Returns the milliseconds since a stamp: zero when this node's clock is behind the leader's, and nil while the
-    /// leader does not know the date.
-    func age(of stamp: UInt64) -> UInt64? {
-        let now = UInt64(max(0, WallClock.milliseconds))
-        return date(of: stamp).map { now - min(now, $0) }
+extension WallClock {
+    /// Returns the milliseconds since a date, or zero when this node's clock is behind the leader's.
+    static func age(of date: UInt64) -> UInt64 {
+        let now = UInt64(max(0, milliseconds))
+        return now - min(now, date)
     }
 }
 

@@ -38,13 +38,17 @@ struct TokenRequests {
         node = answer.sender.map { [$0] } ?? addresses
     }
 
-    func ask<Answer: Decodable>(_ method: String, _ path: String, _ body: TokenBody? = nil) async throws -> Answer {
+    func ask<Answer: Decodable>(
+        _ method: String,
+        _ path: String,
+        _ body: TokenBody? = nil,
+        remedy: String = "see what exists with: syncline token list"
+    ) async throws -> Answer {
         do throws(HTTPError) {
             // The node gives up sooner than this, and then says whether anything was done.
             let text = body.map { JSONText.encode($0) }
             let answer = try await HTTPRequest.send(path, method: method, body: text, to: node, timeout: .seconds(15))
-            return try ClusterRequests.checked(answer, remedy: "see what exists with: syncline token list")
-                .decoded(Answer.self)
+            return try ClusterRequests.checked(answer, remedy: remedy).decoded(Answer.self)
         } catch {
             guard error.isUnreachable, method != "GET" else { throw error }
             let remedy = "it is unknown whether the change was made; find out with: syncline token list"

@@ -8,8 +8,8 @@ struct TokenTool: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "token",
         abstract: "Make, list and revoke the tokens that clients log in with.",
-        discussion: "All but whoami need the admin token, or a token with the grant 'all'.",
-        subcommands: [Create.self, List.self, Update.self, Revoke.self, Whoami.self]
+        discussion: "All but whoami and sqs need the admin token, or a token with the grant 'all'.",
+        subcommands: [Create.self, List.self, Update.self, Revoke.self, Whoami.self, SQS.self]
     )
 
     struct Create: TokenSubcommand {
@@ -109,6 +109,29 @@ struct TokenTool: AsyncParsableCommand {
         func run(at node: TokenRequests) async throws {
             let change = try await node.change("DELETE", principal.name, query: id.map { "?id=\($0)" } ?? "")
             report((id.map { "token \($0) of " } ?? "") + "\(principal.name) was revoked", change)
+        }
+    }
+
+    struct SQS: TokenSubcommand {
+        static let configuration = CommandConfiguration(
+            commandName: "sqs",
+            abstract: "Print the AWS credentials with which an SQS client acts as your token.",
+            discussion: "They have the token's grants and end with it. Use them with: export $(syncline token sqs)"
+        )
+
+        @OptionGroup var http: HTTPOptions
+        @OptionGroup var connection: ConnectionOptions
+
+        func run(at node: TokenRequests) async throws {
+            let pair: SQSCredentials = try await node.ask(
+                "GET",
+                "/v1/whoami/sqs",
+                remedy: "see docs/SQS.md for what the nodes need"
+            )
+            connection.report(
+                "AWS_ACCESS_KEY_ID=\(pair.accessKeyId)\nAWS_SECRET_ACCESS_KEY=\(pair.secretAccessKey)",
+                pair
+            )
         }
     }
 

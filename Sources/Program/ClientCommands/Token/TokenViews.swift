@@ -51,6 +51,11 @@ struct CallerView: Codable {
     var grants: [String]
 }
 
+struct SQSCredentials: SnakeCaseReport, Decodable {
+    var accessKeyId: String
+    var secretAccessKey: String
+}
+
 struct TokenChange: Encodable {
     struct Laggard: Encodable {
         var node: String

@@ -30,5 +30,12 @@ extension Authenticator {
             self.adopt(adminTokens: secret)
             return nil
         }
+        guard let file = settings.sqsKey, let keys = SQSKeys(file.value) else { return }
+        adopt(keys)
+        file.follow(every: settings.reload, on: context.loops[0].loop, logger: .audit) { secret in
+            guard let keys = SQSKeys(secret) else { return SQSKeys.flaw }
+            self.adopt(keys)
+            return nil
+        }
     }
 }

@@ -30,7 +30,7 @@ struct DescriptorPlan: Equatable {
     init(limit: Int, settings: Settings) {
         let mostFiles = SnapshotSettings().openFiles
         let mostHandshakes = TransportConfiguration(seed: 0).maxPendingHandshakes
-        let mostHTTP = HTTPConfiguration().maximumConnections
+        let mostHTTP = settings.maxHTTPConnections
         bodyFiles = min(mostFiles, max(8, limit / 16))
         // Nodes may join at any time.
         let peers = max(settings.peers.count, min(Self.mostPeers, limit / 128))
@@ -42,7 +42,7 @@ struct DescriptorPlan: Equatable {
             + handshakes
             + (settings.redis.isBackingStore ? 32 : 0) + RESPServerConfiguration.surplus + HTTPListener.surplus
         let left = max(16, limit - own)
-        httpConnections = min(mostHTTP, left / 4)
+        httpConnections = min(mostHTTP, max(left / 4, left - settings.maxClients))
         clients = min(settings.maxClients, left - httpConnections)
         let more = mostFiles - bodyFiles + mostHandshakes - handshakes + mostHTTP + 4 * max(0, Self.mostPeers - peers)
         wantedLimit = clients < settings.maxClients ? own + settings.maxClients + more : nil
@@ -52,6 +52,15 @@ struct DescriptorPlan: Equatable {
     init(settings: Settings, logger: Logger) {
         let limit = Self.raiseLimit()
         self.init(limit: limit, settings: settings)
+        if settings.maxHTTPConnections > max(httpConnections, HTTPConfiguration().maximumConnections) {
+            logger.warning(
+                "fewer clients than max-http-connections may connect, because the limit of open files is low",
+                metadata: [
+                    "places": "\(httpConnections)", "open-files": "\(limit)",
+                    "remedy": "raise the hard limit of open files, or lower max-clients",
+                ]
+            )
+        }
         guard let wantedLimit else { return }
         let remedy =
             "raise the hard limit of open files (ulimit -Hn, LimitNOFILE, --ulimit nofile) to \(wantedLimit), or lower "

@@ -10,6 +10,7 @@ import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineRESPFrontEnd
+import SynclineSQSFrontEnd
 import SynclineServices
 import SynclineSettings
 import SynclineStorage
@@ -188,6 +189,9 @@ struct Node: Sendable {
         configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
         configuration.slowLog = services.slowLog
         configuration.budget = context.budget
+        configuration.sqs.url = settings.sqsURL
+        configuration.sqs.shardCount = settings.shards
+        configuration.sqs.messageBytes = settings.maxMessageBytes
         let capacity = CapacityMetrics(
             dataDirectory: settings.dataDirectory,
             memoryLimit: context.memoryGuard.limit,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import Synchronization
+import SynclineEncryption
 import SynclineEngine
 import SynclinePrimitives
 import SynclineServices

@@ -14,6 +14,7 @@ struct Checkers {
     var locks: [LockModel]
     var deadlocks: DeadlockCheck
     var queues: [QueueModel]
+    var transfers = TransferRules()
     /// The last forced release of each lock, as a log index.
     var breaks = LookupTable<LockModel.ObjectKey, LogIndex>()
     var reads = LinearizableReads()

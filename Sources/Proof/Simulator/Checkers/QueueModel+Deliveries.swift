@@ -163,7 +163,8 @@ extension QueueModel {
             return wrong(.queueDelivery, "its lifetime ended at \(message.expires)")
         }
         let lease = receive.leaseMilliseconds > 0 ? receive.leaseMilliseconds : lanes[lane].settings.leaseMilliseconds
-        let expected = expectedDelivery(of: message, in: lanes[lane], lease)
+        if message.firstDelivered == 0, rules >= .sixth { messages[position].firstDelivered = step.stamp }
+        let expected = expectedDelivery(of: messages[position], in: lanes[lane], lease)
         guard delivery == expected else { return wrong(.queueDelivery, "\(expected) is right") }
         if let fault = misordered(position, lane, step.stamp) { return wrong(.queueOrder, fault) }
         if message.deliveries > 0 {
@@ -200,7 +201,9 @@ extension QueueModel {
             bytes: UInt64(message.content.storedBytes),
             leaseMilliseconds: lease,
             cause: message.cause,
-            deadLetter: message.letter
+            deadLetter: message.letter,
+            firstDelivered: message.firstDelivered,
+            origin: message.origin
         )
     }
 

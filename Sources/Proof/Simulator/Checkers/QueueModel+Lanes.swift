@@ -12,6 +12,8 @@ extension QueueModel {
             if case .declare(let declared, let given) = step.command, declared == name {
                 settings = given
                 isUndeclared = false
+            } else if case .transfer(let transfer) = step.command {
+                settings.lanes = transfer.publish.lanes
             } else if let given = step.givenSettings {
                 settings.lanes = given.lanes
             } else if let origin = lanes.first(where: { $0.exists && Self.deadLetterLane(of: $0) == name }) {
@@ -49,6 +51,14 @@ extension QueueModel {
             raised.lanes = settings.lanes
             if raised != settings { lanes[lane].isUndeclared = false }
             lanes[lane].settings = settings
+        case (.create(let name, var settings, _), .queue(let view?)):
+            guard let lane = lane(name) else { return expect(false, "there is no such queue", step, &violations) }
+            settings.lanes = max(settings.lanes, lanes[lane].settings.lanes)
+            if exchange(&lanes[lane].isUndeclared, with: false) { lanes[lane].settings = settings }
+            expect(view.settings == lanes[lane].settings, "the queue has other settings", step, &violations)
+        case (.amend(let name, let amendment), .queue):
+            guard let lane = lane(name), amendment.withoutLabels != QueueAmendment() else { return }
+            (lanes[lane].settings, lanes[lane].isUndeclared) = (amendment.applied(to: lanes[lane].settings), false)
         case (.delete(let name), .deleted(let messages)):
             probes.append(.queueDeleted)
             guard let lane = lane(name) else { return }
@@ -72,6 +82,7 @@ extension QueueModel {
         expect(UInt64(live.count) == count, "\(live.count) messages were there", step, &violations)
         for position in live { end(position, .purged) }
         if lanes[lane].redrive != nil { lanes[lane].redrive = nil }
+        lanes[lane].transfer = nil
     }
 
     private mutating func setPaused(_ name: Name, _ side: QueueSide, _ isPaused: Bool) {
@@ -92,7 +103,8 @@ extension QueueModel {
     ) {
         let position = index[id].flatMap { messages[$0].isLive && lanes[messages[$0].lane].name == name ? $0 : nil }
         let expected: CancelOutcome =
-            position.map { messages[$0].place == .inFlight ? .inFlight : .cancelled } ?? .notFound
+            position.map { messages[$0].place == .inFlight || messages[$0].leftFrom != nil ? .inFlight : .cancelled }
+            ?? .notFound
         expect(outcome == expected, "the message is \(expected)", step, &violations)
         guard outcome == .cancelled, let position else { return }
         probes.append(.messageCancelled)

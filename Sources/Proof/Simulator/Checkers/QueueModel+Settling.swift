@@ -32,7 +32,10 @@ extension QueueModel {
             return expect(false, "there is no such queue", step, &violations)
         }
         for (receipt, outcome) in zip(settle.receipts, outcomes) {
-            let expected = receipt.tag == lanes[lane].tag ? judge(receipt, step) : .foreign
+            var expected = receipt.tag == lanes[lane].tag ? judge(receipt, step) : .foreign
+            if expected == .stale, settle.settlement.outlastsLease {
+                expected = judgeLate(receipt, settle.settlement, lane)
+            }
             // One that died before it in this command may have had it dropped to make room.
             let isDropped = expected == .stale && outcome == .gone && !state.isLive(receipt.message)
             violations.expect(
@@ -65,6 +68,16 @@ extension QueueModel {
         return isCurrent ? .done : .stale
     }
 
+    private mutating func judgeLate(_ receipt: Receipt, _ settlement: Settlement, _ lane: Int) -> SettleOutcome {
+        probes.append(.settledLate)
+        guard let message = message(receipt.message), message.lane == lane, message.leftFrom == nil else {
+            return .gone
+        }
+        if settlement == .remove || settlement == .hold(milliseconds: 0) && message.place == .ready { return .done }
+        let isWaiting = message.place == .ready || message.place == .delayed
+        return isWaiting && message.content.key == "" && message.deliveries == receipt.delivery ? .done : .stale
+    }
+
     private mutating func carryOut(
         _ settlement: Settlement,
         _ position: Int,
@@ -73,7 +86,7 @@ extension QueueModel {
         _ violations: inout ViolationLog
     ) {
         switch settlement {
-        case .ack:
+        case .ack, .remove:
             probes.append(.messageAcked)
             leaveConsumer(position)
             end(position, .acked)
@@ -81,7 +94,10 @@ extension QueueModel {
             comeBack(position, .nacked, delay: UInt64(clamping: delay), step, state, &violations)
         case .giveBack(let delay):
             comeBack(position, .givenBack, delay: UInt64(clamping: delay), step, state, &violations)
-        case .extend(let lease): messages[position].due = step.stamp + lease
+        case .hold(let time) where messages[position].place != .inFlight:
+            (messages[position].place, messages[position].due) = (time > 0 ? .delayed : .ready, step.stamp + time)
+        case .hold(0): comeBack(position, .nacked, step, state, &violations)
+        case .extend(let lease), .hold(let lease): messages[position].due = step.stamp + lease
         case .reject:
             leaveConsumer(position)
             messages[position].failures += 1
@@ -142,7 +158,9 @@ extension QueueModel {
             died: step.stamp
         )
         messages[position].place = .dead
-        guard let target = Self.deadLetterLane(of: lanes[lane]).flatMap({ self.lane($0) }), target != lane else {
+        guard let target = Self.deadLetterLane(of: lanes[lane]).flatMap({ self.lane($0) }), target != lane,
+            LaneMap.areTogether(lanes[lane].name, lanes[target].name)
+        else {
             return
         }
         let isHere = Self.view(of: message.id, in: lanes[lane].name, state)?.deadLetter != nil

@@ -65,6 +65,7 @@ extension QueueModel {
         case (.cancelRedrive(let name), .redrive(let moved, _)):
             guard let lane = lane(name) else { return }
             expect(moved == lanes[lane].redrive?.moved ?? 0, "other messages were moved", step, &violations)
+            lanes[lane].transfer?.isCounted = false
             lanes[lane].redrive = nil
         default: break
         }
@@ -151,5 +152,7 @@ extension QueueModel {
         messages[position].letter = nil
         messages[position].failures = 0
         messages[position].cause = .redriven
+        messages[position].firstDelivered = 0
+        messages[position].origin?.firstDelivered = nil
     }
 }

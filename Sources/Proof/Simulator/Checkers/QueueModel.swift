@@ -16,6 +16,7 @@ struct QueueModel {
         case lost
         /// Also cancelled, or deleted with its queue.
         case purged
+        case transferred
     }
 
     enum Place: Equatable {
@@ -42,6 +43,10 @@ struct QueueModel {
         /// While it is in flight, and after a purge until it is swept.
         var consumer: Int?
         var letter: DeadLetter?
+        var origin: MessageOrigin?
+        var firstDelivered: UInt64 = 0
+        /// Its place before the transfer that it is part of.
+        var leftFrom: Place?
         /// It joined its key's order when it was published, so ids tell the order.
         var isInOrder = true
         /// It stayed in the lane that it was published to.
@@ -89,6 +94,8 @@ struct QueueModel {
         var dedup = LookupTable<Name, (id: MessageID, expires: UInt64)>()
         var producers = LookupTable<Name, Producer>()
         var redrive: (command: Redrive, began: UInt64, moved: UInt64)?
+        /// Its open transfer, and whether that counts for its redrive.
+        var transfer: (command: Transfer, isCounted: Bool)?
     }
 
     /// The entry that is being looked at.
@@ -101,7 +108,7 @@ struct QueueModel {
         /// What a declaration or an update wants a queue to be like.
         var givenSettings: QueueSettings? {
             switch command {
-            case .declare(_, let settings), .update(_, let settings): settings
+            case .declare(_, let settings), .update(_, let settings), .create(_, let settings, _): settings
             default: nil
             }
         }
@@ -129,11 +136,16 @@ struct QueueModel {
     var ackAnswers = LookupTable<Receipt, [QueueResponse]>()
     /// What this entry delivered that had been delivered before.
     var redelivered: [(id: MessageID, cause: ReturnCause)] = []
+    /// The messages of the transfer that this entry ended.
+    var endedTransfers: [(id: MessageID, hasLeft: Bool)] = []
     var probes: [Probe] = []
+    private(set) var rules = RuleSet.first
 
     private(set) var liveCount = 0
     private var unswept = 0
+    /// The messages that were stored, and how many of them a transfer brought.
     var published: UInt64 = 0
+    var arrived: UInt64 = 0
     var delivered: UInt64 = 0
     var redriven: UInt64 = 0
     private var acked: UInt64 = 0
@@ -162,6 +174,7 @@ struct QueueModel {
     mutating func apply(_ outcome: Witness.Outcome, _ state: QueueState, _ violations: inout ViolationLog) {
         redelivered.removeAll(keepingCapacity: true)
         probes.removeAll(keepingCapacity: true)
+        (endedTransfers, rules) = ([], state.rules)
         let effects = outcome.queueEffects
         if case .rules = outcome.envelope.command, !exchange(&hasRules, with: true) {
             for lane in lanes.indices where lanes[lane].settings.isPlain { lanes[lane].isUndeclared = true }
@@ -186,6 +199,7 @@ struct QueueModel {
         }
         noteLanes(step)
         carryOut(step, state, &violations)
+        noteTransfers(step, state, &violations)
         removeBodies(step, &violations)
         answer(step, &violations)
         checkNobodyStarves(step, &violations)
@@ -204,8 +218,12 @@ struct QueueModel {
         case .redrive, .cancelRedrive:
             noteRedrive(step, &violations)
             resolveRedrives(step, state, &violations)
-        case .declare, .update, .delete, .purge, .pause, .resume, .cancelMessage:
+        case .declare, .update, .delete, .purge, .pause, .resume, .cancelMessage, .create, .amend, .provide:
             changeLane(step, &violations)
+        case .transfer(let transfer): accept(transfer, step, state)
+        case .endTransfer(let name, let ticket, let taken):
+            endTransfer(name, ticket, taken)
+            resolveRedrives(step, state, &violations)
         case .receive, .cancelWait: break
         }
     }
@@ -223,6 +241,7 @@ struct QueueModel {
         case .acked: acked += 1
         case .lost: lost += 1
         case .purged: purged += 1
+        case .transferred: break
         }
     }
 
@@ -277,7 +296,7 @@ struct QueueModel {
         var mayDrop = isReady && lane.settings.overflow == .dropOldest
         if message.place == .dead {
             let dead = lane.live.reduce(0) { $0 + (messages[$1].place == .dead ? 1 : 0) }
-            mayDrop = dead > limits.deadPerQueue || lane.redrive != nil
+            mayDrop = message.leftFrom == nil && (dead > limits.deadPerQueue || lane.redrive != nil)
         }
         violations.expect(
             isExpired || mayDrop,
@@ -306,7 +325,7 @@ struct QueueModel {
         entries += 1
         let totals = state.totals
         let isEqual =
-            totals.published == published && totals.acked == acked && totals.purged == purged
+            totals.published + arrived == published && totals.acked == acked && totals.purged == purged
             && totals.expired + totals.dropped == lost && totals.delivered == delivered
             && totals.redriven == redriven
         violations.expect(

@@ -20,6 +20,7 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case replicaDigest = "replica-digest"
     case queueAccounting = "queue-accounting"
     case queueBodies = "queue-bodies"
+    case queueTransfer = "queue-transfer"
     case queueDedup = "queue-dedup"
     case queueDelivery = "queue-delivery"
     case queueLease = "queue-lease"

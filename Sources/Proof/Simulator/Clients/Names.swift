@@ -55,7 +55,9 @@ struct LaneTable {
             var dead = QueueSettings()
             dead.lanes = settings.lanes
             dead.leaseMilliseconds = 1_000
-            let deadLanes = LaneMap(queue: Name("{queue\(queue)}.dead"), lanes: Int(settings.lanes))
+            if swarm.queues.isApart { dead.maxLength = settings.maxLength / 2 }
+            let deadName = swarm.queues.isApart ? "queue\(queue).dead" : "{queue\(queue)}.dead"
+            let deadLanes = LaneMap(queue: Name(deadName), lanes: Int(settings.lanes))
             for (map, settings, isDead) in [(own, settings, false), (deadLanes, dead, true)] {
                 for (number, name) in map.names.enumerated() {
                     let shard = Int(QueuePlacement.shard(ofLane: name, count: swarm.shards).rawValue)

@@ -123,6 +123,7 @@ extension Simulation {
         guard caller != Self.leaseCaller else { return leaseAnswered(response, node) }
         guard !Self.accessCallers.contains(caller.rawValue) else { return accessAnswered(response, caller) }
         guard !Self.outgoingCallers.contains(caller.rawValue) else { return outgoingAnswered(response, caller) }
+        if Self.transferCallers.contains(caller.rawValue) { return transferAnswered(response, caller, node) }
         if SimCoordinator.tokens.contains(caller.rawValue) { return commitRequestAnswered(caller, response, node) }
         complete(Int(caller.rawValue), response, node)
     }
@@ -175,8 +176,11 @@ extension Simulation {
         }
         guard let id = operation.requestID, operation.request.isMutation else { return }
         if let witnessed = checkers.witnesses[operation.shard].answer(to: id) {
+            // A leader leaves out what the asking node may not know.
+            var older = witnessed
+            if case .queue(let response) = witnessed { older = .queue(response.withoutHistories) }
             violations.expect(
-                witnessed == .queue(answer.response),
+                witnessed == .queue(answer.response) || swarm.growth != nil && older == .queue(answer.response),
                 .replies,
                 "request \(id) of shard \(operation.shard) was answered \(answer.response), the log says \(witnessed)"
             )

@@ -84,17 +84,20 @@ extension Simulation {
         guard let lane = someLane(client) else { return }
         let name = lanes.all[lane].name
         if chance(client, 10) { return ask(client, lane, .cancelRedrive(name)) }
-        // To another lane of its shard, which a queue's dead-letter lane is.
+        // Only a queue's dead-letter lane has its tag.
         let neighbours = lanes.all.filter {
-            $0.queue == lanes.all[lane].queue && $0.number == lanes.all[lane].number
+            swarm.queues.isApart || $0.queue == lanes.all[lane].queue && $0.number == lanes.all[lane].number
         }
-        let redrive = Redrive(
+        var redrive = Redrive(
             queue: name,
             count: chance(client, 50) ? 0 : 1 + clients[client].random.below(5),
             rate: chance(client, 60) ? 0 : 1 + clients[client].random.below(20),
             target: chance(client, 70) ? "" : neighbours[draw(client, neighbours.count)].name,
             cause: chance(client, 70) ? nil : DeadCause.allCases[draw(client, 2)]
         )
+        if swarm.queues.isApart, chance(client, 15) {
+            redrive.message = agent(client).spent.last { $0.lane == lane }?.receipt.message
+        }
         ask(client, lane, .redrive(redrive))
     }
 
@@ -107,10 +110,18 @@ extension Simulation {
         case 0:
             clients[client].agent?.isDeclared[lane] = false
             ask(client, lane, .delete(name))
+        case 1 where swarm.queues.isApart: ask(client, lane, .create(name, settings, ["by": "\(client)"]))
         case 1: ask(client, lane, .declare(name, settings))
+        case 2 where swarm.queues.isApart:
+            var amendment = QueueAmendment()
+            (amendment.maxAttempts, amendment.labels) = (1 + clients[client].random.below(3), ["at": "\(now)"])
+            ask(client, lane, .amend(name, amendment))
         default:
             var random = SeededRandom(seed: clients[client].random.next())
             settings = QueueSwarm.drawSettings("queue\(lanes.all[lane].queue)", &random)
+            if swarm.queues.isApart, settings.deadLetter != "" {
+                settings.deadLetter = swarm.queues.drawDeadLetter(of: lanes.all[lane].queue, &random)
+            }
             settings.lanes = agent(client).laneCounts[lane] + (chance(client, 20) ? 1 : 0)
             ask(client, lane, .update(name, settings))
         }

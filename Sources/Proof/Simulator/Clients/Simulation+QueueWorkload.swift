@@ -232,7 +232,7 @@ extension Simulation {
 
     private func settleSome(_ client: Int) {
         let agent = agent(client)
-        if !agent.spent.isEmpty, chance(client, 6) {
+        if !agent.spent.isEmpty, chance(client, swarm.queues.isApart ? 20 : 6) {
             let spent = agent.spent[draw(client, agent.spent.count)]
             return sendSettle([spent.receipt], spent.lane, drawSettlement(client), client)
         }
@@ -262,6 +262,7 @@ extension Simulation {
         let workload = swarm.queues.workload
         let value = clients[client].random.below(100)
         let delay = chance(client, 50) ? 0 : Int64(clients[client].random.below(2_000))
+        if swarm.queues.isApart, chance(client, 25) { return value < 40 ? .remove : .hold(milliseconds: UInt64(delay)) }
         if value < workload.acks { return .ack }
         if value < workload.acks + workload.nacks { return .nack(delayMilliseconds: delay, reason: "failed") }
         switch draw(client, 3) {

@@ -34,6 +34,9 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "bodies-of-delayed", scenario: "queue-snapshots", checker: .queueBodies, seeds: 20),
         PlantedBug(name: "extend-ignored", scenario: "queues", checker: .queueLease, seeds: 50),
         PlantedBug(name: "priority-inverted", scenario: "queues", checker: .queueOrder, seeds: 50),
+        PlantedBug(name: "transfer-repeated", scenario: "dead-letters", checker: .queueTransfer, seeds: 12),
+        PlantedBug(name: "refused-letters-removed", scenario: "dead-letters", checker: .queueAccounting, seeds: 12),
+        PlantedBug(name: "hold-after-redelivery", scenario: "dead-letters", checker: .queueReceipts, seeds: 12),
         PlantedBug(name: "first-outcomes-for-all", scenario: "queues", checker: .replies, seeds: 20),
         PlantedBug(name: "no-synchronisation", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "no-acknowledgements", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
@@ -173,6 +176,9 @@ package struct PlantedBug: Sendable {
             switch planted {
             case "stale-receipt-accepted": .staleReceiptAccepted
             case "nack-frees-key": .nackFreesKey
+            case "transfer-repeated": .transferRepeated
+            case "refused-letters-removed": .refusedLettersRemoved
+            case "hold-after-redelivery": .holdAfterRedelivery
             case "dedup-not-in-snapshot": .dedupNotInSnapshot
             case "consumer-end-forgets": .consumerEndForgetsDeliveries
             case "bodies-of-delayed": .bodiesOfDelayedDropped

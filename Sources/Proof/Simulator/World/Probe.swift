@@ -17,6 +17,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case messagePublished, publishRepeated, publishFenced, queueFull
     case messageDelivered, messageRedelivered, deliveredToWaiting, receiveTimedOut, receiveCancelled
     case messageAcked, settledAgain, receiptStale, leaseExpired, keyHeld
+    case deadLetterTransferred, redriveTransferred, transferRefused, transferRepeated, settledLate
     case messageDied, deadLetterMoved, messageRedriven, messageExpired, messageDropped, messageCancelled
     case queuePurged, queueDeleted, queuePaused, wrongLanes
     case consumerOpened, consumerExpired, consumerResumed, notResumed, noCredit

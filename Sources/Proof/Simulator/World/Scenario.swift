@@ -1,5 +1,6 @@
-// SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
+// SPDX-License-Identifier: Apache-2.0
+import SynclineQueueCore
 
 /// A named kind of run: what is drawn for a seed, and what the nemesis may do.
 package struct Scenario: Sendable {
@@ -177,6 +178,17 @@ package struct Scenario: Sendable {
             swarm.queues.workload.close = 4
             swarm.queues.workload.abandon = 3
             swarm.queues.workload.resume = 6
+        },
+        Scenario("dead-letters", "dead letters and redrives between shards, under all kinds of fault") {
+            swarm,
+            random in
+            (swarm.clients, swarm.cache.clients, swarm.shards) = (1, 0, max(2, swarm.shards))
+            (swarm.queues.clients, swarm.queues.isApart, swarm.queues.thinkMax) = (3, true, .milliseconds(120))
+            (swarm.queues.workload.acks, swarm.queues.workload.nacks, swarm.queues.workload.redrive) = (20, 45, 10)
+            for queue in swarm.queues.settings.indices {
+                swarm.queues.settings[queue].maxAttempts = 1 + random.below(3)
+                swarm.queues.settings[queue].deadLetter = swarm.queues.drawDeadLetter(of: queue, &random)
+            }
         },
         Scenario("tokens", "principals come and go under all kinds of fault") { swarm, _ in
             swarm.nodes = 3

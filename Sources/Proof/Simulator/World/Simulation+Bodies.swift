@@ -85,7 +85,29 @@ extension Simulation {
 
     // MARK: Reading
 
+    /// A caller of this range carries its position in `transferCalls`.
+    static let transferCallers: Range<UInt64> = (1 << 58)..<(1 << 59)
+
+    func transferAnswered(_ response: Response, _ caller: CallerToken, _ node: SimNode) {
+        let (call, shard) = transferCalls[Int(caller.rawValue - Self.transferCallers.lowerBound)]
+        // Half of the answers are late, so that faults strike between the steps.
+        after(.milliseconds(random.below(2) * random.below(300)), on: node) { [unowned self] in
+            step(.transferAnswered(call, response), node, shard, node.clock.local(now))
+        }
+    }
+
     func carryOutReads(_ effects: ReplicaEffects, _ node: SimNode, _ host: SimReplica) {
+        for call in effects.transferCalls {
+            let caller = CallerToken(Self.transferCallers.lowerBound + UInt64(transferCalls.count))
+            transferCalls.append((call, host.shard))
+            node.router?.submit(
+                call.request,
+                caller: caller,
+                timeout: nil,
+                now: node.clock.local(now),
+                into: &node.routerEffects
+            )
+        }
         for read in effects.bodyReads {
             checkers.reads.answers(
                 read.id,

@@ -214,6 +214,7 @@ extension Simulation {
         countProbes(outcome)
         noteWorld(Self.summary(outcome, shard))
         checkers.queues[shard].apply(outcome, checkers.witnesses[shard].state.queues, &violations)
+        checkers.transfers.apply(outcome, shard, checkers.queues, &violations)
         checkQueueClients(outcome, shard)
         checkUnheardDeliveries(outcome, shard)
         if shard == 0 { observeMap(after: outcome.envelope.command) }

@@ -68,6 +68,7 @@ package final class Simulation {
     @exclusivity(unchecked) var cacheRandom: SeededRandom
     let transactions: SimTransactions?
     var sessionOwners = LookupTable<SessionID, (client: Int, session: Int)>()
+    var transferCalls: [(call: TransferCall, shard: Int)] = []
     var consumerOwners = LookupTable<Name, (client: Int, consumer: Int)>()
     var snapshotBodies = LookupTable<SnapshotKey, SnapshotBodies>()
     @exclusivity(unchecked) var checkers: Checkers

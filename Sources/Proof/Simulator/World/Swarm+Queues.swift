@@ -9,6 +9,8 @@ package struct QueueSwarm: Sendable {
     /// Clients that use queues only; the others use locks only.
     package var clients = 0
     package var limits = QueueLimits()
+    /// Whether dead letters go to queues of other tags, and clients use the other commands of rule set 6.
+    package var isApart = false
     package var consumerTTL: UInt64 = 2_000
     /// A client publishes nothing more to a lane with so many messages.
     package var backlog = 60
@@ -79,6 +81,12 @@ extension QueueSwarm {
         swarm.workload.change = random.below(3)
         swarm.workload.nacks = 5 + random.below(30)
         return swarm
+    }
+
+    /// Returns a dead-letter queue that has enough lanes: mostly the queue's own, and otherwise one that it shares.
+    func drawDeadLetter(of queue: Int, _ random: inout SeededRandom) -> Name {
+        let other = Int(random.below(UInt64(settings.count)))
+        return Name("queue\(settings[other].lanes >= settings[queue].lanes ? other : queue).dead")
     }
 
     static func drawSettings(_ name: String, _ random: inout SeededRandom) -> QueueSettings {

@@ -123,6 +123,9 @@ extension ShardLoop {
                 enqueue(.digest(shard, index: index, hash: hash), to: node)
             }
         }
+        for call in hosted.effects.transferCalls {
+            submit(call.request, to: nil, timeout: nil) { self.step(shard, .transferAnswered(call, $0)) }
+        }
         carryCache(hosted, shard)
         backingStore?.carry(hosted, now)
         if let change = hosted.effects.roleChange {

@@ -33,16 +33,38 @@ package struct AsyncCaller: Sendable {
     /// and a receive gives back what arrives. The answer, which may be `cancelled`, is still returned.
     package func perform(_ request: ServiceRequest, until signal: DisconnectSignal? = nil) async -> ServiceResult {
         let work = LoopWork(requests.nextLoop())
-        let registrations = (signal.map { [$0, accessContext.login.ended] } ?? []).map {
-            ($0, $0.register(work.cancel))
-        }
-        defer { for (signal, number) in registrations { signal.unregister(number) } }
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                work.start { loop in start(request, on: loop) { continuation.resume(returning: $0) } }
+                begin(request, as: work, until: signal) { continuation.resume(returning: $0) }
             }
         } onCancel: {
             work.cancel()
+        }
+    }
+
+    /// Does the same without a task. `completion` is called exactly once, on one of the loops.
+    package func begin(
+        _ request: ServiceRequest,
+        until signal: DisconnectSignal,
+        completion: @escaping @Sendable (ServiceResult) -> Void
+    ) {
+        begin(request, as: LoopWork(requests.nextLoop()), until: signal, completion)
+    }
+
+    private func begin(
+        _ request: ServiceRequest,
+        as work: LoopWork,
+        until signal: DisconnectSignal?,
+        _ completion: @escaping @Sendable (ServiceResult) -> Void
+    ) {
+        let registrations = (signal.map { [$0, accessContext.login.ended] } ?? []).map {
+            ($0, $0.register(work.cancel))
+        }
+        work.start { loop in
+            start(request, on: loop) { result in
+                for (signal, number) in registrations { signal.unregister(number) }
+                completion(result)
+            }
         }
     }
 

@@ -21,6 +21,9 @@ package final class Authenticator: Sendable {
         var admins: [[UInt8]: Login] = [:]
         var principals: [[UInt8]: Login] = [:]
         var version: UInt64?
+        /// The digests of both tables, by the numbers in their access key ids.
+        var digests: [UInt64: [UInt8]] = [:]
+        var sqsKeys: SQSKeys?
     }
 
     package let mode: Protection
@@ -73,7 +76,10 @@ package final class Authenticator: Sendable {
 
     /// A client that names no principal, or `default`, is whichever principal has the token.
     package func login(_ token: [UInt8], as name: String?) throws(Problem) -> Login {
-        let digest = Cryptography.sha256(token)
+        try login(digest: Cryptography.sha256(token), as: name)
+    }
+
+    private func login(digest: [UInt8], as name: String?) throws(Problem) -> Login {
         let (found, isLoaded) = logins.withLock { ($0.admins[digest] ?? $0.principals[digest], $0.version != nil) }
         guard let found else { throw isLoaded ? .wrongToken : .loading }
         guard clock() < found.expiresAt, [nil, Principal.defaultName, found.name].contains(name) else {
@@ -94,16 +100,40 @@ package final class Authenticator: Sendable {
             do throws(Problem) {
                 _ = try login(token, as: name)
             } catch {
-                guard error.kind == .wrongToken else { return loop.makeSucceededVoidFuture() }
-                count(.failedLogin, 1)
-                trail.failedLogin(from: address, at: loop.now)
-                return loop.scheduleTask(in: anonymous.noteFailure(of: address, at: loop.now)) {}.futureResult
+                if error.kind == .wrongToken { return failLogin(from: address, on: loop) }
             }
             return loop.makeSucceededVoidFuture()
         }
     }
 
+    /// Counts and logs a failed login. The future takes the delay that the address has earned.
+    package func failLogin(from address: ClientAddress, on loop: any EventLoop) -> EventLoopFuture<Void> {
+        count(.failedLogin, 1)
+        trail.failedLogin(from: address, at: loop.now)
+        return loop.scheduleTask(in: anonymous.noteFailure(of: address, at: loop.now)) {}.futureResult
+    }
+
+    // MARK: Signatures
+
+    /// Finds the token that an access key id names. That proves nothing until a signature has been checked.
+    package func signer(_ number: UInt64?) throws(Problem) -> SQSSigner {
+        let (keys, digest) = logins.withLock { logins in (logins.sqsKeys, number.flatMap { logins.digests[$0] } ?? []) }
+        guard let keys else { throw Problem(.wrongToken, SQSSigner.noKey) }
+        return SQSSigner(login: try login(digest: digest, as: nil), digest: digest, keys: keys)
+    }
+
+    func signer(of login: Login) throws(Problem) -> SQSSigner {
+        let known = logins.withLock(\.self)
+        guard let keys = known.sqsKeys else { throw Problem(.wrongState, SQSSigner.noKey) }
+        guard let entry = [known.admins, known.principals].joined().first(where: { $0.value === login }) else {
+            throw .loginEnded
+        }
+        return SQSSigner(login: login, digest: entry.key, keys: keys)
+    }
+
     // MARK: Changes
+
+    package func adopt(_ keys: SQSKeys) { logins.withLock { $0.sqsKeys = keys } }
 
     package func adopt(adminTokens secret: Secret) {
         replace(\.admins) { known in
@@ -133,7 +163,10 @@ package final class Authenticator: Sendable {
     ) {
         let ended = logins.withLock { logins in
             let next = Dictionary(make(&logins)) { first, _ in first }
-            return exchange(&logins[keyPath: part], with: next).filter { next[$0] !== $1 }
+            let old = exchange(&logins[keyPath: part], with: next)
+            let digests = [logins.admins.keys, logins.principals.keys].joined()
+            logins.digests = Dictionary(digests.map { (SQSKeys.number(of: $0), $0) }) { first, _ in first }
+            return old.filter { next[$0] !== $1 }
         }
         for login in ended.values { login.ended.fire() }
     }
@@ -166,7 +199,7 @@ package final class Authenticator: Sendable {
     }
 
     /// The future succeeds when a read of the table that began after this call has ended, well or badly.
-    func refresh(on loop: any EventLoop) -> EventLoopFuture<Void> {
+    package func refresh(on loop: any EventLoop) -> EventLoopFuture<Void> {
         guard let follower = follower.withLock(\.self) else { return loop.makeSucceededVoidFuture() }
         return follower.eventLoop.flatSubmit { follower.value.read() }.hop(to: loop)
     }

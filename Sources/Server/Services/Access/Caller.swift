@@ -160,6 +160,10 @@ package final class Caller {
             completion(.denied(error))
             return QueueCall()
         }
+        if case .listUsable(let prefix, let after, let limit) = operation {
+            queues.list(prefix, after, limit, timeout, showing: { login.may(.anyUse(of: $0, by: login)) }, completion)
+            return QueueCall()
+        }
         if case .list(let prefix, let after, let limit) = operation {
             queues.list(prefix, after, limit, timeout, showing: { login.may(.queue(.read, $0)) }, completion)
             return QueueCall()

@@ -3,7 +3,7 @@ package import SynclineAccessCore
 package import SynclineCacheCore
 import SynclineLockCore
 import SynclinePorts
-import SynclinePrimitives
+package import SynclinePrimitives
 import SynclineQueueCore
 import SynclineReplica
 
@@ -29,6 +29,15 @@ extension Permission {
         Permission(verb, .cache, key.name, database: key.database.number)
     }
     static func queue(_ verb: Verb, _ name: Name) -> Permission { Permission(verb, .queue, Array(name.text.utf8)) }
+
+    /// Producers and administrators look a queue up too, so any verb will do.
+    package static func anyUse(of queue: Name, by login: Login) -> Permission {
+        anyUse(by: login) { .queue($0, queue) }
+    }
+
+    fileprivate static func anyUse(by login: Login, _ permission: (Verb) -> Permission) -> Permission {
+        permission([.read, .write, .admin].first { login.may(permission($0)) } ?? .read)
+    }
 }
 
 extension ServiceRequest {
@@ -87,19 +96,25 @@ extension QueueOperation {
             return [.queue(.read, receive.queue)]
                 + (receive.consumer == "" ? [] : [use(receive.queue, receive.consumer)])
         case .settle(let settle): return [.queue(.read, settle.queue)]
-        case .peek(let name, _, _, _), .message(let name, _), .stats(let name), .consumer(let name, _):
+        case .peek(let name, _, _, _), .message(let name, _), .stats(let name), .consumer(let name, _),
+            .find(let name, _):
             return [.queue(.read, name)]
         case .openConsumer(let name, let open): return [use(name, open.id)]
         case .renewConsumer(let name, let id), .closeConsumer(let name, let id), .resumeConsumer(let name, let id, _):
             return [use(name, id)]
+        case .describe(let name): return [.anyUse(of: name, by: login)]
+        case .listUsable: return [.anyUse(by: login) { Permission($0, .queue, [], .some) }]
         case .list: return [Permission(.read, .queue, [], .some)]
         // A dead-letter queue gets as many lanes as its source, which cannot be undone.
-        case .declare(let name, let settings): return direct(name, to: settings.deadLetter, .write, .admin)
+        case .amend(let name, let amendment): return direct(name, to: amendment.deadLetter ?? "", .write, .admin)
+        case .declare(let name, let settings), .create(let name, let settings, _):
+            return direct(name, to: settings.deadLetter, .write, .admin)
         case .update(let name, let change):
             var settings = QueueSettings()
             change(&settings)
             return direct(name, to: settings.deadLetter, .write, .admin)
-        case .redrive(let redrive): return direct(redrive.queue, to: redrive.target, .write)
+        case .redrive(let redrive), .redriveMessage(let redrive, _):
+            return direct(redrive.queue, to: redrive.target, .write)
         case .delete(let name), .cancel(let name, _), .purge(let name), .pause(let name, _), .resume(let name, _),
             .cancelRedrive(let name):
             return [.queue(.admin, name)]

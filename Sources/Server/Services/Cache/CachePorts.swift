@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineEncryption
 package import SynclinePorts
 
 /// A loop's way to the node's cache.

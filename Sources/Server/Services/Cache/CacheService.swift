@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import SynclineCacheCore
+import SynclineEncryption
 import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives

@@ -2,7 +2,6 @@
 import SynclineCacheCore
 import SynclineLoopSupport
 import SynclinePorts
-import SynclineSecrets
 
 /// Writes of several keys, all in flight together, which keeps their order where keys are the same.
 final class CacheWriteBatch {
@@ -94,30 +93,6 @@ private struct Tally {
         let not = undone.map { "not done: \(KeyList.text($0.keys)) (\($0.reason.line))" }
         let kind = !unknown.isEmpty ? .unknown : written.isEmpty ? first.reason.kind : .partlyDone
         return Problem(kind, ([done] + open + not).joined(separator: "; "))
-    }
-}
-
-/// An error names keys on one line, whatever bytes they have, and no more of them than a person reads.
-package enum KeyList {
-    package static let maxKeys = 16
-    static let maxBytes = 64
-
-    static func text(_ keys: [CacheKey]) -> String {
-        var parts = keys.prefix(maxKeys).map(text)
-        if keys.count > maxKeys { parts.append("and \(keys.count - maxKeys) more") }
-        return parts.joined(separator: ", ")
-    }
-
-    private static func text(_ key: CacheKey) -> String {
-        var text = "'"
-        for byte in key.name.prefix(maxBytes) {
-            switch byte {
-            case UInt8(ascii: "'"), UInt8(ascii: "\\"): text += "\\" + String(UnicodeScalar(byte))
-            case 0x20...0x7e: text.unicodeScalars.append(UnicodeScalar(byte))
-            default: text += "\\x" + [byte].hexadecimal
-            }
-        }
-        return text + (key.name.count > maxBytes ? "…'" : "'")
     }
 }
 

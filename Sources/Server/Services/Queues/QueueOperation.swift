@@ -11,6 +11,12 @@ package enum QueueOperation: Sendable {
     case declare(Name, QueueSettings)
     /// Changes what `change` names and leaves the rest.
     case update(Name, QueueSettingsChange)
+    /// Makes the queue unless somebody has declared it. This and `amend` answer with the `stats` of its first lane.
+    indirect case create(Name, QueueSettings, QueueLabels)
+    indirect case amend(Name, QueueAmendment)
+    /// `stats` with the labels, and `list`, for whoever has any grant for a queue.
+    case describe(Name)
+    case listUsable(prefix: String, after: Name, limit: Int)
     case delete(Name)
     /// The messages that fall into one lane are stored together or not at all, unless they are a run.
     indirect case publish(Publish)
@@ -21,11 +27,13 @@ package enum QueueOperation: Sendable {
     case peek(Name, MessageState, after: QueueMessageID? = nil, limit: Int)
     /// A request for one message in any state, by id.
     case message(Name, QueueMessageID)
+    case find(Name, MessageUUID)
     case cancel(Name, QueueMessageID)
     case purge(Name)
     case pause(Name, QueueSide)
     case resume(Name, QueueSide)
     case redrive(Redrive)
+    indirect case redriveMessage(Redrive, QueueMessageID)
     case cancelRedrive(Name)
     case stats(Name)
     case list(prefix: String, after: Name, limit: Int)
@@ -96,6 +104,12 @@ package struct QueueMessageID: Hashable, Sendable, CustomStringConvertible {
     }
 
     package var description: String { lane == 0 ? id.description : "\(id)-\(lane)" }
+
+    /// Returns the UUID of a message that has just been published.
+    package func uuid(in queue: Name, shardCount: Int) -> MessageUUID {
+        let name = LaneMap(queue: queue, lanes: QueueLimits.lanes).name(of: Int(lane))
+        return MessageUUID(shard: QueuePlacement.shard(ofLane: name, count: shardCount), lane: lane, id: id)
+    }
 }
 
 /// A message that a publish stored, or had stored before.
@@ -122,6 +136,19 @@ package struct ReceivedMessage: Sendable, Equatable {
     }
 
     package var id: QueueMessageID { QueueMessageID(lane: delivery.receipt.lane, id: delivery.id) }
+
+    package var uuid: MessageUUID {
+        delivery.origin?.uuid
+            ?? MessageUUID(shard: delivery.receipt.shard, lane: delivery.receipt.lane, id: delivery.id)
+    }
+
+    /// Milliseconds since 1970, or nil while the leader does not know the date.
+    package var publishedDate: UInt64? { delivery.origin?.published ?? calendar.date(of: delivery.published) }
+
+    package var firstDeliveredDate: UInt64? {
+        delivery.origin?.firstDelivered
+            ?? (delivery.firstDelivered > 0 ? calendar.date(of: delivery.firstDelivered) : nil)
+    }
 }
 
 /// A message that was only looked at.
@@ -145,4 +172,6 @@ package struct PeekedMessage: Sendable, Equatable {
     }
 
     package var id: QueueMessageID { QueueMessageID(lane: UInt16(clamping: lane), id: record.id) }
+
+    package var publishedDate: UInt64? { record.origin?.published ?? calendar.date(of: record.published) }
 }

@@ -70,7 +70,7 @@ extension QueueService {
         }
     }
 
-    /// The dead-letter queue has a lane for each of the queue's. One that was not there has been made with the queue's
+    /// The dead-letter queue has a lane for each of the queue's. One of the same tag has been made with the queue's
     /// lanes, unless there were too many queues.
     private func provide(
         deadLettersOf name: Name,
@@ -80,11 +80,15 @@ extension QueueService {
         then: @escaping () -> Void
     ) {
         let other = settings.deadLetter
-        // What may not be is refused by the lane that is told of it.
-        guard other.byteCount > 0, other != name, LaneMap.areTogether(name, other) else { return then() }
+        guard other.byteCount > 0, other != name else { return then() }
         find(other, timeout, completion) { view in
             let carryOn: Completion = { result in
                 if case .failed = result { completion(result) } else { then() }
+            }
+            if view == nil, !LaneMap.areTogether(name, other) {
+                return self.change(.provide(other), timeout, completion) { _ in
+                    self.provide(deadLettersOf: name, settings, timeout, completion, then: then)
+                }
             }
             guard let view else {
                 var plain = QueueSettings()
@@ -148,6 +152,53 @@ extension QueueService {
         }
     }
 
+    // MARK: With labels
+
+    func create(
+        _ name: Name,
+        _ settings: QueueSettings,
+        _ labels: QueueLabels,
+        _ timeout: Interval?,
+        _ completion: @escaping Completion
+    ) {
+        change(.create(name, settings, labels), timeout, completion) { view in
+            var wanted = settings
+            wanted.lanes = view.settings.lanes
+            guard wanted == view.settings else { return completion(.stats(view)) }
+            let others = LaneMap(queue: name, lanes: Int(clamping: wanted.lanes)).names.dropFirst()
+            let begun = Self.begun("the queue's first lane was made", completion)
+            self.put(Array(others), view.settings, timeout, begun) {
+                self.provide(deadLettersOf: name, view.settings, timeout, begun) { completion(.stats(view)) }
+            }
+        }
+    }
+
+    func amend(_ name: Name, _ amendment: QueueAmendment, _ timeout: Interval?, _ completion: @escaping Completion) {
+        change(.amend(name, amendment), timeout, completion) { view in
+            guard amendment.withoutLabels != QueueAmendment() else { return completion(.stats(view)) }
+            let others = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names.dropFirst()
+            let begun = Self.begun("the queue's first lane was changed", completion)
+            self.gather(others.map { .amend($0, amendment.withoutLabels) }, timeout) { responses in
+                if let failure = responses.failure(of: "the change") { return begun(.failed(failure)) }
+                guard amendment.deadLetter != nil else { return completion(.stats(view)) }
+                self.provide(deadLettersOf: name, view.settings, timeout, begun) { completion(.stats(view)) }
+            }
+        }
+    }
+
+    private func change(
+        _ command: QueueCommand,
+        _ timeout: Interval?,
+        _ completion: @escaping Completion,
+        then: @escaping (QueueView) -> Void
+    ) {
+        port.submit(.queue(command), timeout: timeout) { response in
+            guard case .queue(let view?) = response.queueResponse else { return completion(.failed(response.ofQueue)) }
+            self.learn(view.settings.lanes, of: view.name)
+            then(view)
+        }
+    }
+
     // MARK: Every lane
 
     /// The first lane goes last: as long as it is there, an interrupted deletion can be repeated.
@@ -205,21 +256,39 @@ extension QueueService {
     // MARK: Redrive
 
     /// All lanes are asked at once when all dead letters are to move, and one by one when the count is limited.
-    func redrive(_ redrive: Redrive, _ timeout: Interval?, _ completion: @escaping Completion) {
-        look(at: redrive.queue, timeout, completion) { view in
-            let lanes = LaneMap(queue: redrive.queue, lanes: Int(clamping: view.settings.lanes))
-            let parts = (0..<lanes.lanes).map { lane in
+    func redrive(
+        _ redrive: Redrive,
+        only id: QueueMessageID? = nil,
+        _ timeout: Interval?,
+        _ completion: @escaping Completion
+    ) {
+        lanes(of: redrive, timeout, completion) { lanes, targets in
+            let parts = (0..<lanes.lanes).filter { lane in id.map { $0.lane == lane } ?? true }.map { lane in
                 var part = redrive
                 part.queue = lanes.name(of: lane)
-                if redrive.target.byteCount > 0 {
-                    part.target = LaneMap(queue: redrive.target, lanes: lanes.lanes).name(of: lane)
-                }
+                part.target = targets.name(of: lane % targets.lanes)
+                part.message = id?.id
                 if redrive.rate > 0 { part.rate = max(1, redrive.rate / UInt64(lanes.lanes)) }
                 return part
             }
             if redrive.count > 0 { return self.redrive(parts[...], [], timeout, completion) }
             self.gather(parts.map { .redrive($0) }, timeout) { responses in
                 completion(responses.failure(of: "the redrive").map { .failed($0) } ?? responses.redrive)
+            }
+        }
+    }
+
+    private func lanes(
+        of redrive: Redrive,
+        _ timeout: Interval?,
+        _ completion: @escaping Completion,
+        then: @escaping (_ source: LaneMap, _ target: LaneMap) -> Void
+    ) {
+        look(at: redrive.queue, timeout, completion) { view in
+            let source = LaneMap(queue: view.name, lanes: Int(clamping: view.settings.lanes))
+            guard redrive.target.byteCount > 0 else { return then(source, LaneMap(queue: "", lanes: 1)) }
+            self.look(at: redrive.target, timeout, completion) {
+                then(source, LaneMap(queue: $0.name, lanes: Int(clamping: $0.settings.lanes)))
             }
         }
     }

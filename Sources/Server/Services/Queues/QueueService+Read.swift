@@ -6,8 +6,8 @@ import SynclineRaftCore
 import SynclineReplica
 
 extension QueueService {
-    func stats(_ name: Name, _ timeout: Interval?, _ completion: @escaping Completion) {
-        find(name, timeout, completion) { view in
+    func stats(_ name: Name, withLabels: Bool = false, _ timeout: Interval?, _ completion: @escaping Completion) {
+        find(name, withLabels: withLabels, timeout, completion) { view in
             guard var view else { return completion(.stats(nil)) }
             let laneNames = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names.dropFirst()
             self.views(of: Array(laneNames), timeout, completion) { others in
@@ -155,6 +155,16 @@ extension QueueService {
             let laneName = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).name(of: Int(id.lane))
             self.ask([.message(laneName, id.id)], timeout, completion) { answers in
                 completion(.message(answers.first?.peeked(in: Int(id.lane)).first))
+            }
+        }
+    }
+
+    /// A redrive may have taken the message to any lane.
+    func message(_ name: Name, _ uuid: MessageUUID, _ timeout: Interval?, _ completion: @escaping Completion) {
+        look(at: name, timeout, completion) { view in
+            let laneNames = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names
+            self.ask(laneNames.map { .find($0, uuid) }, timeout, completion) { answers in
+                completion(.message(answers.enumerated().flatMap { $1.peeked(in: $0) }.first))
             }
         }
     }

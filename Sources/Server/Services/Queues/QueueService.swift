@@ -45,6 +45,11 @@ package final class QueueService {
         case .settle(let settle): self.settle(settle, timeout, completion)
         case .declare(let name, let settings): declare(name, settings, timeout, completion)
         case .update(let name, let change): update(name, change, timeout, completion)
+        case .create(let name, let settings, let labels): create(name, settings, labels, timeout, completion)
+        case .amend(let name, let amendment): amend(name, amendment, timeout, completion)
+        case .describe(let name): stats(name, withLabels: true, timeout, completion)
+        case .find(let name, let uuid): message(name, uuid, timeout, completion)
+        case .redriveMessage(let redrive, let id): self.redrive(redrive, only: id, timeout, completion)
         case .delete(let name): delete(name, timeout, completion)
         case .purge(let name): purge(name, timeout, completion)
         case .pause(let name, let side): setPaused(name, timeout, completion) { .pause($0, side) }
@@ -53,7 +58,7 @@ package final class QueueService {
         case .cancelRedrive(let name): cancelRedrive(name, timeout, completion)
         case .cancel(let name, let id): cancel(name, id, timeout, completion)
         case .stats(let name): stats(name, timeout, completion)
-        case .list(let prefix, let after, let limit):
+        case .list(let prefix, let after, let limit), .listUsable(let prefix, let after, let limit):
             list(prefix, after, limit, timeout, showing: { _ in true }, completion)
         case .peek(let name, let state, let after, let limit):
             peek(name, state, after: after, limit, timeout, completion)
@@ -152,11 +157,13 @@ package final class QueueService {
     /// Does the same for a queue that need not exist.
     func find(
         _ queue: Name,
+        withLabels: Bool = false,
         _ timeout: Interval?,
         _ completion: @escaping Completion,
         then: @escaping (QueueView?) -> Void
     ) {
-        port.submit(.queueQuery(.queue(queue), .readIndex), timeout: timeout) { response in
+        port.submit(.queueQuery(withLabels ? .described(queue) : .queue(queue), .readIndex), timeout: timeout) {
+            response in
             guard case .queue(let answer) = response, case .queue(let view) = answer.response else {
                 return completion(.failed(response))
             }
@@ -208,13 +215,14 @@ extension QueueOperation {
             .message(let name, _), .cancel(let name, _), .purge(let name), .pause(let name, _),
             .resume(let name, _), .cancelRedrive(let name), .stats(let name), .openConsumer(let name, _),
             .renewConsumer(let name, _), .closeConsumer(let name, _), .resumeConsumer(let name, _, _),
-            .consumer(let name, _):
+            .consumer(let name, _), .create(let name, _, _), .amend(let name, _), .describe(let name),
+            .find(let name, _):
             name
         case .publish(let publish): publish.queue
         case .receive(let receive): receive.queue
         case .settle(let settle): settle.queue
-        case .redrive(let redrive): redrive.queue
-        case .list: nil
+        case .redrive(let redrive), .redriveMessage(let redrive, _): redrive.queue
+        case .list, .listUsable: nil
         }
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
+import SynclineEncryption
 import SynclinePorts
 
 /// The keys of a transaction as its requests see them, from which the steps of a `CacheTransaction` are made.
@@ -193,7 +194,7 @@ package struct TransactionOverlay {
     }
 
     private func valueBytes(_ key: CacheKey) -> Int {
-        encryption?.covers(key) == true ? CountedCipher.valueBytes : CacheLimits.valueBytes
+        encryption?.covers(key) == true ? EncryptingCachePort.valueBytes : CacheLimits.valueBytes
     }
 
     private mutating func show(_ key: CacheKey) -> CacheRead {

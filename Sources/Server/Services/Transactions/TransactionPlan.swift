@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclineEncryption
 
 /// The choice of which keys of a transaction the node reads, and whose operations it forwards to their homes.
 struct TransactionPlan {
@@ -106,8 +107,7 @@ struct TransactionPlan {
         }
 
         private func homeCanCarryOut(_ operation: CacheOperation, on key: CacheKey) -> Bool {
-            guard let encryption, case .informed = EncryptedChange(operation) else { return true }
-            return !encryption.covers(key)
+            encryption?.needsValue(of: key, for: operation) != true
         }
 
         fileprivate func homesCanAnswer(readsOnlyValues: Bool) -> Bool {

@@ -40,9 +40,17 @@ package final class EncryptingCachePort: CachePort {
         self.port = port
     }
 
-    var isBehindFile: Bool { values.cipher.isBehindFile }
+    /// The length of the longest value that can be encrypted.
+    package static var valueBytes: Int { CountedCipher.valueBytes }
 
-    func covers(_ key: CacheKey) -> Bool { values.cipher.prefixes.covers(key.name) }
+    package var isBehindFile: Bool { values.cipher.isBehindFile }
+
+    package func covers(_ key: CacheKey) -> Bool { values.cipher.prefixes.covers(key.name) }
+
+    /// Returns whether only a node that has decrypted the key's value can carry the operation out.
+    package func needsValue(of key: CacheKey, for operation: CacheOperation) -> Bool {
+        if case .informed = EncryptedChange(operation) { covers(key) } else { false }
+    }
 
     // MARK: Values
 
@@ -98,7 +106,7 @@ package final class EncryptingCachePort: CachePort {
 
     /// Answers `done` if the value had to be rewritten. The write is logged whatever the key's durability is, because
     /// the value that it replaces will not open once the old key is gone.
-    func reseal(_ key: CacheKey, completion: @escaping (CacheWriteResult) -> Void) {
+    package func reseal(_ key: CacheKey, completion: @escaping (CacheWriteResult) -> Void) {
         submit(key, .reseal, CacheWriteOptions(durability: .replicated)) { result in
             if case .answered(.done, _) = result { self.values.metrics.resealed.increment() }
             completion(result)

@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineLoopSupport
-import SynclineServices
+package import SynclineLoopSupport
 
 /// Counts the requests that keep their connections for long, those that wait and event streams, against their bound.
 /// Safe from any thread.
-final class LongRequests: Sendable {
-    typealias Place = Budget.Part
+package final class LongRequests: Sendable {
+    package typealias Place = Budget.Part
 
     private let budget: Budget
 
-    init(limit: Int) { budget = Budget(limit: limit) }
+    package init(limit: Int) { budget = Budget(limit: limit) }
+
+    /// Takes one of the node's places, and one of the principal's connections if those are counted.
+    package func take(for login: Login) throws(Problem) -> [Place] {
+        let own = try login.bucket?.takeConnection()
+        return [try take()] + (own.map { [$0] } ?? [])
+    }
 
     /// Throws `busy` when all places are taken.
     func take() throws(Problem) -> Place {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclineEncryption
 import SynclinePorts
 
 /// What became of the encrypted values on one page of the cache's keys.

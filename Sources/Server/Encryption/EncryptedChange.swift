@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclinePorts
 
 /// A change of an encrypted value, classed by who can carry it out.
 enum EncryptedChange: Sendable {
@@ -32,15 +33,6 @@ enum EncryptedChange: Sendable {
             case .addDecimal(let bytes), .append(let bytes), .setRange(_, let bytes): bytes.count
             case .add, .expire: 0
             }
-        }
-    }
-}
-
-extension CacheCondition {
-    var compared: [UInt8]? {
-        switch self {
-        case .equals(let value), .differs(let value): value
-        case .always, .absent, .present, .version: nil
         }
     }
 }

@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: Apache-2.0
+"""SQS under a node's settings, beside an older node, and when nodes fail."""
+
+import contextlib
+
+import pytest
+
+from harness import Cluster, eventually
+from support.certificates import settled
+from support.proxies import documented, front_of, running
+from support.sqs import ACCOUNT, INVALID, Queue, endpoint, nodes, refused
+from support.sqs_celery import finish_tasks, kill_leader
+from support.sqs_wire import by_json, outcome, stats
+
+
+def test_settings_give_the_url_and_bound_messages_waits_and_services():
+    with nodes(1, "--shards", 1, "--sqs-url", "https://localhost:81", "--max-message-bytes", 2_048,
+               "--max-http-connections", 16) as [node]:
+        queue = Queue(endpoint(node).client(), "jobs").create()
+        assert queue.client.list_queues()["QueueUrls"] == [f"https://localhost:81/{ACCOUNT}/jobs"]
+        assert queue.attributes()["MaximumMessageSize"] == "2048"
+        with refused(INVALID, 2_048):
+            queue.send("x" * 2_049)
+        poll = by_json("ReceiveMessage", QueueUrl="jobs", WaitTimeSeconds=20)
+        with contextlib.ExitStack() as stack:
+            for _ in range(8):
+                stack.callback(node.request(*poll).close)
+            eventually("half of the connections wait", lambda: stats(node, "jobs")["waiters"] == 8)
+            with refused("RequestThrottled", status=503):
+                queue.take()
+            queue.send()
+        node.flags = ["--serve", "locks,cache"]
+        node.restart()
+        assert outcome(poll.to(node)) == (503, "ServiceUnavailable")
+
+
+def test_requests_get_503_until_the_last_node_is_upgraded(old_program):
+    with Cluster(3, flags=["--shards", 2]) as cluster:
+        cluster[2].binary = old_program
+        cluster.start()
+        cluster[2].resp().must("QUEUE.PUBLISH", "early", "work")
+        sqs = endpoint(cluster[0]).client()
+        early = Queue(sqs, "early")
+        for action in Queue(sqs, "later").create, early.send, early.receive:
+            with refused("ServiceUnavailable", "upgrade", status=503):
+                action()
+        cluster[2].binary = cluster.binary
+        cluster[2].restart()
+        eventually("SQS is served", lambda: by_json("CreateQueue", QueueName="early").to(cluster[0]).status == 200)
+        early.delete(early.take())
+        assert early.counts() == [0, 0, 0]
+
+
+def test_a_lost_majority_gives_5xx_and_labels_and_receipts_outlive_it():
+    with nodes(3, "--shards", 1, "--request-timeout-ms", 2_000) as cluster:
+        [shard] = cluster[0].http("GET", "/v1/cluster/overview").json["shards"]
+        [leader] = [node for node in cluster if node.name == shard["leader"]]
+        queue = Queue(endpoint(leader).client(), "jobs").create(DelaySeconds=900)
+        queue.send(DelaySeconds=0)
+        message = queue.take(VisibilityTimeout=600)
+        for node in cluster:
+            if node is not leader:
+                node.kill()
+        # Which of the two it is depends on whether the leader has stepped down by now.
+        send = by_json("SendMessage", QueueUrl="jobs", MessageBody="x")
+        assert outcome(send.to(leader)) in [(500, "InternalError"), (503, "ServiceUnavailable")]
+        with refused("ServiceUnavailable", status=503):
+            queue.attributes()
+        leader.kill()
+        cluster.start()
+        settled(cluster)
+        assert queue.counts()[:2] == [0, 1] and queue.attributes()["DelaySeconds"] == "900"
+        queue.delete(message)
+        assert queue.counts()[:2] == [0, 0]
+
+
+@pytest.mark.needs("haproxy")
+def test_celery_behind_a_proxy_finishes_all_tasks_while_a_node_is_killed(tmp_path):
+    with nodes(3, "--shards", 3, signed=True) as cluster:
+        front = front_of(cluster)
+        with running("haproxy", documented("haproxy", cluster, front), front):
+            finish_tasks(endpoint(cluster[0])._replace(port=front.http_port), tmp_path, lambda: kill_leader(cluster))
