@@ -241,8 +241,8 @@ let outer: [Target] = [
     module(
         "Sources/FrontEnds/SQSFrontEnd",
         [
-            "Primitives", "QueueCore", "AccessCore", "Formats", "LoopSupport", "Secrets", "TLS", "HTTPServer", "Ports",
-            "Services", nioCore, nioHTTP,
+            "Primitives", "QueueCore", "AccessCore", "Replica", "Formats", "LoopSupport", "Secrets", "TLS",
+            "HTTPServer", "Ports", "Services", nioCore, nioHTTP,
         ]
     ),
     cModule("Sources/FrontEnds/CDashboard", exclude: ["Page"]),

@@ -122,6 +122,17 @@ struct GatheringTests {
         #expect(world.entries.count == 4 && Array(world.answers.suffix(5)) == expected.map(said))
     }
 
+    @Test("removals gather too, but not with acks, which judge a receipt more strictly")
+    func removals() {
+        func removal(_ count: Int) -> QueueCommand {
+            .settle(Settle(queue: "q", receipts: Array(repeating: unknown, count: count), settlement: .remove))
+        }
+        var world = RoutedQueues()
+        for command in [removal(1), removal(1), ack([unknown]), removal(1)] { world.submit(command) }
+        world.finish()
+        #expect(world.entries == [removal(2), ack([unknown]), removal(1)])
+    }
+
     @Test("acks keep their own deadlines, and an unknown outcome is unknown to all who share it")
     func deadlines() {
         var world = RoutedQueues()

@@ -50,6 +50,9 @@ struct TranslationTests {
         #expect(table.profile(of: "0", at: time(3)) == nil)
     }
 
+    @Test("what passes with time gets 503", arguments: [Problem.Kind.busy, .unavailable, .loading, .paused])
+    func passing(kind: Problem.Kind) { #expect(SQSError(Problem(kind, "")).kind == .unavailable) }
+
     @Test("an unknown outcome is never reported as a request that was not done")
     func outcomes() {
         let unknown = Problem.Kind.allCases.filter { SQSError(Problem($0, "")).status == 500 }

@@ -14,7 +14,7 @@ struct GatheredAcks: Sendable {
     var deadline: Instant
 
     static func takes(_ settle: Settle) -> Bool {
-        settle.settlement == .ack && (1...maxReceipts).contains(settle.receipts.count)
+        (settle.settlement == .ack || settle.settlement == .remove) && (1...maxReceipts).contains(settle.receipts.count)
     }
 
     /// Returns false if their times differ, or there is no room.
@@ -41,6 +41,7 @@ extension Router {
         let share = Share(caller: caller, count: settle.receipts.count)
         shards[index].gathering.commands += 1
         if let last = shards[index].gathering.acks.lastIndex(where: { $0.settle.queue == settle.queue }),
+            shards[index].gathering.acks[last].settle.settlement == settle.settlement,
             shards[index].gathering.acks[last].add(settle.receipts, share, deadline)
         {
             return

@@ -140,6 +140,16 @@ def test_a_task_moves_only_dead_letters_of_all_lanes_to_its_destination(node, sq
     assert dead.take()["Body"] == "sent here"
 
 
+def test_a_task_whose_destination_is_full_fails_and_loses_nothing(node, sqs, source, dead, queue):
+    node.resp().must("QUEUE.UPDATE", queue.name, "MAXLEN", 1)
+    queue.send()
+    bury(source, 2)
+    dead.reaches(2, 0, 0)
+    sqs.start_message_move_task(SourceArn=dead.arn, DestinationArn=queue.arn)
+    assert task_of(dead, "FAILED")["FailureReason"].startswith("2 of the messages")
+    dead.reaches(2, 0, 0)
+
+
 def test_a_slow_task_excludes_a_second_and_is_cancelled(node, sqs, source, dead):
     bury(source, 30)
     dead.reaches(30, 0, 0)

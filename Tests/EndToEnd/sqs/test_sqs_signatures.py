@@ -6,6 +6,7 @@ import datetime
 import hashlib
 import hmac
 import secrets
+import select
 from pathlib import Path
 
 import botocore.auth
@@ -169,3 +170,24 @@ def test_optional_tokens_check_only_ids_of_their_own_form_and_need_the_key_file(
         cluster.flags[-1] = "off"
         node.restart()
         assert [outcome(request.to(node)) for request in requests] == [PASSED] * 3
+
+
+def test_many_wrong_signatures_are_answered_late():
+    with nodes(1, "--shards", 1, signed=True) as [node]:
+        wrong = LIST.signed(endpoint(node)._replace(secret="wrong"))
+        sockets = [node.request(*wrong, token=None).sock for _ in range(20)]
+        eventually("all have failed", lambda: metric(node, FAILURES) == 20)
+        eventually("only the first are answered", lambda: 10 <= len(select.select(sockets, [], [], 0)[0]) < 20)
+
+
+def test_a_connection_is_a_stranger_until_its_signature_is_proved():
+    with nodes(1, "--shards", 1, signed=True) as [node]:
+        signed = LIST.signed(endpoint(node))
+        seated = [node.request("GET", "/livez", token=None) for _ in range(256)]
+        assert all(connection.getresponse().status == 200 for connection in seated)
+        proved = node.request(*signed, token=None)
+        proved.getresponse().read()
+        unproved = node.request(*signed._replace(body=None).having({"Content-Length": "2"}), token=None)
+        assert unproved.sock.recv(1) == b""
+        proved.request(*signed)
+        assert proved.getresponse().status == 200

@@ -4,11 +4,12 @@ import SynclineFormats
 import SynclineLoopSupport
 import SynclinePrimitives
 import SynclineQueueCore
+import SynclineReplica
 import SynclineServices
 
 extension SQSCall {
-    /// The bytes after which a receive takes no further message. Ten native ones could be far more.
-    private static let receiveBytes = UInt64(10 * OutgoingMessage.maxBytes)
+    /// The bytes after which a receive takes no further message.
+    private static let receiveBytes = UInt64(QueueAnswer.maxBytes)
 
     func receive(_ parameters: Parameters) throws {
         let queue = try parameters.queue()

@@ -109,9 +109,14 @@ extension SQSCall {
         let source = try await view(of: queue)
         guard let task = MoveTask(source) else { return [] }
         let (isRunning, redrive) = (task.isRunning(in: source), task.redrive)
+        let left = task.total - task.moved(in: source)
+        let status =
+            isRunning ? "RUNNING" : task.isCancelled(in: source) ? "CANCELLED" : left > 0 ? "FAILED" : "COMPLETED"
+        let reason = "\(left) of the messages found their destination full or deleted, or had left the queue."
         let entry = Fields(
             ("TaskHandle", .text(isRunning ? task.handle : nil)),
-            ("Status", .string(isRunning ? "RUNNING" : task.isCancelled(in: source) ? "CANCELLED" : "COMPLETED")),
+            ("Status", .string(status)),
+            ("FailureReason", .text(status == "FAILED" ? reason : nil)),
             ("SourceArn", .string(site.arn(of: queue))),
             ("DestinationArn", .text(redrive.target == "" ? nil : site.arn(of: redrive.target))),
             ("MaxNumberOfMessagesPerSecond", redrive.rate == 0 ? nil : .number(redrive.rate)),
