@@ -207,7 +207,11 @@ struct QueueCommandTests {
         let receipt = try receipt(talk)
         let taken = try talk.ask("QUEUE.CANCEL", "q", ready)
         #expect(
-            taken == .error("INFLIGHT a consumer has the message; it was not cancelled; try again if it comes back")
+            taken
+                == .error(
+                    "INFLIGHT a consumer has the message, or it is moving to another queue; "
+                        + "it was not cancelled; try again if it comes back"
+                )
         )
         #expect(try talk.ask("QUEUE.CANCEL", "q", delayed) == .integer(1))
         #expect(try talk.ask("QUEUE.CANCEL", "q", delayed) == .integer(0))
