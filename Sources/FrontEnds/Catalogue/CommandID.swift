@@ -7,7 +7,7 @@ package enum CommandID: UInt8, Sendable, CaseIterable {
     case multi, exec, discard, watch, unwatch
     case sessionOpen, sessionRenew, sessionClose, sessionInfo, sessionList
     case lockAcquire, lockAcquireAll, lockConvert, lockRelease, lockInfo, lockList, lockCheck, lockBreak
-    case lockWatch, lockUnwatch
+    case lockTake, lockWatch, lockUnwatch
     case semaphoreAcquire, semaphoreRelease
     case electionCampaign, electionLeader, electionResign
     case tokenCreate, tokenList, tokenUpdate, tokenRevoke

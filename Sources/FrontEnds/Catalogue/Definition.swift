@@ -2,6 +2,8 @@
 import SynclineAccessCore
 import SynclineFormats
 import SynclineLockCore
+import SynclinePrimitives
+import SynclineRESP
 import SynclineReplica
 import SynclineServices
 
@@ -131,6 +133,28 @@ extension LockDefinition {
         -> Self
     {
         asks(fields, { .lock(try make($0)) }, { if case .lock(.lock(let result)) = $0 { result } else { nil } })
+    }
+}
+
+extension LockDefinition {
+    /// A take has a result of its own, which is shown here instead of by `answers`.
+    func takesLock(_ fields: [any AnyField], _ make: @escaping @Sendable (Arguments) throws -> LockTake) -> Self {
+        let object = ReplyFormat<(UInt64, Name)>.pair(.number("token"), .name("session"))
+        // An array is read alike in both versions of RESP.
+        let schema = Schema.array(.oneOf([UInt64.view.schema, .text()]), count: 2...2)
+        let array = ReplyFormat<(UInt64, Name)>(schema: schema, json: object.json) { taken, writer in
+            writer.array(2)
+            writer.integer(taken.0)
+            writer.bulk(taken.1.text)
+        }
+        var take = Definition<(UInt64, Name)>(operation.id, operation.summary).with { $0 = operation }
+        take = take.asks(
+            fields,
+            { .take(try make($0)) },
+            { if case .taken(let token, let session) = $0 { (token, session.name) } else { nil } }
+        )
+        take = take.answersRESP(array) { $0 }.answersHTTP(object) { taken, _ in taken }
+        return with { $0 = take.operation }
     }
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCatalogue
 import SynclineFormats
+import SynclineLockCore
 import SynclineLoopSupport
 import SynclineQueueCore
 import SynclineReplica
@@ -132,6 +133,7 @@ struct HTTPRouteTable: Sendable {
         let mayWait: Bool
         switch operation {
         case .lock(let request) where request.mayWait: mayWait = true
+        case .take: mayWait = operation.mayWait
         case .queue(.receive(let receive)): mayWait = receive.waitMilliseconds > 0
         default: return await call.cluster.perform(operation)
         }
@@ -139,6 +141,10 @@ struct HTTPRouteTable: Sendable {
         defer { withExtendedLifetime(places) {} }
         let signal = await signal()
         let outcome = await call.cluster.perform(operation, until: signal)
+        if case .taken(_, let session) = outcome, signal?.isFired == true {
+            _ = await call.cluster.perform(.lock(.lock(.closeSession(session))))
+            return .lock(.lock(.refused(.cancelled)))
+        }
         return await withCheckedContinuation { continuation in
             keep(outcome, of: operation, call, signal) { continuation.resume(returning: $0) }
         }

@@ -87,6 +87,7 @@ extension RESPConnectionHandler {
         case .queue(.receive(let receive)): accept(id, .receive(receive), .receive(form, receive.queue))
         case .queue(.settle(let settle)): accept(id, .settle(settle), .settle(form, settle))
         case .queue(let operation): accept(id, operation, .plain(form))
+        case .take(let take): append(id, input.lastActivity, .take(take, form))
         case .token(let request): append(id, input.lastActivity, .token(request, form))
         case .cache(let request): accept(id, ParsedCacheCommand(request.moved(to: database), .catalogued(id)))
         }

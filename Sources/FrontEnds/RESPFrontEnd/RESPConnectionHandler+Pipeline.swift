@@ -123,6 +123,11 @@ extension RESPConnectionHandler {
         case .cache(let call, let order):
             guard mayStart(order, call) else { return false }
             start(call, order)
+        case .take(let take, let form):
+            // With nothing ahead of it, its grant is written at once and cannot be left behind in the queue.
+            guard !replies.hasStarted else { return false }
+            let number = replies.start(nil).number
+            beginWait(number, caller.take(take, as: table[slot.id].name) { self.answer(number, .result($0, form)) })
         case .token(let request, let form):
             guard !replies.hasStarted else { return false }
             let number = replies.start(nil).number
@@ -159,7 +164,11 @@ extension RESPConnectionHandler {
             self.answer(number, .result($0, shape), to: .lock(request))
         }
         if call.isTentative, order.kind == .change { replies.keepAlone(number) }
-        guard order.mayWait, replies.isInFlight(number) else { return }
+        if order.mayWait { beginWait(number, call) }
+    }
+
+    private func beginWait(_ number: UInt64, _ call: LockCall) {
+        guard replies.isInFlight(number) else { return }
         replies.setCancellable(number, .wait(call))
         entry?.description.withLock { $0.isBlocked = true }
         if mustNotWait { caller.cancel(call) }

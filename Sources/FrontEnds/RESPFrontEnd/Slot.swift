@@ -15,6 +15,7 @@ struct Slot {
         indirect case request(Request, Ordering, RESPOperation)
         indirect case operation(QueueOperation, Ordering, QueueShape)
         indirect case cache(ParsedCacheCommand, Ordering)
+        indirect case take(LockTake, RESPOperation)
         indirect case token(TokenRequest, RESPOperation)
         case local(RESPCommand)
         /// A command of a transaction, whose permissions are still to be checked.

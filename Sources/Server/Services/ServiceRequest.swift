@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineLockCore
 import SynclineQueueCore
 package import SynclineReplica
 
 /// A front end asks this of one of the three services, or about tokens.
 package enum ServiceRequest: Sendable {
     case lock(Request)
+    indirect case take(LockTake)
     case queue(QueueOperation)
     case cache(CacheRequest)
     indirect case token(TokenRequest)
@@ -13,6 +15,7 @@ package enum ServiceRequest: Sendable {
     package var mayWait: Bool {
         switch self {
         case .lock(let request): request.mayWait
+        case .take(let take): take.wait != .none
         case .queue(.receive(let receive)): receive.waitMilliseconds > 0
         case .queue, .cache, .token: false
         }
@@ -21,7 +24,7 @@ package enum ServiceRequest: Sendable {
     /// A short request waits for nobody, and its answer is small however much is stored.
     package var isShort: Bool {
         switch self {
-        case .lock(.lockQuery): false
+        case .lock(.lockQuery), .take: false
         case .lock(let request): !request.mayWait
         case .queue(.publish), .queue(.settle): true
         case .queue(.receive(let receive)): receive.waitMilliseconds == 0 && receive.count == 1
@@ -34,6 +37,7 @@ package enum ServiceRequest: Sendable {
 /// What became of a `ServiceRequest`.
 package enum ServiceResult: Sendable {
     case lock(Response)
+    indirect case taken(token: UInt64, SessionID)
     case queue(QueueResult)
     case cache(CacheResult)
     indirect case token(TokenResult)
@@ -45,7 +49,7 @@ package enum ServiceResult: Sendable {
         case .lock(let response): Problem(response)
         case .queue(.failed(let response)): Problem(response) ?? .unanswered
         case .cache(.failed(let problem)), .queue(.denied(let problem)), .denied(let problem): problem
-        case .queue, .cache, .token: nil
+        case .queue, .cache, .token, .taken: nil
         }
     }
 }

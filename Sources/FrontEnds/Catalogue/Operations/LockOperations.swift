@@ -5,6 +5,7 @@ import SynclineLockCore
 package import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
+import SynclineServices
 
 package enum LockOperations {
     static let (namespace, token) = (CommonFields.namespace, CommonFields.token)
@@ -33,6 +34,15 @@ package enum LockOperations {
     private static let grants = ReplyFormat.triple(.name("name"), .named("mode", LockMode.view), .number("token")).list
 
     static let locks: [LockDefinition] = [
+        LockDefinition("takeLock", "Acquires a lock in a new session, and returns the fencing token and the session.")
+            .note("The node renews the session during the wait. Then renew it yourself, and close it to release.")
+            .command(.lockTake, "LOCK.TAKE", "write blocking").route(.post, "/v1/locks/{name}/take").mayWait
+            .takesLock([
+                name, SessionOperations.ttl, wait, mode, SessionOperations.label, SessionOperations.delay, namespace,
+            ]) {
+                try LockTake(SessionOperations.open($0), AcquireItem(name: $0[name], mode: $0[mode]), wait: $0[wait])
+            },
+
         LockDefinition("acquireLock", "Acquires a lock and returns its fencing token.")
             .note("A session that already holds the lock in a stronger mode keeps that mode.")
             .command(.lockAcquire, "LOCK.ACQUIRE", "write blocking").route(.post, "/v1/locks/{name}/acquire").mayWait

@@ -25,13 +25,13 @@ enum SessionOperations {
         .means("The session's id. Its namespace, if it has one, stands before a slash.")
     private static let newID = Field("ID id", .text(1...LockLimits.nameBytes)).optional
         .means("An id of your own, which makes a retry harmless. Without one, the server chooses it.")
-    private static let ttl = Field("TTL ms", .number(LockLimits.ttlMilliseconds)).optional
+    static let ttl = Field("TTL ms", .number(LockLimits.ttlMilliseconds)).optional
         .means("The time without renewal after which the session ends. The node's settings give the default.")
-    private static let label = Field("LABEL text", .text(0...LockLimits.labelBytes)).or("")
+    static let label = Field("LABEL text", .text(0...LockLimits.labelBytes)).or("")
         .means("A text that views and deadlock reports show beside the id.")
     private static let owner = Field("OWNER id", .text(0...LockLimits.ownerBytes)).or("")
         .means("The session's owner. Deadlock detection treats sessions of one owner in several namespaces as one.")
-    private static let delay = Field(
+    static let delay = Field(
         "LOCKDELAY ms",
         json: "lock_delay_ms",
         .number(0...LockLimits.lockDelayMilliseconds)
@@ -41,7 +41,7 @@ enum SessionOperations {
     static let all: [LockDefinition] = [
         LockDefinition("openSession", "Opens a session, which owns locks, and returns its id.")
             .command(.sessionOpen, "SESSION.OPEN", "write").route(.post, "/v1/sessions", status: 201)
-            .takes([newID, ttl, label, owner, delay, namespace], open)
+            .takes([newID, ttl, label, owner, delay, namespace]) { try .lock(.openSession(open($0))) }
             .answers(.pair(.name("session"), .number("ttl_ms"), bare: true)) {
                 if case .sessionOpened(let id, let ttl) = $0 { (id.name, ttl) } else { nil }
             },
@@ -69,21 +69,20 @@ enum SessionOperations {
             .answers(.single(.number("ttl_ms"))) { if case .renewed(let ttl) = $0 { ttl } else { nil } },
     ]
 
-    private static func open(_ given: Arguments) throws -> Request {
+    static func open(_ given: Arguments) throws -> OpenSession {
         var id = try given[newID] ?? randomID()
         if given.has(namespace.info.id) {
             let space = try given[namespace]
             let isPlainDefault = space == .defaultNamespace && !id.utf8.contains(UInt8(ascii: "/"))
             if !isPlainDefault, !id.utf8.starts(with: (space.text + "/").utf8) { id = "\(space.text)/\(id)" }
         }
-        let session = try OpenSession(
+        return try OpenSession(
             id: FieldType.session.decode(.json(.string(id)), newID.info),
             ttlMilliseconds: given[ttl] ?? given.defaultTTL,
             label: given[label],
             owner: given[owner],
             lockDelayMilliseconds: given[delay]
         )
-        return .lock(.openSession(session))
     }
 
     /// Returns 128 random bits as 26 characters of Crockford's base 32.

@@ -79,6 +79,9 @@ package struct AsyncCaller: Sendable {
         case .lock(let request):
             let call = caller.submit(request, as: name, completion: completion)
             return { caller.cancel(call) }
+        case .take(let take):
+            let call = caller.take(take, as: name, completion: completion)
+            return { caller.cancel(call) }
         case .queue(let operation):
             let call = caller.perform(operation, as: name) { completion(.queue($0)) }
             return { caller.cancel(call) }

@@ -109,6 +109,17 @@ package final class Caller {
         return LockCall(handle: handle)
     }
 
+    package func take(_ take: LockTake, as name: String, completion: @escaping (ServiceResult) -> Void) -> LockCall {
+        do { try accessContext.require(take.acquire.permissions(of: login), for: name) } catch {
+            completion(.denied(error))
+            return LockCall()
+        }
+        var take = take
+        if case .lock(.openSession(let own)) = login.opening(.lock(.openSession(take.open))) { take.open = own }
+        let taking = LockTaking(take, port: port, timeout: timeout, completion: completion)
+        return LockCall(second: taking.start(by: self, as: name))
+    }
+
     /// A wait leaves the wait queue. Its completion is still called.
     package func cancel(_ call: LockCall) {
         if call.second?.cancel() != true, let handle = call.handle { port.cancel(handle) }
@@ -225,12 +236,13 @@ package struct LockCall {
 }
 
 /// An id without the principal's name first means the principal's own session or consumer. If there is none, a second
-/// attempt takes the id as it stands, so that what was opened before there were tokens lives on.
+/// attempt takes the id as it stands, so that what was opened before there were tokens lives on. The acquire of
+/// a `LockTake` is cancelled in the same way.
 final class SecondAttempt {
-    private var isCancelled = false
+    private(set) var isCancelled = false
     private var stop: (() -> Void)?
 
-    fileprivate func began(stop: @escaping () -> Void) { if isCancelled { stop() } else { self.stop = stop } }
+    func began(stop: @escaping () -> Void) { if isCancelled { stop() } else { self.stop = stop } }
 
     /// Returns false while the first attempt is the one to cancel.
     fileprivate func cancel() -> Bool {

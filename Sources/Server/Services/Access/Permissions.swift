@@ -46,6 +46,7 @@ extension ServiceRequest {
         case .lock(let request): request.permissions(of: login)
         case .queue(let operation): operation.permissions(of: login)
         case .cache(let request): request.permissions(of: login)
+        case .take(let take): take.acquire.permissions(of: login)
         case .token: [.all]
         }
     }
