@@ -265,7 +265,10 @@ let outer: [Target] = [
     ),
     module(
         "Sources/Program/CommandSupport",
-        nio + ["Primitives", "SynclineClient", "Secrets", "Telemetry", "Storage", "Settings", nioHTTP, arguments]
+        nio + [
+            "Primitives", "SynclineClient", "CProcess", "Secrets", "Telemetry", "Storage", "Settings", nioHTTP,
+            arguments,
+        ]
     ),
     module(
         "Sources/Program/ClientCommands",

@@ -63,7 +63,7 @@ struct LayerTests {
         "Node": process + frontEnd + diskAndPeers + [
             "Settings", "Engine", "Encryption", "HTTPServer", "RESPFrontEnd", "SQSFrontEnd", "HTTPFrontEnd",
         ],
-        "CommandSupport": commandLine + ["Settings", "Storage", "NIOHTTP1"],
+        "CommandSupport": commandLine + ["CProcess", "Settings", "Storage", "NIOHTTP1"],
         "ClientCommands": commandLine + frontEnd + ["CommandSupport", "Settings", "Storage", "Catalogue"],
         "BenchCommands": commandLine + ["CommandSupport", "RESP", "Histogram"],
         "NodeCommands": commandLine + [

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Dispatch
 import Synchronization
+import SynclineCProcess
 
 #if canImport(Glibc)
     package import Glibc
@@ -26,6 +27,7 @@ package struct SpawnError: Error, CustomStringConvertible {
 }
 
 /// A child process at the head of a process group of its own, so that a signal reaches everything it has started.
+/// While the child runs, the group dies with this process.
 package final class ChildProcess: Sendable {
     package struct Launch {
         package var arguments: [String]
@@ -45,10 +47,12 @@ package final class ChildProcess: Sendable {
     /// Ends after it has exited.
     package let events: AsyncStream<ChildEvent>
     private let hasExited = Mutex(false)
+    private let tie: syncline_tie
 
     /// Finds the command as a shell does, by PATH when it has no slash.
     package init(_ launch: Launch) throws(SpawnError) {
         pid = try Self.spawn(launch)
+        tie = syncline_tie_group(pid)
         let (stream, continuation) = AsyncStream.makeStream(of: ChildEvent.self)
         events = stream
         let queue = DispatchQueue(label: "child \(pid)")
@@ -80,6 +84,7 @@ package final class ChildProcess: Sendable {
                 guard waitpid(pid, &status, WUNTRACED | WNOHANG) == pid else { return nil }
                 let event = Self.event(status)
                 exited = event != .stopped
+                if exited { syncline_untie(tie) }
                 return event
             }
             guard let event else { continue }

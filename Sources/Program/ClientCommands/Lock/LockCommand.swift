@@ -16,8 +16,7 @@ struct LockCommand: AsyncParsableCommand {
 
             If the cluster cannot be reached for half the time to live, the group gets SIGTERM. If the outage \
             continues, it gets SIGKILL before the cluster can grant the lock to anyone else. The lock is released when \
-            the command exits. If syncline lock itself is killed with SIGKILL, nothing stops the command, so its \
-            writes should carry the fencing token.
+            the command exits. If syncline lock itself is killed with SIGKILL, the group dies with it.
 
             The exit status is the command's own, or 128 + n if signal n ended it. It is 121 if the lock was not \
             acquired, 122 if it was lost, 123 if no node can be reached, 126 if the command cannot be run and 127 if \
