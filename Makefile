@@ -110,10 +110,10 @@ rewrite: tools ## Write the actual answers into the text scenarios. Read the dif
 	@SYNCLINE_REWRITE=1 scripts/core.sh --filter ScriptTests
 	@git --no-pager diff --stat -- 'Tests/*/Scripts/*'
 
-docs: test-build ## Write the generated pages, and copy the version to the chart and the image.
+docs: test-build ## Write the generated pages, and copy the version to the chart, image and Python package.
 	@SYNCLINE_REWRITE=1 scripts/swift.sh test test --skip-build --filter \
 		'AccessMatrixTests|CatalogueTests|SettingsTests.SettingsTests|MetricsPageTests|NodeTests.VersionTests'
-	@git --no-pager diff --stat -- docs deploy Tests/HTTPFrontEndTests/Scripts
+	@git --no-pager diff --stat -- docs deploy clients Tests/HTTPFrontEndTests/Scripts
 
 ##@ Long runs under faults
 .PHONY: sim kill-run cache-run growth-run soak-run upgrade-run transaction-run backup-run
@@ -149,7 +149,7 @@ backup-run: $(BUILT) ## Back up and restore 1 GiB under load, compare every byte
 	@$(RUN).backup_large
 
 ##@ Measure
-.PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures
+.PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
 
 bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
@@ -183,11 +183,15 @@ sqs-figures: $(BUILT) ## Measure SQS's sends, batches, wakes and polls beside th
 	@scripts/setup.sh wrk
 	@$(RUN).sqs_figures $(ARGS)
 
+lock-figures: $(BUILT) ## Measure the Python package's locks beside redis-py's, and count under faults.
+	@scripts/setup.sh redis
+	@$(RUN).lock_figures
+
 ##@ Try it with other people's software
 .PHONY: library-run sqs-run valkey-run docker-test package-test chart-test client-test
 
-library-run: $(BUILT) ## Try 18 Python libraries (ARGS=libraries), and Laravel, Rails and Django (ARGS=frameworks).
-	@for part in $(or $(ARGS),libraries frameworks); do scripts/setup.sh $$part; $(LIBRARY_RUN).$$part; done
+library-run: $(BUILT) ## Try libraries of Python, Ruby, PHP, Node and Go (ARGS=libraries, frameworks or languages).
+	@for part in $(or $(ARGS),libraries frameworks languages); do scripts/setup.sh $$part; $(LIBRARY_RUN).$$part; done
 
 sqs-run: $(BUILT) ## Try real clients of SQS on moto and on three nodes, or some of them (ARGS="celery tofu").
 	@scripts/setup.sh sqs

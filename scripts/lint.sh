@@ -20,9 +20,10 @@ case ${1:-} in
     mypy)
         need mypy
         mypy --strict --cache-dir .build-venv/mypy-cache "${typed[@]}"
+        mypy --strict --cache-dir .build-venv/mypy-cache clients/python/src examples/*/*.py
         # These use the tests' harness, which has no annotations.
         mypy --strict --cache-dir .build-venv/mypy-cache --ignore-missing-imports \
-            benchmarks/runs/{soak_run,stall_run,cache_figures,frameworks,sqs_run,sqs_figures}.py \
+            benchmarks/runs/{soak_run,stall_run,cache_figures,frameworks,sqs_run,sqs_figures,lock_figures,languages}.py \
             benchmarks/runs/sqs_clients/*.py
         mypy --strict --cache-dir .build-venv/mypy-cache --follow-imports=silent --package benchmarks.stages
         ;;

@@ -92,6 +92,8 @@ prometheus_programs() (
     dpkg-deb --extract prometheus_*.deb . && rm prometheus_*.deb
 )
 
+redis_clients=(ruby ruby-redis php-cli php-redis nodejs node-redis golang-go golang-github-gomodule-redigo-dev)
+
 check_swift
 ensure git:git make:make
 case ${1:-build} in
@@ -114,6 +116,11 @@ case ${1:-build} in
         ;;
     frameworks)
         ensure_packages php-cli php-redis php-illuminate-cache php-illuminate-redis ruby ruby-activesupport ruby-redis
+        scripts/setup.sh libraries
+        ;;
+    languages)
+        ensure_packages "${redis_clients[@]}" ruby-{activesupport,rack-attack,redis-rack,sidekiq} php-predis \
+            php-symfony-{cache,lock,semaphore,rate-limiter,http-foundation} php-illuminate-{cache,redis,queue}
         scripts/setup.sh libraries
         ;;
     libraries)
@@ -143,6 +150,7 @@ case ${1:-build} in
             nft:nftables mkfs.ext4:e2fsprogs mount:mount pgrep:procps python3:python3 valgrind:valgrind \
             objcopy:binutils curl:curl jq:jq mkfs.btrfs:btrfs-progs xz:xz-utils
         ensure zsh:zsh fish:fish mandoc:mandoc
+        ensure_packages "${redis_clients[@]}"
         ensure haproxy:haproxy
         [ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || install nginx-light libnginx-mod-stream
         helm_program || skipped "helm is missing, and could not be installed with micromamba."
@@ -164,6 +172,6 @@ case ${1:-build} in
         ;;
     *)
         fail "usage: setup.sh PURPOSE, which is build, checks, lint, quick, python, redis, frameworks, libraries," \
-            "sqs, wrk, valkey, test, package, package-test or chart-test"
+            "languages, sqs, wrk, valkey, test, package, package-test or chart-test"
         ;;
 esac

@@ -32,7 +32,6 @@ def cluster():
 @pytest.fixture
 def env(cluster):
     return {"SYNCLINE_ENDPOINTS": ",".join(node.endpoint for node in cluster),
-            "SYNCLINE_URLS": ",".join(f"https://{HOST}:{node.http_port}" for node in cluster),
             "SYNCLINE_TLS": "required", "SYNCLINE_TLS_CA": cluster.ca, "PATH": f"{cluster.folder}:{os.environ['PATH']}",
             "SYNCLINE_AUTH_TOKEN_FILE": cluster.path("token")}
 
@@ -73,8 +72,9 @@ def test_the_shell_job_runs_once_a_day(cluster, env):
 
 def test_the_python_worker_counts_words_and_gives_up_on_bad_files(cluster, env):
     files = [cluster.write("text", "one two\nthree"), cluster.write("image", b"\x89PNG"), cluster.path("missing")]
-    same(run(sys.executable, EXAMPLES / "python/word_count.py", *files, env=env).stdout.splitlines(),
-         ["text has 3 words.", "image is not UTF-8.", *(f"missing could not be read in attempt {n}." for n in "123")])
+    done = run(sys.executable, EXAMPLES / "python/word_count.py", *files, env=env)
+    same(done.stdout.splitlines(), ["text has 3 words.", "image is not UTF-8."])
+    same(re.findall(r"Attempt (\d)", done.stderr), ["1", "2", "3"])
     same(cluster[2].resp()("GET", f"example.words.{files[0]}"), "3")
     dead = get(cluster, "queues/example.files/messages?state=dead").json["messages"]
     same([message["dead_letter"]["cause"] for message in dead], ["rejected", "attempts"])

@@ -27,19 +27,20 @@ struct VersionTests {
         for (older, newer) in zip(numbers, numbers.dropFirst()) { #expect(older.lexicographicallyPrecedes(newer)) }
     }
 
-    // Helm and Docker read these files as they lie in the source, so the version must be written into them.
+    // Helm, Docker and pip read these files as they lie in the source, so the version must be written into them.
     @Test(
-        "the chart and the image have it",
+        "the chart, the image and the Python package have it",
         arguments: [
             ("deploy/kubernetes/Chart.yaml", "\nversion: "), ("deploy/kubernetes/Chart.yaml", "\nappVersion: "),
             ("deploy/kubernetes/README.md", "\nversion="), ("deploy/docker/Dockerfile", "image.version="),
+            ("clients/python/pyproject.toml", "\nversion = \""),
         ]
     )
     func isCopied(to path: String, after label: String) throws {
         let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../" + path)
         var text = try String(contentsOf: file, encoding: .utf8)
         let start = try #require(text.firstRange(of: label)).upperBound
-        let written = text[start...].prefix { !$0.isWhitespace }
+        let written = text[start...].prefix { !$0.isWhitespace && $0 != "\"" }
         guard ProcessInfo.processInfo.environment["SYNCLINE_REWRITE"] == "1" else {
             #expect(written == SynclineVersion.current, "Run `make docs`.")
             return

@@ -8,19 +8,17 @@ workers from computing it many times when many visitors ask at once.
 import json
 import logging
 import math
-import threading
-import time
 
+import syncline
 from flask import Flask
 from flask.typing import ResponseReturnValue
-from syncline_http import Problem, Syncline
 
-QUEUE = "example.reports"
 LARGEST_LIMIT = 100_000_000
 REPORT_TTL_MS = 3_600_000
 
 log = logging.getLogger("reports")
-syncline = Syncline()
+client = syncline.Client()
+orders = client.queue("example.reports")
 
 
 def name_of(limit: int) -> str:
@@ -42,47 +40,32 @@ def show_report(limit: int) -> ResponseReturnValue:
     if limit > LARGEST_LIMIT:
         return {"error": f"The limit may be at most {LARGEST_LIMIT}."}, 400
     try:
-        if report := syncline.get(name_of(limit)):
-            return report
-        syncline.call("POST", "queues", QUEUE, "messages", json={"body": str(limit)})
+        if report := client.call("GET", name_of(limit)):
+            return report, {"Content-Type": "application/json"}
+        orders.publish(str(limit))
         return {"status": "pending"}, 202, {"Retry-After": "1"}
-    except Problem as problem:
+    except syncline.Error as problem:
         log.warning("A visitor was turned away: %s", problem)
         return {"error": "Reports are not available at the moment."}, 503, {"Retry-After": "5"}
 
 
-def build_report(limit: int) -> None:
+def build_report(order: syncline.Message) -> None:
     """Computes and stores a report unless another worker has done so, which makes a repeated message harmless."""
-    name = name_of(limit)
-    with syncline.lock(name, wait_ms=20_000, hold_ms=20_000) as guard:
-        if syncline.get(name) is None:
-            report = {"limit": limit, "primes": count_primes(limit)}
-            # The cache refuses the write if this worker took so long that it has lost the lock.
-            syncline.call("PUT", "cache", name, json=report,
-                          params={"ttl_ms": REPORT_TTL_MS, "lock": json.dumps(guard)})
+    name = name_of(limit := int(order.text))
+    with client.lock(name) as grant:
+        if not client.call("EXISTS", name):
+            report = json.dumps({"limit": limit, "primes": count_primes(limit)})
+            # The cache refuses the write if this worker has lost the lock meanwhile.
+            client.call("SET", name, report, "PX", REPORT_TTL_MS, "LOCK", name, "TOKEN", grant.token)
             log.info("The report for %d was computed.", limit)
-
-
-def work() -> None:
-    """Builds reports for as long as the process lives."""
-    while True:
-        try:
-            answer = syncline.call("POST", "queues", QUEUE, "receive", json={"wait_ms": 20_000, "lease_ms": 45_000})
-            for message in answer["messages"]:
-                build_report(int(message["body"]))
-                syncline.call("POST", "queues", QUEUE, "ack", json={"receipt": message["receipt"]})
-        except Exception:
-            # A message without an ack comes back when its lease ends, and is a dead letter after five attempts.
-            log.exception("The worker failed and goes on in a second.")
-            time.sleep(1)
 
 
 def create_app() -> Flask:
     """Declares the queue, starts this copy's worker and returns the application."""
     logging.basicConfig(level=logging.INFO)
     # A full queue turns visitors away instead of making them wait ever longer.
-    syncline.call("PUT", "queues", QUEUE, json={"max_length": 10_000, "max_attempts": 5})
-    threading.Thread(target=work, daemon=True).start()
+    client.call("QUEUE.DECLARE", orders.name, "MAXLEN", 10_000, "MAXATTEMPTS", 5)
+    orders.work(build_report)
     app = Flask(__name__)
     app.add_url_rule("/primes/<int:limit>", view_func=show_report)
     return app

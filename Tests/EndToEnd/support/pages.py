@@ -144,7 +144,7 @@ class Shell:
         environment = {
             "PATH": f"{folder}/bin:{os.environ['PATH']}", "HOME": str(folder), "TERM": "dumb",
             "SYNCLINE_ENDPOINTS": endpoint, "SWIFT_BACKTRACE": "enable=no",
-            "PYTHONPATH": os.pathsep.join(site.getsitepackages()), **SETTINGS,
+            "PYTHONPATH": os.pathsep.join([*site.getsitepackages(), str(ROOT / "clients/python/src")]), **SETTINGS,
         }
         self.terminal, screen = pty.openpty()
         self.process = subprocess.Popen(

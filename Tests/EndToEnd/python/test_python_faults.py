@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Python package when answers are lost or spoiled, links are cut and nodes fail."""
+
+import pytest
+from syncline import LockLost, OutcomeUnknown, State, Unavailable
+
+from harness import DEADLINE, HOST, eventually, free_port
+from support.fenced_counter import count_under_faults
+from support.locks import is_free, token_of, waiters
+
+SPOILED = [None, b"?\r\n", b":x\r\n", b"$1\r\nabc\r\n", b"$999999999999\r\n", b"*-5\r\n", b"*1\r\n" * 5_000,
+           b"+" * (2 << 20), b"%1\r\n*0\r\n:1\r\n", b"*0\r\n", b"-UNKNOWN maybe\r\n"]
+
+
+def test_a_lost_or_malformed_answer_is_asked_for_again_and_acts_once(cluster, connect, relay, name):
+    client = connect(relay)
+    for answer in SPOILED:
+        relay.spoiled = dict.fromkeys([b"SESSION.OPEN", b"LOCK.ACQUIRE", b"LOCK.RELEASE", b"QUEUE.PUBLISH"], answer)
+        with client.session() as session:
+            with session.lock(name):
+                client.queue(name).publish("once")
+            assert is_free(cluster[1], name) and session.state is not State.LOST and not relay.spoiled
+    assert client.call("QUEUE.STATS", name)["ready"] == len(SPOILED) <= relay.count(b"QUEUE.PUBLISH") / 2
+
+
+def test_not_done_is_told_from_unknown(cluster, connect, relay, name):
+    nobody = f"{HOST}:{free_port()}"
+    with pytest.raises(Unavailable, match=nobody):
+        token_of(connect(nobody, timeout=0.1).lock(name))
+    client = connect(nobody, relay, timeout=2)
+    relay.spoiled[b"INCR"] = None
+    with pytest.raises(OutcomeUnknown):
+        client.call("INCR", name)
+    assert client.call("GET", name) == b"1"
+    client.queue(name).publish("first")
+    relay.is_cut = True
+    with pytest.raises(OutcomeUnknown):
+        client.queue(name).publish("second")
+
+
+def test_a_cancelled_wait_goes_on_under_the_next_number(cluster, client, connect, relay, name, beside):
+    with client.lock(name):
+        waiting = beside(token_of, connect(relay).lock(name))
+        waiters(cluster[1], name, 1)
+        [blocked] = [each for each in cluster[0].redis().client_list() if "b" in each["flags"]]
+        cluster[0].resp().must("CLIENT", "UNBLOCK", blocked["id"], "ERROR")
+        eventually("it asks anew", lambda: relay.count(b"SEQ\r\n$1\r\n2\r\n"))
+    assert waiting.result(DEADLINE)
+
+
+def test_a_silent_wait_is_repeated_without_losing_its_place(cluster, connect, relay, name, beside, monkeypatch):
+    monkeypatch.setattr("syncline._core.session.RESEND", 0.2)
+    ask, second = cluster[1].resp().must, cluster[1].resp()
+    _, holder = ask("LOCK.TAKE", name, "TTL", 60_000)
+    first = beside(token_of, connect(relay).lock(name))
+    waiters(cluster[1], name, 1)
+    second.send("LOCK.TAKE", name, "WAIT", "FOREVER")
+    waiters(cluster[1], name, 2)
+    goal = relay.count(b"LOCK.ACQUIRE") + 1
+    eventually("it is repeated", lambda: relay.count(b"LOCK.ACQUIRE") >= goal)
+    relay.spoiled[b"LOCK.ACQUIRE"] = b""
+    eventually("the next answer will vanish", lambda: not relay.spoiled)
+    ask("SESSION.CLOSE", holder)
+    assert first.result(DEADLINE) < second.reply()[0]
+
+
+def test_a_session_that_cannot_release_is_given_up(connect, relay, name):
+    with connect(relay, timeout=2).session(ttl=600) as session:
+        with session.lock(name):
+            relay.is_cut = True
+        assert session.state is State.LOST
+        relay.is_cut = False
+
+
+def test_check_waits_through_jeopardy(connect, relay, name, beside):
+    seen = []
+    with connect(relay).lock(name, ttl=5, on_change=seen.append) as grant:
+        relay.is_cut = True
+        eventually("jeopardy begins", lambda: seen)
+        checked = beside(lambda: grant.check() or grant.state)
+        relay.is_cut = False
+        assert checked.result(DEADLINE) is State.LIVE
+        eventually("the holder is told", lambda: seen == [State.JEOPARDY, State.LIVE])
+
+
+@pytest.mark.alone
+def test_a_holder_that_is_cut_off_is_told_before_the_next_is_granted(client, connect, relay, name):
+    seen = []
+    with pytest.raises(LockLost), connect(relay).lock(name, ttl=3, on_change=seen.append):
+        relay.is_cut = True
+        with client.lock(name):
+            told = seen.copy()
+    assert told == [State.JEOPARDY, State.LOST]
+
+
+def test_holder_and_waiter_leave_a_silent_node(cluster, connect, relay, name, beside):
+    client = connect(relay, cluster[1], timeout=5)
+    with client.lock(name):
+        waiting = beside(token_of, client.lock(name))
+        waiters(cluster[1], name, 1)
+        relay.is_cut = True
+    assert waiting.result(DEADLINE) and is_free(cluster[1], name)
+
+
+def test_eight_processes_lose_no_increment(driver):
+    assert count_under_faults(driver, rounds=3)[1] == 0
