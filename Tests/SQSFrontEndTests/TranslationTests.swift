@@ -50,6 +50,24 @@ struct TranslationTests {
         #expect(table.profile(of: "0", at: time(3)) == nil)
     }
 
+    @Test("too many dedup ids are throttled, and too many queues are over the limit")
+    func limits() {
+        var (limits, effects) = (QueueLimits(), QueueEffects())
+        (limits.queues, limits.dedupPerQueue) = (1, 1)
+        var state = QueueState(shard: .system, limits: limits)
+        for (number, queue) in zip(UInt64(1)..., ["a", "a", "b"] as [Name]) {
+            let messages = MessageList([PublishMessage(body: [], dedup: Name("\(number)"))])
+            let id = RequestID(origin: 1, number: number)
+            let context = ApplyContext(index: LogIndex(number), term: Term(1), stamp: 1, request: id)
+            state.apply(.publish(Publish(queue: queue, run: messages)), context, into: &effects)
+        }
+        var kinds: [SQSError.Kind] = []
+        for case (_, .refused(let refusal)) in effects.responses {
+            kinds.append(SQSError(Problem(refused: refusal)).kind)
+        }
+        #expect(kinds == [.throttled, .overLimit])
+    }
+
     @Test("what passes with time gets 503", arguments: [Problem.Kind.busy, .unavailable, .loading, .paused])
     func passing(kind: Problem.Kind) { #expect(SQSError(Problem(kind, "")).kind == .unavailable) }
 

@@ -34,22 +34,6 @@ def test_settings_give_the_url_and_bound_messages_waits_and_services():
         assert outcome(poll.to(node)) == (503, "ServiceUnavailable")
 
 
-def test_too_many_queues_are_over_the_limit_and_too_many_dedup_ids_are_throttled():
-    with nodes(1, "--shards", 1) as [node]:
-        sqs, pipeline = endpoint(node).client(), node.redis().pipeline(transaction=False)
-        fifo = Queue(sqs, "jobs.fifo").create()
-        for first in range(0, 1_000_000, 4_000):
-            messages = [{"body": "", "id": str(first + number)} for number in range(4_000)]
-            assert node.http("POST", "/v1/queues/jobs.fifo/messages", {"messages": messages}).status == 201
-        with refused("RequestThrottled", 1_000_000, status=503):
-            fifo.send(MessageGroupId="g", MessageDeduplicationId="one-more")
-        for number in range(16_383):
-            pipeline.execute_command("QUEUE.PUBLISH", number, "")
-        pipeline.execute()
-        with refused("OverLimit", 16_384, status=403):
-            Queue(sqs, "one-more").create()
-
-
 def test_requests_get_503_until_the_last_node_is_upgraded(old_program):
     with Cluster(3, flags=["--shards", 2]) as cluster:
         cluster[2].binary = old_program

@@ -20,6 +20,7 @@ def search(*options: str) -> None:
     with Cluster(2, flags=["--cache-sealed", "sealed:"]) as cluster:
         cluster.use_admin_token()
         cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", os.urandom(32).hex())
+        cluster.env["SYNCLINE_SQS_KEY_FILE"] = cluster.write("sqs-key", os.urandom(32).hex())
         cluster.start()
         # One node is left. Telling the other to go again is the only leave or removal that can succeed then.
         node, former = cluster
