@@ -50,7 +50,7 @@ def test_a_refusal_leaves_no_session(cluster):
     ask = node.resp(token=node.create_token("narrow", "write lock:n/a"))
     held = [ask.must(*take, "MODE", "SHARED", "LABEL", "mine", "LOCKDELAY", 5, "TTL", 60_000)[1] for _ in range(2)]
     view = fields(ask("SESSION.INFO", held[0]))
-    assert (view["label"], view["lock_delay_ms"]) == ("mine", 5) and held[0].endswith("~narrow")
+    assert (view["label"], view["lock-delay"]) == ("mine", 5) and held[0].endswith("~narrow")
     assert ask(*take) is None and ask(*take, "WAIT", 10) is None
     refusal = node.http("POST", "/v1/locks/a/take", {"namespace": "n"})
     assert (refusal.status, refusal.json["code"]) == (409, "held")
@@ -112,3 +112,16 @@ def test_what_a_command_leaves_running_outlives_the_tool(cluster):
     done = run("sh", "-c", '"$@"; true', "sh", cluster.binary, "lock", "left", "--", "sh", "-c", script,
                env={"SYNCLINE_ENDPOINTS": cluster[0].endpoint})
     assert done.stdout == "alive\n" and is_free(cluster[0], "left")
+
+
+def test_a_wait_whose_shard_falls_silent_is_unknown_and_its_session_ends(cluster):
+    cluster[0].resp().must("LOCK.TAKE", "silent", "TTL", 600_000)
+    client = waiting(cluster[0], "silent", 1, "TTL", 2_000)
+    for node in cluster[1:]:
+        node.kill()
+    answer = client.reply()
+    for node in cluster[1:]:
+        node.start()
+    assert answer.startswith("UNKNOWN")
+    settled(cluster)
+    waiters(cluster[0], "silent", 0)
