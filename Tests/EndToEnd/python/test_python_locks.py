@@ -70,6 +70,10 @@ def test_no_block_gives_back_what_another_holds(client, name):
         assert client.call("LOCK.CHECK", "l", "TOKEN", newer.token, "NAMESPACE", name) and seen == [State.LOST]
 
 
+def test_a_token_does_no_harm_while_auth_is_off(cluster, connect, name):
+    assert token_of(connect(*cluster, token="early").lock(name))
+
+
 def test_a_deadlock_names_its_cycle(cluster, client, name, beside):
     with client.session(label="one") as one, client.session(label="two") as two, one.lock("first"):
         with two.lock(name):

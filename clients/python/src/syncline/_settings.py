@@ -39,7 +39,9 @@ def parse_address(text: str) -> Address:
 
 def is_tls_on() -> bool:
     word = variable("TLS").lower()
-    if word in ("", "off", "false", "no", "0"):
+    if not word:
+        return any(map(variable, ["TLS_CA", "TLS_CERT", "TLS_SERVER_CERT"]))
+    if word in ("off", "false", "no", "0"):
         return False
     if word in ("required", "optional", "true", "yes", "on", "1"):
         return True
