@@ -76,7 +76,7 @@ def scrape(release, pods):
 def test_the_nodes_form_a_cluster_that_requires_tls_and_tokens(release, pods):
     run(*pods[0].command("env", "-u", "SYNCLINE_AUTH_TOKEN_FILE", "syncline", "cache", "get", "card:7"), status=77)
     assert "TLS only" in release.run("redis-cli", "-h", pods[0].address, "-p", 7700, "PING").stdout
-    (credentials,) = {pod.exec("syncline", "token", "sqs") for pod in pods}
+    (credentials,) = {pod.exec("syncline", "token", "sqs") for pod in pods.values()}
     assert "AWS_SECRET_ACCESS_KEY=" in credentials
 
 
@@ -147,6 +147,7 @@ def test_a_node_accepts_the_own_secrets_of_the_operator(release):
     files = {"ca.crt": "ca.pem", "tls.crt": "all.pem", "tls.key": "all.key"}
     release.add_secret("own-tls", {key: (release.folder / name).read_text() for key, name in files.items()})
     release.add_secret("own-admin", {"token": os.urandom(32).hex()})
+    release.add_secret("own-sqs", {"keys": os.urandom(32).hex()})
     release.add_secret("own-redis", {"password": "secret"})
     release.apply(render(EVERYTHING))
     same(Pod(release, "syncline-4", release.set["template"]).exec("syncline", "config", "check"),

@@ -26,6 +26,7 @@ TIMEOUTS = "defaults\n timeout connect 5s\n timeout client 60s\n timeout server 
 def cluster():
     with Cluster(3, flags=["--shards", 3, "--trusted-proxies", HOST]) as cluster:
         cluster.use_admin_token()
+        cluster.env["SYNCLINE_SQS_KEY_FILE"] = cluster.write("sqs-key", "0123456789abcdef" * 4)
         cluster.start()
         settled(cluster)
         yield cluster

@@ -106,5 +106,5 @@ def test_it_installs_into_an_empty_environment_and_runs_its_readme(cluster, tmp_
     examples = [block for block in BLOCK.findall((package / "README.md").read_text()) if block[1] == "python"]
     assert len(examples) == 3 and not any(re.search(r":77\d\d", code) for _, _, code, _ in examples)
     for _, _, code, output in examples:
-        done = run(python, "-IXdev", "-c", code, env=client_env(cluster), cwd=tmp_path)
+        done = run(python, "-IWerror", "-c", code, env=client_env(cluster), cwd=tmp_path)
         assert (done.stdout, done.stderr) == (output, "")
