@@ -100,10 +100,10 @@ extension RealProcesses {
                 try network.cut(cluster.number(of: leader), cluster.number(of: far))
                 let load = LockLoad(cluster.others(than: far))
                 try load.progress(by: 100)
-                let before = try cluster.leader().shards().map(\.term).max() ?? 0
-                try throughout("no further elections", .seconds(2)) {
-                    try cluster.leader().shards().map(\.term).max() ?? 0 <= before + 1
-                }
+                let third = try #require(cluster.others(than: leader).last)
+                try eventually("the third node leads") { try third.shards().allSatisfy { $0.role == "leader" } }
+                let terms = try third.shards().map(\.term)
+                try throughout("no further elections", .seconds(2)) { try third.shards().map(\.term) == terms }
                 try load.progress(by: 100)
                 try network.heal()
                 for node in cluster.nodes { try node.waitUntilReady() }
