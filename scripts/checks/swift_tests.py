@@ -60,7 +60,8 @@ class Bundle:
         def one(label: str) -> list[Result]:
             names = [test.name for test in groups[label]]
             options = ["--no-parallel", "--filter", "|".join(f"^{re.escape(name)}" for name in names)]
-            ending, records = self._launch(f"{self.folder.parent.name} {label}", options, env, minutes=30)
+            # A search gets only the time that builds and clusters leave.
+            ending, records = self._launch(f"{self.folder.parent.name} {label}", options, env, minutes=60)
             return judged(label, names, records, ending)
 
         with ThreadPoolExecutor(at_a_time) as pool:

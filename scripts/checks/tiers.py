@@ -141,8 +141,8 @@ def suites(bundle: Bundle, wanted: Callable[[str], bool], env: Mapping[str, str]
            at_a_time: int = CORES) -> list[Result]:
     """Gives each suite of the wanted modules a process, so that a crash in one hides nothing of the others."""
     groups = defaultdict(list)
-    # The simulations take longest, and this order starts them early.
-    for test in reversed(bundle.tests()):
+    # The cache's small worlds and the simulations take longest, and this order starts them first.
+    for test in sorted(reversed(bundle.tests()), key=lambda test: test.suite != "CacheCoreTests.SmallWorldTests"):
         if wanted(test.module):
             groups[test.suite].append(test)
 
