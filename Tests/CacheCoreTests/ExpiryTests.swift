@@ -80,13 +80,15 @@ struct ExpiryTests {
         #expect(world.home.expiries.count == count && !world.home.isBehind(now: world.context.now))
     }
 
-    @Test("FLUSHALL hands on the old store to be freed")
+    @Test("FLUSHALL hands on the old store and history to be freed")
     func discardedStore() {
         var world = LoneHome()
         for key in 0..<3 { world.set(key, .never) }
+        world.state.beginHistory(after: LogIndex(8), hasGap: false)
         var changes = CacheEffects()
         _ = world.state.apply(.removeAll(.zero), index: LogIndex(9), stamp: world.stamp, into: &changes)
-        #expect(world.state.store.count == 0 && changes.discarded.map { ($0 as? CacheStore)?.count } == [3])
+        #expect(world.state.store.count == 0 && changes.discarded.map { ($0 as? CacheStore)?.count } == [3, nil])
+        #expect(changes.discarded.last is TransactionHistory)
     }
 
     @Test("a key gets its timer only when its end is near, and ends on time, also after another database's FLUSHDB")

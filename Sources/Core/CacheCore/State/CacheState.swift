@@ -99,6 +99,7 @@ package struct CacheState: Sendable {
             }
         case .removeAll(let databases):
             effects.discarded.append(store)
+            if let history { effects.discarded.append(history) }
             store.removeAll(in: databases, at: version)
             history?.forget(databases)
             if store.isWrittenBack { clearings.begin(databases, at: index.rawValue) }

@@ -63,7 +63,8 @@ struct TransactionHistory: Sendable {
 
     /// The keys of emptied databases must not come back, but those of the others can still be restored.
     mutating func forget(_ databases: DatabaseSet) {
-        guard keys.contains(where: { !databases.has($0.database) }) else { return forgetAll() }
+        guard databases != .all, records.contains(where: { $0.value.undo.contains { !databases.has($0.key.database) } })
+        else { return forgetAll() }
         for number in records.keys { records.modify(number) { $0.undo.removeAll { databases.has($0.key.database) } } }
         bytes = records.reduce(0) { $0 + $1.value.bytes }
     }
