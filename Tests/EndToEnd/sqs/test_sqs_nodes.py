@@ -78,5 +78,7 @@ def test_a_lost_majority_gives_5xx_and_labels_and_receipts_outlive_it():
 def test_celery_behind_a_proxy_finishes_all_tasks_while_a_node_is_killed(tmp_path):
     with nodes(3, "--shards", 3, signed=True) as cluster:
         front = front_of(cluster)
-        with running("haproxy", documented("haproxy", cluster, front), front):
+        # docs/SQS.md asks for these, because one 5xx can end kombu's receiving.
+        retrying = "mode http\n option redispatch 1\n retry-on all-retryable-errors"
+        with running("haproxy", documented("haproxy", cluster, front).replace("mode http", retrying), front):
             finish_tasks(endpoint(cluster[0])._replace(port=front.http_port), tmp_path, lambda: kill_leader(cluster))
