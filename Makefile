@@ -83,7 +83,8 @@ test-one: test-build ## Run the Swift tests whose names match, in the debug buil
 test-end-to-end: $(BUILT) ## Run the pytest cases of Tests/EndToEnd, or some of them (ARGS="-k revoked").
 	@scripts/setup.sh test
 	@scripts/old-program.sh --no-build
-	@SYNCLINE_BINARY="$(BINARY)" .build-venv/bin/python -B -m pytest Tests/EndToEnd $(ARGS)
+	@SYNCLINE_BINARY="$(BINARY)" PYTHONPYCACHEPREFIX="$(CURDIR)/.build-venv/byte-code" PYTHONDONTWRITEBYTECODE= \
+		.build-venv/bin/python -m pytest Tests/EndToEnd $(ARGS)
 
 core: tools ## Build and test the cores, storage and the simulator alone, in debug (ARGS="--filter LockScript").
 	@scripts/core.sh $(ARGS)

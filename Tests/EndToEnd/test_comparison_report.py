@@ -126,7 +126,7 @@ def test_percentiles_weigh_their_buckets():
 
 
 def compare(output, *words, status=0, **env):
-    done = subprocess.run([sys.executable, "-B", "-m", "benchmarks.compare", "--syncline", program(),
+    done = subprocess.run([sys.executable, "-m", "benchmarks.compare", "--syncline", program(),
                            "--output", output, "--seconds", "0.2", "--warmup", "0", *words],
                           cwd=ROOT, env=environment(env), stdout=subprocess.PIPE, text=True)
     same(done.returncode, status)

@@ -98,7 +98,7 @@ def test_two_copies_of_the_web_service_compute_a_report_once(cluster, env):
             return answer.status, json.load(answer)
 
     ports = [free_port(), free_port()]
-    copies = [spawn(sys.executable, "-B", "-m", "flask", "--app", EXAMPLES / "web-service/app.py", "run",
+    copies = [spawn(sys.executable, "-m", "flask", "--app", EXAMPLES / "web-service/app.py", "run",
                     "--port", port, env=env, stderr=subprocess.PIPE, text=True) for port in ports]
     try:
         hold(cluster, "example.primes.1000000")

@@ -24,9 +24,9 @@ def cluster():
         protect(cluster)
         for node, service in zip(cluster, ["locks", "queues", "cache"]):
             node.flags += ["--serve", service]
-        # Locust imports hundreds of modules before its first line, and the packages have no byte code. This start
+        # Locust imports hundreds of modules before its first line, which may have no byte code yet. This start
         # reads and compiles them for all others, and only the limit of the whole test applies to it.
-        same(spawn(*LOCUST, "--list", env=python_variables(cluster), stdin=subprocess.DEVNULL).wait(), 0)
+        same(spawn(*LOCUST, "--list", env={"PYTHONFAULTHANDLER": 1}, stdin=subprocess.DEVNULL).wait(), 0)
         cluster.start()
         settled(cluster)
         grants = re.findall("--grant '(.*?)'", (ROOT / "benchmarks/README.md").read_text())
@@ -47,13 +47,9 @@ def url(node):
     return f"https://{HOST}:{node.http_port}"
 
 
-def python_variables(cluster):
-    return {"PYTHONPYCACHEPREFIX": cluster.path("byte-code"), "PYTHONDONTWRITEBYTECODE": "", "PYTHONFAULTHANDLER": 1}
-
-
 def variables(cluster, **changes):
     usual = {"URLS": ", ".join(map(url, cluster)), "TLS_CA": cluster.ca, "AUTH_TOKEN_FILE": cluster.path("token")}
-    return python_variables(cluster) | {f"SYNCLINE_{name}": value for name, value in (usual | changes).items()}
+    return {"PYTHONFAULTHANDLER": 1} | {f"SYNCLINE_{name}": value for name, value in (usual | changes).items()}
 
 
 def table(cluster, name):

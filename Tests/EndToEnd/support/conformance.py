@@ -33,7 +33,7 @@ def search(*options: str) -> None:
         cluster.write("schemathesis.toml",
                       "checks.negative_data_rejection.expected-statuses = [400, 404, 405, 409, 413, 414]")
         process = spawn(
-            sys.executable, "-B", "-c", "from schemathesis.cli import schemathesis; schemathesis()", "run",
+            sys.executable, "-c", "from schemathesis.cli import schemathesis; schemathesis()", "run",
             f"{url}/openapi.json", "--header", f"Authorization: Bearer {cluster.token}",
             "--checks", ",".join(CHECKS), "--exclude-path", STREAM, "--phases", "coverage,fuzzing", "--seed", 1,
             "--max-examples", 5, "--no-shrink", "--request-timeout", 30, "--suppress-health-check", "all",

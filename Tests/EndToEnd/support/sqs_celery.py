@@ -27,7 +27,7 @@ def finish_tasks(at: Endpoint, folder: Path, fault: Callable[[], None]) -> None:
     """At the fault, some tasks are done, some in flight, some waiting and some not yet sent."""
     def start(role: str) -> "subprocess.Popen[bytes]":
         process: subprocess.Popen[bytes] = spawn(
-            sys.executable, "-B", "-Wignore", Path(__file__).with_name("sqs_celery_app.py"), role, cwd=folder,
+            sys.executable, "-Wignore", Path(__file__).with_name("sqs_celery_app.py"), role, cwd=folder,
             env=at.variables() | {"C_FORCE_ROOT": "1"}, stdin=subprocess.PIPE, bufsize=0)
         stack.enter_context(process)
         stack.callback(process.kill)
