@@ -2,12 +2,14 @@
 """SQS under a node's settings, beside an older node, and when nodes fail."""
 
 import contextlib
+import os
 
 import pytest
 
 from harness import Cluster, eventually
 from support.certificates import settled
 from support.proxies import documented, front_of, running
+from support.small_disk import fill, small_disk
 from support.sqs import ACCOUNT, INVALID, Queue, endpoint, nodes, refused
 from support.sqs_celery import finish_tasks, kill_leader
 from support.sqs_wire import by_json, outcome, stats
@@ -82,3 +84,49 @@ def test_celery_behind_a_proxy_finishes_all_tasks_while_a_node_is_killed(tmp_pat
         retrying = "mode http\n option redispatch 1\n retry-on all-retryable-errors"
         with running("haproxy", documented("haproxy", cluster, front).replace("mode http", retrying), front):
             finish_tasks(endpoint(cluster[0])._replace(port=front.http_port), tmp_path, lambda: kill_leader(cluster))
+
+
+@pytest.mark.parametrize("fault", ["kill", "pause"])
+def test_long_polls_at_other_nodes_get_no_error_when_the_leader_fails(fault):
+    with nodes(3, "--shards", 1) as cluster, contextlib.ExitStack() as stack:
+        [shard] = cluster[0].http("GET", "/v1/cluster/overview").json["shards"]
+        [leader] = [node for node in cluster if node.name == shard["leader"]]
+        others = [node for node in cluster if node is not leader]
+        queue = Queue(endpoint(others[0]).client(), "jobs").create()
+        poll = by_json("ReceiveMessage", QueueUrl="jobs", WaitTimeSeconds=20)
+        polls = [stack.enter_context(contextlib.closing(node.request(*poll))) for node in others]
+        eventually("both wait", lambda: stats(leader, "jobs")["waiters"] == 2)
+        getattr(leader, fault)()
+        polls += [stack.enter_context(contextlib.closing(node.request(*poll))) for node in others]
+        for _ in polls:
+            queue.send()
+        answers = [(answer.status, b'"Body":"work"' in answer.read()) for answer in (p.getresponse() for p in polls)]
+        assert answers == [(200, True)] * 4
+
+
+@pytest.mark.needs("mounts")
+def test_a_full_disk_gives_5xx_and_loses_no_message_or_dead_letter():
+    with small_disk() as disk, Cluster(1, flags=["--shards", 4, "--wal-segment-bytes", "1MiB"]) as cluster:
+        [node] = cluster
+        node.data = f"{disk}/data"
+        node.start()
+        settled(cluster)
+        dead = Queue(endpoint(node).client(), "dead").create()
+        queue = Queue(dead.client, "jobs").create(RedrivePolicy=dead.as_target())
+        queue.send("doomed")
+        doomed = queue.take(VisibilityTimeout=600)
+        fill(f"{disk}/filler")
+        send, stored = by_json("SendMessage", QueueUrl="jobs", MessageBody="x" * 100_000), 0
+        while (answer := send.to(node)).status == 200:
+            stored += 1
+        assert answer.status in (500, 503) and "disk" in answer.text, answer
+        end = by_json("ChangeMessageVisibility", QueueUrl="jobs", ReceiptHandle=doomed["ReceiptHandle"],
+                      VisibilityTimeout=0)
+        end.to(node)
+        os.remove(f"{disk}/filler")
+        eventually("the node writes again", lambda: end.to(node).status < 500)
+        node.kill()
+        node.start()
+        dead.reaches(1, 0, 0)
+        assert dead.take()["Body"] == "doomed"
+        assert queue.counts()[0] in (stored, stored + (answer.status == 500))
