@@ -49,7 +49,7 @@ def test_a_cancelled_wait_goes_on_under_the_next_number(cluster, client, connect
 
 
 def test_a_silent_wait_is_repeated_without_losing_its_place(cluster, connect, relay, name, beside, monkeypatch):
-    monkeypatch.setattr("syncline._core.session.RESEND", 0.2)
+    monkeypatch.setattr("syncline._core.session.RESEND", 1)
     ask, second = cluster[1].resp().must, cluster[1].resp()
     _, holder = ask("LOCK.TAKE", name, "TTL", 60_000)
     first = beside(token_of, connect(relay).lock(name))

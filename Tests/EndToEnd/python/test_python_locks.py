@@ -203,3 +203,12 @@ def test_a_fork_loses_its_grants_without_releasing_them_and_publishes_under_its_
     printed = run(sys.executable, "-uc", program, cluster[0].endpoint, name).stdout
     assert printed.splitlines() == ["State.LOST", "The session belongs to the parent process.", "1"]
     assert cluster[0].http("GET", f"/v1/queues/{name}").json["ready"] == 3
+
+
+def test_sessions_beyond_one_batch_are_renewed_too(connect, relay, monkeypatch):
+    monkeypatch.setattr("syncline._core.keeper.MAX_BATCH", 2)
+    client = connect(relay)
+    with contextlib.ExitStack() as stack:
+        sessions = [stack.enter_context(client.session(ttl=4)) for _ in range(9)]
+        eventually("each is renewed for longer than its TTL", lambda: relay.count(b"SESSION.RENEW") >= 4 * 9)
+        assert State.LOST not in [session.state for session in sessions]
