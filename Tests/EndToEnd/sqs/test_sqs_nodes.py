@@ -6,13 +6,16 @@ import os
 
 import pytest
 
-from harness import Cluster, eventually
+from harness import HOST, Cluster, connect, eventually
 from support.certificates import settled
-from support.proxies import documented, front_of, running
+from support.proxies import documented, example, front_of, running
 from support.small_disk import fill, small_disk
 from support.sqs import ACCOUNT, INVALID, Queue, endpoint, nodes, refused
 from support.sqs_celery import finish_tasks, kill_leader
 from support.sqs_wire import by_json, outcome, stats
+
+# One 5xx can end kombu's receiving.
+RETRYING = example("haproxy", "SQS.md")
 
 
 def test_settings_give_the_url_and_bound_messages_waits_and_services():
@@ -80,10 +83,28 @@ def test_a_lost_majority_gives_5xx_and_labels_and_receipts_outlive_it():
 def test_celery_behind_a_proxy_finishes_all_tasks_while_a_node_is_killed(tmp_path):
     with nodes(3, "--shards", 3, signed=True) as cluster:
         front = front_of(cluster)
-        # docs/SQS.md asks for these, because one 5xx can end kombu's receiving.
-        retrying = "mode http\n option redispatch 1\n retry-on all-retryable-errors"
-        with running("haproxy", documented("haproxy", cluster, front).replace("mode http", retrying), front):
+        with running("haproxy", documented("haproxy", cluster, front).replace("mode http", RETRYING), front):
             finish_tasks(endpoint(cluster[0])._replace(port=front.http_port), tmp_path, lambda: kill_leader(cluster))
+
+
+@pytest.mark.needs("haproxy")
+def test_the_documented_proxy_repeats_a_refused_request_whose_body_came_after_its_head():
+    with nodes(1, "--shards", 1, "--serve", "locks,cache") as [refusing], nodes(1, "--shards", 1) as cluster:
+        front = front_of(cluster)
+
+        def status_at(port):
+            with connect(port) as link, link.makefile("rb") as answer:
+                link.sendall(b"POST / HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: 17\r\n"
+                             b"Content-Type: application/x-www-form-urlencoded\r\n\r\n")
+                assert answer.readline() + answer.readline() == b"HTTP/1.1 100 Continue\r\n\r\n"
+                link.sendall(b"Action=ListQueues")
+                return int(answer.readline().split()[1])
+
+        settings = ["listen sqs", f"bind {HOST}:{front.http_port}", RETRYING,
+                    f"server refusing {HOST}:{refusing.http_port}", f"server serving {HOST}:{cluster[0].http_port}"]
+        with running("haproxy", "\n ".join(settings), front):
+            assert status_at(refusing.http_port) == 503
+            assert [status_at(front.http_port) for _ in range(4)] == [200] * 4
 
 
 @pytest.mark.parametrize("fault", ["kill", "pause"])

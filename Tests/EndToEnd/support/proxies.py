@@ -3,7 +3,6 @@
 
 import contextlib
 import copy
-import re
 import socket
 import tempfile
 from collections.abc import Iterator
@@ -12,9 +11,13 @@ from pathlib import Path
 from harness import HOST, ROOT, Cluster, Node, eventually, find, free_port, spawn
 
 
+def example(language: str, page: str) -> str:
+    return (ROOT / "docs" / page).read_text().split(f"```{language}\n")[1].partition("```")[0]
+
+
 def documented(language: str, cluster: Cluster, front: Node) -> str:
     """Returns the configuration that OPERATING shows, with the addresses of this test."""
-    text = re.findall(rf"```{language}\n(.*?)```", (ROOT / "docs/OPERATING.md").read_text(), re.S)[0]
+    text = example(language, "OPERATING.md")
     for number, node in enumerate(cluster, 1):
         text = text.replace(f"10.0.0.{number}:7700", node.endpoint)
         text = text.replace(f"10.0.0.{number}:7701", f"{HOST}:{node.http_port}")
