@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from harness import Cluster, eventually, free_port, run, same
+from harness import HOST, Cluster, eventually, free_port, run, same
 from support.certificates import Authority, client_env, flags, linked
 from support.machine_faults import faults
 
@@ -132,12 +132,21 @@ def test_a_node_with_a_stuck_disk_is_behind(cluster):
 
 
 def test_a_broken_link_between_running_nodes_is_found(cluster):
-    _, second, third = cluster
+    first, second, third = cluster
     third.stop()
     second.announced_port = free_port()
     third.start(wait=False)
-    cluster.finds(1, "failure links: node-1 and node-2 both run", "warning quorum: .*node-[12] is cut off", "ok nodes",
-                  env={"SYNCLINE_AUTH_TOKEN": cluster.token})
+    # Both ends soon give up leading, so the lasting state has a leader that reaches every replica.
+    eventually("node-0 leads every shard",
+               lambda: [shard["role"] for shard in first.http("GET", "/status").json["shards"]] == ["leader"] * 2)
+    env = {"SYNCLINE_AUTH_TOKEN": cluster.token}
+    report = cluster.finds(1, "failure links: node-1 and node-2 both run", "ok nodes",
+                           "warning quorum: All 2 .*to spare, because node-1 is cut off from node-2. Repair", env=env)
+    same(margins(report), [0, 0])
+    first.kill()
+    report = cluster.finds(1, "failure quorum: All 2 .*no majority, because node-0 is down and node-1 is cut off from",
+                           words=[f"--http={HOST}:{node.http_port}" for node in (second, third)], env=env)
+    same(margins(report), [-1, -1])
 
 
 def test_the_margin_falls_with_each_lost_node(cluster):

@@ -76,14 +76,7 @@ struct NetworkChecks: Sendable {
     }
 
     func links() async -> [Finding] {
-        let (check, running) = (Finding.Check.links, survey.members.filter(\.isConnected))
-        let broken = running.flatMap { one in
-            running.filter { other in
-                one.name < other.name
-                    && (survey[one.name]?.isLinked(to: other.name) == false
-                        || survey[other.name]?.isLinked(to: one.name) == false)
-            }.map { [one, $0] }
-        }
+        let (check, broken) = (Finding.Check.links, survey.brokenLinks)
         let suspects = Set(broken.joined().map(\.address)).sorted()
         let closed: [String?] = await suspects.concurrentMap { await accepts($0) ? nil : $0 }
         return broken.map { pair in

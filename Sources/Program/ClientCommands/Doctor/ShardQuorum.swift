@@ -10,14 +10,26 @@ struct ShardQuorum: Encodable, Sendable {
     let missing: [String: String]
     /// The number of further replicas that may fail. It is negative when the majority is lost.
     let margin: Int
+    private let links: ReplicaLinks
+
+    private enum CodingKeys: CodingKey {
+        case shard, leader, replicas, missing, margin
+    }
 
     static func all(_ survey: ClusterSurvey, earlier: ClusterSurvey) -> [Self] {
         let running = Set(survey.members.filter(\.isConnected).map(\.name))
+        let broken = survey.brokenLinks.map { $0.map(\.name) }
         return Dictionary(grouping: survey.samples.flatMap(\.status.shards), by: \.shard).values
-            .map { Self($0, running, survey, earlier) }.sorted { $0.shard < $1.shard }
+            .map { Self($0, running, broken, survey, earlier) }.sorted { $0.shard < $1.shard }
     }
 
-    private init(_ views: [ShardView], _ running: Set<String>, _ survey: ClusterSurvey, _ earlier: ClusterSurvey) {
+    private init(
+        _ views: [ShardView],
+        _ running: Set<String>,
+        _ brokenLinks: [[String]],
+        _ survey: ClusterSurvey,
+        _ earlier: ClusterSurvey
+    ) {
         let number = views[0].shard
         // A follower may still name a leader that has died or stepped down.
         let leader = views.sorted { $0.term > $1.term }.compactMap(\.leader).first { name in
@@ -37,13 +49,14 @@ struct ShardQuorum: Encodable, Sendable {
         let newest = views.max { ($0.commitIndex, $0.term) < ($1.commitIndex, $1.term) } ?? views[0]
         (shard, self.leader, replicas) = (number, leader, newest.replicas)
         missing = replicas.reduce(into: [:]) { $0[$1] = fault($1) }
-        margin = replicas.count - missing.count - (replicas.count / 2 + 1)
+        links = ReplicaLinks(replicas.filter { fault($0) == nil }, broken: brokenLinks)
+        margin = links.margin(majority: replicas.count / 2 + 1)
     }
 
     /// Shards in the same state share one finding.
     static func findings(_ shards: [Self], _ survey: ClusterSurvey) -> [Finding] {
         let check = Finding.Check.quorum
-        let weak = shards.filter { $0.leader == nil || $0.margin < 1 || !$0.missing.isEmpty }
+        let weak = shards.filter { $0.leader == nil || $0.margin < 1 || !$0.causes.isEmpty }
         let groups = Dictionary(grouping: weak, by: \.state).values.sorted { $0[0].shard < $1[0].shard }
         var findings = groups.map { group in
             let (first, numbers) = (group[0], group.map { "\($0.shard)" }.listed)
@@ -52,7 +65,7 @@ struct ShardQuorum: Encodable, Sendable {
                 ? "Shard \(numbers) has"
                 : group.count == shards.count ? "All \(group.count) shards have" : "Shards \(numbers) have"
             let hasFailed = first.leader == nil || first.margin < 0 || first.missing.values.contains("halted")
-            let nodes = first.missing.keys.sorted()
+            let nodes = Set(first.missing.keys).union(first.links.broken.joined()).sorted()
             return check.found(
                 hasFailed ? .failure : .warning,
                 nodes,
@@ -70,10 +83,14 @@ struct ShardQuorum: Encodable, Sendable {
         return findings.or(check.ok("Every shard has a leader and can lose \(counted(least, "replica"))."))
     }
 
+    private var causes: [String] {
+        missing.map { "\($0) is \($1)" }.sorted() + links.broken.map { "\($0[0]) is cut off from \($0[1])" }
+    }
+
     private var state: String {
         let spare = margin == 0 ? "no replica" : counted(margin, "replica")
         let state = margin < 0 ? "no majority" : leader == nil ? "no leader" : "\(spare) to spare"
-        return missing.isEmpty ? state : "\(state), because " + missing.map { "\($0) is \($1)" }.sorted().listed
+        return causes.isEmpty ? state : "\(state), because \(causes.listed)"
     }
 
     private var remedy: String {
@@ -84,6 +101,8 @@ struct ShardQuorum: Encodable, Sendable {
             "Stop no other node before the replicas have caught up. If they do not, check the disk of \(names)."
         } else if !missing.isEmpty {
             "Bring back \(names), and stop no other node until then."
+        } else if !links.broken.isEmpty {
+            "Repair the links between the replicas, and stop no node until then."
         } else if leader == nil {
             "Check again, because an election may be under way. If this lasts, check the links and the disks."
         } else {

@@ -31,6 +31,7 @@ enum ZoneChecks {
             findings.append(check.found(.warning, unzoned, ZoneWarnings.missing(on: unzoned), remedy: next))
         }
         let members = zones.map { "\($0) (\(counted(names(in: $0).count, "node")))" }
-        return findings.or(check.ok("Every shard survives the loss of any one of the zones \(members.listed)."))
+        // The map knows nothing of links or of nodes that have just failed, so it cannot promise survival.
+        return findings.or(check.ok("Every shard has most of its replicas outside any one zone: \(members.listed)."))
     }
 }

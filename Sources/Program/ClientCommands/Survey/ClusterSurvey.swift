@@ -62,6 +62,18 @@ struct ClusterSurvey: Sendable {
         }
     }
 
+    /// The pairs of running members of which at least one has no link to the other.
+    var brokenLinks: [[ClusterView.Member]] {
+        let running = members.filter(\.isConnected)
+        return running.flatMap { one in
+            running.filter { other in
+                one.name < other.name
+                    && (self[one.name]?.isLinked(to: other.name) == false
+                        || self[other.name]?.isLinked(to: one.name) == false)
+            }.map { [one, $0] }
+        }
+    }
+
     /// The reason why no node answered, or nil if one did. A refused token says more than a node that is down.
     var outage: HTTPError? {
         samples.isEmpty ? (failures.first(where: \.error.isDenial) ?? failures.first)?.error : nil
