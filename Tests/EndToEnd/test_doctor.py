@@ -149,6 +149,16 @@ def test_a_broken_link_between_running_nodes_is_found(cluster):
     same(margins(report), [-1, -1])
 
 
+def test_a_running_node_without_any_link_is_cut_off(cluster):
+    first, second, third = cluster
+    third.stop()
+    first.announced_port, second.announced_port = free_port(), free_port()
+    third.start(wait=False)
+    report = cluster.finds(1, "warning quorum: All 2 .*to spare, because node-2 is cut off. Bring back node-2",
+                           "ok nodes", env={"SYNCLINE_AUTH_TOKEN": cluster.token})
+    same([(shard["missing"], shard["margin"]) for shard in report["shards"]], [({"node-2": "cut off"}, 0)] * 2)
+
+
 def test_the_margin_falls_with_each_lost_node(cluster):
     first, second, third = cluster
     third.pause()
