@@ -95,7 +95,7 @@ lint: ## Check Swift with swift-format, Python with ruff and mypy, and shell scr
 coverage: ## Print the share of each module's lines that `make test` reaches, and write an HTML report.
 	@$(CHECKS) coverage
 
-old-program: tools ## Build the last release, which the tests of mixed versions need.
+old-program: tools ## Build the releases that the tests of mixed versions need.
 	@scripts/old-program.sh
 
 .build-old/syncline-%: | tools

@@ -4,20 +4,25 @@
 #   scripts/old-program.sh [--no-build] [COMMIT]
 #
 # This provides the program of a release as .build-old/syncline-COMMIT. It unpacks syncline-COMMIT.xz if the folder in
-# RELEASES has that file, and otherwise builds the commit. Without a commit it takes the last release, and links it as
-# .build-old/syncline for the tests of mixed versions.
+# RELEASES has that file, and otherwise builds the commit. Without a commit it provides what the tests of mixed
+# versions need: the last release, linked as .build-old/syncline, and the release of feature level 3.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-last_release=fb1f45c
+last_release=a4bfde6
+level_3_release=fb1f45c
 may_build=true
-if [ "${1:-}" = --no-build ]; then may_build=false; shift; fi
+options=()
+if [ "${1:-}" = --no-build ]; then may_build=false; options=("$1"); shift; fi
 commit=${1:-$last_release}
 program=.build-old/syncline-$commit
 archive=${RELEASES:+$RELEASES/syncline-$commit.xz}
 
 mkdir -p .build-old
-[ $# != 0 ] || ln -sfn "syncline-$commit" .build-old/syncline
+if [ $# = 0 ]; then
+    scripts/old-program.sh "${options[@]}" "$level_3_release"
+    ln -sfn "syncline-$commit" .build-old/syncline
+fi
 [ ! -x "$program" ] || exit 0
 if [ -f "$archive" ]; then
     xz --decompress --stdout "$archive" >"$program.new"

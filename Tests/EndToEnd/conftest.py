@@ -32,3 +32,10 @@ def pytest_runtest_makereport():
 @pytest.fixture(scope="session")
 def old_program():
     return harness.old_program() or pytest.skip("The last release's program is missing. `make old-program` builds it.")
+
+
+@pytest.fixture(scope="session")
+def level_3_program():
+    """The release from before zones, databases and SQS, for tests of what has to wait for an upgrade from it."""
+    path = harness.ROOT / ".build-old/syncline-fb1f45c"
+    return str(path) if path.exists() else pytest.skip(f"{path} is missing. `make old-program` builds it.")

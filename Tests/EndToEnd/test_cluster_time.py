@@ -80,8 +80,8 @@ def test_keys_age_in_a_backup():
         has_aged(node, 1)
 
 
-def test_what_an_older_version_stored_begins_to_age_at_the_upgrade(old_program):
-    with Cluster(1, binary=old_program, flags=["--shards", 2]) as cluster:
+def test_what_an_older_version_stored_begins_to_age_at_the_upgrade(level_3_program):
+    with Cluster(1, binary=level_3_program, flags=["--shards", 2]) as cluster:
         cluster.start()
         node = cluster[0]
         fill(node)

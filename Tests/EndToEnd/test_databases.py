@@ -184,13 +184,13 @@ def test_the_command_line_takes_a_database(cluster):
     same(ask(cluster[1].resp(), "GET k|SELECT 3|GET k"), ["zero", "OK", None])
 
 
-def test_other_databases_open_when_the_last_older_node_is_upgraded(old_program):
+def test_other_databases_open_when_the_last_older_node_is_upgraded(level_3_program):
     def upgrade(node):
         node.binary = program()
         node.restart()
 
     with Cluster(3, flags=["--shards", 2, "--request-timeout-ms", 20_000]) as cluster:
-        level = start_old(cluster, old_program)
+        level = start_old(cluster, level_3_program)
         cluster[0].resp().must("SET", "k", 0)
         upgrade(cluster[0])
         one = database(cluster[0], 1)

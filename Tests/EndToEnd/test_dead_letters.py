@@ -78,9 +78,9 @@ def test_no_letter_is_lost_or_doubled_while_each_node_is_killed(cluster):
     same(sorted(message["body"] for message in receive_all(client, "work")), bodies)
 
 
-def test_beside_an_older_node_only_queues_of_one_tag_are_linked(old_program):
+def test_beside_an_older_node_only_queues_of_one_tag_are_linked(level_3_program):
     with Cluster(3) as cluster:
-        newer, cluster[2].binary = cluster[2].binary, old_program
+        newer, cluster[2].binary = cluster[2].binary, level_3_program
         cluster.start()
         client = cluster[0].resp()
         assert "{jobs}.dead" in client("QUEUE.DECLARE", "jobs", "DEADLETTER", "failed")

@@ -36,7 +36,7 @@ def check_state(cluster, kept, wanted):
 
 
 def test_no_archive_has_gone_missing():
-    assert {*WITHOUT_BACKUP, "data-fb1f45c.tar.xz"} <= set(ARCHIVES)
+    assert {*WITHOUT_BACKUP, "data-fb1f45c.tar.xz", "data-a4bfde6.tar.xz"} <= set(ARCHIVES)
 
 
 @pytest.mark.parametrize("archive", ARCHIVES)

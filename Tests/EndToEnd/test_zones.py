@@ -104,9 +104,9 @@ def test_a_node_takes_its_first_zone_and_changes_it_only_when_that_is_accepted()
             same(restored[0].resp()("GET", "kept"), "yes")
 
 
-def test_zones_count_once_the_last_node_of_the_last_release_is_upgraded(old_program):
+def test_zones_count_once_the_last_older_node_is_upgraded(level_3_program):
     with Cluster(4, flags=FLAGS) as cluster:
-        start_old(cluster, old_program)
+        start_old(cluster, level_3_program)
         with CheckedLoad(cluster) as load:
             for node, zone in zip(cluster, "aabc"):
                 if node is cluster[-1]:
@@ -118,7 +118,7 @@ def test_zones_count_once_the_last_node_of_the_last_release_is_upgraded(old_prog
                 check_nothing_is_halted(cluster)
             lies_in(cluster, "abc")
         late = cluster.add()
-        late.binary = old_program
+        late.binary = level_3_program
         late.start(wait=False)
         logged(late, "install a newer program")
 

@@ -39,9 +39,9 @@ def test_settings_give_the_url_and_bound_messages_waits_and_services():
         assert outcome(poll.to(node)) == (503, "ServiceUnavailable")
 
 
-def test_requests_get_503_until_the_last_node_is_upgraded(old_program):
+def test_requests_get_503_until_the_last_node_is_upgraded(level_3_program):
     with Cluster(3, flags=["--shards", 2]) as cluster:
-        cluster[2].binary = old_program
+        cluster[2].binary = level_3_program
         cluster.start()
         cluster[2].resp().must("QUEUE.PUBLISH", "early", "work")
         sqs = endpoint(cluster[0]).client()
