@@ -269,6 +269,10 @@ final class TestCluster {
             leaders[raft.term] = node.id
             if known != node.id { violations.append("election safety: two leaders of term \(raft.term)") }
         }
+        if let index = effects.contradiction {
+            violations.append("a leader contradicts the committed entry \(index)")
+            return node.stop(keeping: 0)
+        }
         if let restored = effects.restored {
             node.machine = TestMachine(decoding: node.disk.files[restored.index] ?? TestMachine().encoded())
             if node.machine.index != restored.index { violations.append("restored a snapshot that is not there") }

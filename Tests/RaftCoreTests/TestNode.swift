@@ -125,6 +125,7 @@ struct Solo {
         configure: (inout RaftConfiguration) -> Void = { _ in }
     ) {
         var configuration = RaftConfiguration(id: NodeID(id), founders: voters.map { NodeID($0) })
+        configuration.skippedTerms = 0
         configure(&configuration)
         raft = Raft(configuration: configuration, recovered: recovered, seed: seed, now: .zero)
     }

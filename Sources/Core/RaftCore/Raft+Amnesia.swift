@@ -50,8 +50,6 @@ extension Raft {
     /// The replica's log may lack what it has confirmed, and no leader has filled it yet.
     package var hasForgotten: Bool { amnesia != nil }
 
-    /// Must be called before the first step.
-    ///
     /// - Parameter voters: those that the cluster knows, since the log may name older ones.
     package mutating func distrustLog(voters: [NodeID]) {
         amnesia = Amnesia(witnesses: voters.filter { $0 != configuration.id })

@@ -79,12 +79,12 @@ extension Raft {
         }
     }
 
-    /// Enters the next term and asks for real votes. The requests wait for the disk: a candidate that forgot its own
+    /// Enters a new term and asks for real votes. The requests wait for the disk: a candidate that forgot its own
     /// vote could give it to another in the same term.
     mutating func campaign(transfer: Bool, _ now: Instant, _ effects: inout RaftEffects) {
         role = .candidate
         leader = nil
-        term = term.next
+        term = termToStandFor
         vote = own.ballot
         trustedUntil = .zero
         matchedIndex = commitIndex

@@ -161,17 +161,19 @@ extension Raft {
         _ effects: inout RaftEffects
     ) {
         guard request.isConsecutive, followLeader(sender, now, &effects) else { return }
-        var previous = (index: request.previousIndex, term: request.previousTerm)
+        let previous = request.previousIndex
+        let last = previous + UInt64(request.entries.count)
         var entries = request.entries[...]
-        if previous.index < commitIndex {
-            // Committed entries equal the leader's; what this append says about them is old news.
-            let known = min(UInt64(entries.count), commitIndex - previous.index)
-            entries = entries.dropFirst(Int(clamping: known))
-            previous = (commitIndex, log.term(at: commitIndex) ?? .zero)
-        } else if log.term(at: previous.index) != previous.term {
-            return refuseAppend(previous.index, previous.term, to: sender, &effects)
+        if previous <= commitIndex {
+            // Logs that agree on an entry agree on all before it, so the last of the committed ones is compared.
+            let shared = min(last, commitIndex)
+            let known = Int(clamping: shared - previous)
+            let sharedTerm = known == 0 ? request.previousTerm : entries[known - 1].term
+            guard !contradicts(index: shared, term: sharedTerm, &effects) else { return }
+            if known > 0 { entries = entries.dropFirst(known) }
+        } else if log.term(at: previous) != request.previousTerm {
+            return refuseAppend(previous, request.previousTerm, to: sender, &effects)
         }
-        let last = previous.index + UInt64(entries.count)
         store(entries, of: request, &effects)
         matchedIndex = max(matchedIndex, last)
         amnesia?.target = request.commit
@@ -247,6 +249,7 @@ extension Raft {
         // The leader counts on entries that this process has not seen match: it restarted since, perhaps on an older
         // disk. Say so, or an idle leader would never send an append again.
         if beat.commit > matchedIndex && beat.commit > commitIndex {
+            noticeLoss(confirmed: beat.commit)
             refuseAppend(beat.commit, log.lastTerm, to: sender, &effects)
         }
     }
@@ -260,7 +263,7 @@ extension Raft {
         _ effects: inout RaftEffects
     ) {
         guard role == .leader, let position = hear(sender, now), reply.index <= log.lastIndex else { return }
-        guard reply.accepted else { return appendRefused(reply, position, now) }
+        guard reply.accepted else { return appendRefused(reply, position, &effects) }
         followers[position].accepted(reply.index, now: now)
         switch followers[position].state {
         case .probe: followers[position].becomeReplicate(now: now)
@@ -272,7 +275,7 @@ extension Raft {
         continueTransfer(&effects)
     }
 
-    private mutating func appendRefused(_ reply: AppendReply, _ position: Int, _ now: Instant) {
+    private mutating func appendRefused(_ reply: AppendReply, _ position: Int, _ effects: inout RaftEffects) {
         let next = followers[position].next
         switch followers[position].state {
         case .snapshot: return
@@ -282,6 +285,9 @@ extension Raft {
         }
         // Entries it once acknowledged are refused now: its disk was set back. They no longer count for commitment.
         if reply.index <= followers[position].match {
+            // It learns of its loss from this, and then helps to elect nobody who lacks those entries.
+            let beat = Heartbeat(term: term, commit: min(commitIndex, followers[position].match), round: reads.round)
+            effects.sendNow.append(Envelope(to: followers[position].replica, message: .heartbeat(beat)))
             followers[position].forget(above: min(reply.hintIndex, reply.index.previous))
         }
         let agreed = log.lastIndex(notAbove: min(reply.hintIndex, log.lastIndex), term: reply.hintTerm)

@@ -120,7 +120,9 @@ extension Raft {
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
-        guard chunk.snapshot.term <= term, followLeader(sender, now, &effects) else { return }
+        guard chunk.snapshot.term <= term, followLeader(sender, now, &effects),
+            !contradicts(index: chunk.snapshot.index, term: chunk.snapshot.term, &effects)
+        else { return }
         if log.term(at: chunk.snapshot.index) == chunk.snapshot.term {
             // The same entry, so the same log up to it (Raft §5.3), and a snapshot holds committed entries only.
             advanceCommit(to: chunk.snapshot.index, &effects)

@@ -17,6 +17,8 @@ package struct RaftConfiguration: Sendable {
     /// The node that should lead when it is healthy and caught up; leaders are spread over the nodes by it. A goal
     /// replaces it.
     package var preferredLeader: NodeID?
+    /// The distance between the log's last term and that of the first election after a start.
+    package var skippedTerms: UInt64 = 64
     /// A learner that makes no progress for this long is dropped.
     package var learnerPatience: Interval = .milliseconds(60_000)
     /// Appends in flight to one follower.

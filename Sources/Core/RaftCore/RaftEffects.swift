@@ -150,6 +150,8 @@ package struct RaftEffects: Sendable {
     /// The process must reset its state machine to this snapshot (already durable and installed) and then apply
     /// `committed`.
     package var restored: SnapshotMetadata?
+    /// A committed position at which the leader has another entry. The owner must not step this replica again.
+    package var contradiction: LogIndex?
 
     package init() {}
 
@@ -165,5 +167,6 @@ package struct RaftEffects: Sendable {
         snapshotReads.clear()
         snapshotChunks.clear()
         restored = nil
+        contradiction = nil
     }
 }

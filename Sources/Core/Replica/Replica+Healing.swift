@@ -31,6 +31,11 @@ extension Replica {
         if !isPlanted("haltedStays") { replacement.due = max(now, replacement.earliest) }
     }
 
+    mutating func halt(contradictedAt index: LogIndex, _ now: Instant, _ effects: inout ReplicaEffects) {
+        let reason = "the leader of \(shard) contradicts the committed entry \(index), so some disks have gone back"
+        haltUntilReplaced(reason, now, &effects)
+    }
+
     mutating func stepHalted(_ input: ReplicaInput, _ now: Instant, _ effects: inout ReplicaEffects) {
         switch input {
         case .request(let from, let routed): reply(.notLeader(hint: nil), routed.id, to: from, &effects)

@@ -203,7 +203,9 @@ package struct Replica: Sendable {
         var committed = exchange(&raftEffects.committed, with: [])
         let results = exchange(&raftEffects.reads, with: [])
         let change = raftEffects.roleChange
+        let contradiction = raftEffects.contradiction
         raftEffects.removeAll()
+        if let contradiction { return halt(contradictedAt: contradiction, now, &effects) }
 
         if let change { roleChanged(change, now, &effects) }
         if !committed.isEmpty { apply(committed, now, &effects) }

@@ -13,6 +13,8 @@ package struct RestorePoint: Sendable, Equatable {
     /// The start of 2025 as a Unix time.
     private static let origin: UInt64 = 1_735_689_600
     private static let entriesPerSecond: UInt64 = 1 << 20
+    /// More than a cluster uses, although it skips terms at each start.
+    private static let termsPerSecond: UInt64 = 256
     /// Indexes stay within the 52 bits that a message id has for them, which a JSON number also holds exactly.
     private static let maxSeconds: UInt64 = 1 << 31
 
@@ -24,7 +26,7 @@ package struct RestorePoint: Sendable, Equatable {
     package init?(time: UInt64) {
         guard time > Self.origin, time - Self.origin < Self.maxSeconds else { return nil }
         index = LogIndex((time - Self.origin) * Self.entriesPerSecond)
-        term = Term(time - Self.origin)
+        term = Term((time - Self.origin) * Self.termsPerSecond)
     }
 
     /// Returns the entries with which a restored log begins. They take the state's own cluster time.

@@ -82,7 +82,7 @@ extension LoopCache: CachePort {
         _ failure: CacheCallFailure,
         _ completion: @escaping (CacheReadResult) -> Void
     ) {
-        guard let current = loop.hosted[Int(shard.rawValue)]?.replica.state.cache.current(key) else {
+        guard let current = loop.trusted(shard)?.replica.state.cache.current(key) else {
             return completion(.failed(CacheFailure(failure)))
         }
         counts.staleReads += 1

@@ -55,9 +55,7 @@ extension NodeAdministrator {
     private func page(_ search: LockSearch, _ shard: ShardID, _ contended: Bool, _ cursor: UInt64) async -> Page? {
         let loop = context.loop(ofShard: shard)
         return try? await loop.loop.submit { () -> Page? in
-            guard Int(shard.rawValue) < loop.hosted.count, let hosted = loop.hosted[Int(shard.rawValue)] else {
-                return nil
-            }
+            guard Int(shard.rawValue) < loop.hosted.count, let hosted = loop.trusted(shard) else { return nil }
             return hosted.replica.state.locks.search(
                 contended: contended,
                 cursor: cursor,

@@ -114,7 +114,7 @@ extension NodeContext {
 }
 
 extension ShardLoop {
-    fileprivate func trusted(_ shard: ShardID) -> HostedReplica? {
+    func trusted(_ shard: ShardID) -> HostedReplica? {
         hosted[Int(shard.rawValue)].flatMap { $0.replica.halted == nil ? $0 : nil }
     }
 
