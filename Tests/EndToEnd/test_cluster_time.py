@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Time goes on through outages, restores and hand-overs. Wall clocks are set forward in place of waiting."""
 
+import re
 import shutil
 
 import pytest
@@ -78,6 +79,33 @@ def test_keys_age_in_a_backup():
         restore_node(node, path)
         start_with_clocks(cluster, HOUR)
         has_aged(node, 1)
+        length = eventually("the outage is logged", lambda: re.search(r'"outage_ms":"?(\d+)', node.log()))[1]
+        same(round(int(length) / 1_000 / HOUR), 1)
+
+
+@pytest.mark.parametrize("is_restored", [False, True], ids=["restart", "backup"])
+def test_a_start_with_clocks_that_are_behind_ages_nothing(is_restored):
+    with Cluster(1 if is_restored else 3, flags=["--shards", 2]) as cluster:
+        def stop():
+            for each in cluster:
+                each.kill()
+
+        cluster.start()
+        begun(cluster)
+        node, path = cluster[0], cluster.path("backup")
+        fill(node)
+        stop()
+        start_with_clocks(cluster, *[-720 * HOUR] * 3)
+        backup(node, path)
+        stop()
+        if is_restored:
+            shutil.rmtree(node.data)
+            node.env = {}
+            restore_node(node, path)
+        start_with_clocks(cluster, 0, 0, 0)
+        has_aged(node, 0)
+        for warning in "the wall clocks have gone back", "an outage is not counted":
+            eventually(warning, lambda: any(warning in each.log() for each in cluster))
 
 
 def test_what_an_older_version_stored_begins_to_age_at_the_upgrade(level_3_program):

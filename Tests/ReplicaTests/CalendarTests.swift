@@ -38,6 +38,43 @@ struct CalendarTests {
         #expect(try Response(decoding: &reader) == .queue(answer) && reader.isAtEnd)
     }
 
+    @Test(
+        "clocks that come back from the past age nothing, and later outages count again",
+        arguments: [
+            ([5], 5), ([-720, 0], 0), ([-720, -24], 0), ([-720, -700, 0], 0), ([-720, 0, -720, 0], 0),
+            ([-720, 48], 0), ([-720, 1, 3], 2),
+        ] as [([Int], UInt64)]
+    )
+    func stepBack(hoursAtStarts: [Int], aged: UInt64) throws {
+        var solo = try SoloReplica(date: evening)
+        var logged: UInt64 = 0
+        for hours in hoursAtStarts {
+            solo = try SoloReplica(after: solo.replica, date: UInt64(Int(evening) + hours * 3_600_000))
+            #expect(!solo.timeNotices.isEmpty)
+            for case .outage(let length) in solo.timeNotices { logged += length }
+        }
+        for milliseconds in [solo.replica.state.stamp, logged] { #expect((milliseconds + 5_000) / 60_000 == aged * 60) }
+    }
+
+    @Test("a small step back is taken off the next outage")
+    func smallStep() throws {
+        var solo = try SoloReplica(date: evening)
+        solo = try SoloReplica(after: solo.replica, date: evening - 30_000)
+        solo = try SoloReplica(after: solo.replica, date: evening + 100_000)
+        #expect((99_000...101_000).contains(solo.replica.state.stamp))
+    }
+
+    @Test("a step back is forgotten after 90 days", arguments: [(89, 0), (91, 1)] as [(UInt64, UInt64)])
+    func forgotten(days: UInt64, nights: UInt64) throws {
+        var solo = try SoloReplica(date: evening + night)
+        solo = try SoloReplica(after: solo.replica, date: evening)
+        let served = days * 86_400_000
+        solo.pass(milliseconds: served)
+        try publish(&solo)
+        solo = try SoloReplica(after: solo.replica, date: evening + served + night + 5_000)
+        #expect((solo.replica.state.stamp - served) / night == nights)
+    }
+
     @Test("a clock that runs on adds nothing to the log")
     func quiet() throws {
         var solo = try SoloReplica()

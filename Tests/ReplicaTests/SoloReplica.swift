@@ -15,18 +15,28 @@ struct SoloReplica {
     private(set) var now = Instant.zero
     private var number: UInt64 = 0
 
-    init(configure: (inout ReplicaConfiguration) -> Void = { _ in }) throws {
+    private(set) var timeNotices: [TimeNotice] = []
+
+    /// - Parameter earlier: the replica from whose log this one starts.
+    init(
+        after earlier: Replica? = nil,
+        date: UInt64? = nil,
+        configure: (inout ReplicaConfiguration) -> Void = { _ in }
+    ) throws {
         var raft = RaftConfiguration(id: Self.node, founders: [Self.node])
         raft.compactionTailEntries = 0
         var configuration = ReplicaConfiguration(shard: .system, raft: raft)
         configure(&configuration)
         replica = try Replica(
             configuration: configuration,
-            recovered: RecoveredLog(),
+            recovered: RecoveredLog(
+                entries: earlier.map { $0.raft.entries(after: .zero, through: $0.raft.lastIndex) } ?? []
+            ),
             snapshot: nil,
             seed: 1,
             now: now
         )
+        if let date { step(.date(date)) }
         for _ in 0..<1_000 where !replica.isReadyLeader { _ = pass(milliseconds: 10) }
         try #require(replica.isReadyLeader)
     }
@@ -44,6 +54,7 @@ struct SoloReplica {
             for input in next { replica.step(input, now: now, into: &effects) }
             replica.flush(now: now, into: &effects)
             next = effects.persistMark.map { [.persisted(mark: $0)] } ?? []
+            timeNotices += effects.timeNotices
             all.replies += effects.replies
             all.bodyReads += effects.bodyReads
             all.transferCalls += effects.transferCalls

@@ -19,6 +19,9 @@ package struct ClusterCalendar: ByteCodable, Sendable, Equatable {
     /// Dates and stamps stay below it, so that their sums do not overflow.
     private static let bound: UInt64 = 1 << 62
 
+    /// The milliseconds, 90 days, after which a step back of the clocks is taken to have been a correction.
+    private static let memory: UInt64 = 90 * 86_400_000
+
     private var marks: [Mark] = []
 
     package init() {}
@@ -35,6 +38,13 @@ package struct ClusterCalendar: ByteCodable, Sendable, Equatable {
     /// Returns the stamp that the last mark gives to a date, or that of the mark if the date is before it.
     func stamp(of date: UInt64) -> UInt64? {
         marks.last.map { $0.stamp + (min(max(date, $0.date), Self.bound) - $0.date) }
+    }
+
+    /// Returns by how many milliseconds the clocks have gone back before the stamp, and not forward again.
+    func stepBack(at stamp: UInt64) -> UInt64 {
+        guard stamp < Self.bound, let present = marks.last?.date(of: stamp) else { return 0 }
+        let remembered = zip(marks, marks.dropFirst()).filter { _, next in next.stamp + Self.memory > stamp }
+        return remembered.map { mark, _ in mark.date(of: stamp) }.reduce(present, max) - present
     }
 
     package mutating func note(date: UInt64, at stamp: UInt64) {

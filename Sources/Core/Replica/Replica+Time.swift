@@ -18,6 +18,15 @@ struct TermTime: Sendable {
     var nextQuestion = Instant.zero
 }
 
+/// A leader's decision about time that an operator should hear of.
+package enum TimeNotice: Sendable, Equatable {
+    /// The time since the shard was last known to be led, by which its keys and messages have aged.
+    case outage(milliseconds: UInt64)
+    /// An outage that was left out, because the clocks had gone back before it.
+    case uncountedOutage(stepBackMilliseconds: UInt64)
+    case stepBack(milliseconds: UInt64)
+}
+
 /// Keeps cluster time running across leaders and outages, and passes on what is left of leases.
 extension Replica {
     private static let dateRetryInterval = Interval.milliseconds(1_000)
@@ -25,6 +34,8 @@ extension Replica {
     private static let dateTolerance: UInt64 = 100
     /// An outage is counted this much too short, so that the calendar's error makes nothing early.
     private static let outageMargin: UInt64 = 250
+    /// The milliseconds up to which a step back of the clocks is an ordinary adjustment.
+    private static let smallStep: UInt64 = 60_000
     /// A shorter time without word of a leader is an ordinary election, which the grace of leases covers.
     private static let shortestPause = ClusterClock.interval.milliseconds * 2
 
@@ -54,7 +65,7 @@ extension Replica {
     mutating func beginTime(_ now: Instant, _ effects: inout ReplicaEffects) {
         var stamp = max(state.stamp, clock.stamp(at: now))
         if !time.isSettled {
-            if !knowsTime { stamp = max(state.stamp, stampAfterOutage(now) ?? 0) }
+            if !knowsTime { stamp = max(state.stamp, stampAfterOutage(now, &effects) ?? 0) }
             time.pause = knowsTime ? gap(now) : stamp - state.stamp
             // Older rules cannot move the dedup windows by a pause, so under them time is paused in an outage.
             if state.rules < .third { (stamp, time.pause) = (knowsTime ? stamp - gap(now) : state.stamp, 0) }
@@ -66,11 +77,20 @@ extension Replica {
     }
 
     /// What an older version has stored has no agreed date, and so begins to age now.
-    private func stampAfterOutage(_ now: Instant) -> UInt64? {
+    private func stampAfterOutage(_ now: Instant, _ effects: inout ReplicaEffects) -> UInt64? {
         guard state.isDateAgreed, !isPlanted("timeStandsStill"), let date = agreedDates(now)?.lowerBound else {
             return nil
         }
-        return state.calendar.stamp(of: date - min(date, Self.outageMargin)).map { min($0, state.stamp + 1 << 40) }
+        // The clocks may have been set right meanwhile. It is not enough to subtract a large step: it may hide an
+        // earlier outage, by which nothing must age that was stored after it.
+        let step = state.calendar.stepBack(at: state.stamp)
+        guard step <= Self.smallStep else {
+            effects.timeNotices.append(.uncountedOutage(stepBackMilliseconds: step))
+            return nil
+        }
+        return state.calendar.stamp(of: date - min(date, Self.outageMargin + step)).map {
+            min($0, state.stamp + 1 << 40)
+        }
     }
 
     private mutating func settle(at stamp: UInt64, _ now: Instant, _ effects: inout ReplicaEffects) {
@@ -94,6 +114,10 @@ extension Replica {
             proposeInternal(nextRules >= .third ? .clock(entry) : .date(entry.date), now, &effects)
         else { return }
         (time.pause, time.dateRetry) = (nil, now + Self.dateRetryInterval)
+        if entry.pause > 0 { effects.timeNotices.append(.outage(milliseconds: entry.pause)) }
+        if let known = state.calendar.date(of: clock.stamp(at: now)), known > entry.date + Self.smallStep {
+            effects.timeNotices.append(.stepBack(milliseconds: known - entry.date))
+        }
     }
 
     private func dueEntry(_ now: Instant) -> ClockEntry? {

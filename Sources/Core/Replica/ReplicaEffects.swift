@@ -188,6 +188,7 @@ package struct ReplicaEffects: Sendable {
     package var detector: [DetectorMessage] = []
     /// Values that take long to free, so the shell releases them away from the loop.
     package var discarded: [any Sendable] = []
+    package var timeNotices: [TimeNotice] = []
     /// Why the replica must stop: it differs from its peers, or met an entry it does not know.
     package var halted: String?
 
@@ -222,6 +223,7 @@ package struct ReplicaEffects: Sendable {
         cacheView = nil
         uninformed.clear()
         discarded.clear()
+        timeNotices.clear()
         halted = nil
     }
 }

@@ -147,6 +147,7 @@ extension ShardLoop {
         {
             carryDetection(hosted.effects, shard)
         }
+        if !hosted.effects.timeNotices.isEmpty { announce(hosted.effects.timeNotices, of: shard) }
         if let reason = hosted.effects.halted {
             context.metrics.raft.halted.add(1)
             log.critical("a replica stopped", metadata: ["shard": "\(shard.rawValue)", "reason": "\(reason)"])
