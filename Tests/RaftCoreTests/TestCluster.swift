@@ -194,7 +194,8 @@ final class TestCluster {
         if let mark = effects.persistMark {
             node.lastMark = mark
             let delay = random.interval(from: .microseconds(100), to: faults.slowestDisk)
-            let ready = max(now + delay, node.disk.waiting.last?.readyAt ?? .zero)
+            let slow = node.syncTime.map { (node.disk.waiting.first?.readyAt ?? now) + $0 }
+            let ready = max(slow ?? now + delay, node.disk.waiting.last?.readyAt ?? .zero)
             node.disk.waiting.append(TestDisk.Write(mark: mark, operations: effects.persist, readyAt: ready))
         } else if !effects.persist.isEmpty {
             violations.append("persist operations without a mark")

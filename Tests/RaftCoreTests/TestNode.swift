@@ -86,6 +86,8 @@ final class TestNode {
     var lastMark: UInt64 = 0
     /// Nothing happens to it before then (a stopped process).
     var pausedUntil = Instant.zero
+    /// The time of a slow sync, which covers all writes that came before it began.
+    var syncTime: Interval?
     var lifetimes: UInt64 = 0
     var reads: [UInt64: ReadResult] = [:]
 

@@ -29,6 +29,7 @@ struct Progress: Sendable {
     private struct Append: Sendable {
         var lastIndex: LogIndex
         var bytes: Int
+        var sentAt: Instant
     }
 
     let replica: ReplicaID
@@ -49,6 +50,8 @@ struct Progress: Sendable {
     var lastAdvance: Instant
     /// It last stored something that it lacked at this moment.
     var lastProgress: Instant
+    /// The time that its link and its disk took for the last append.
+    private(set) var latency = Interval.zero
     /// In probe: an append is in flight.
     private(set) var probeSent = false
     /// In replicate: an empty append is due, to find out whether appends were lost.
@@ -134,7 +137,7 @@ struct Progress: Sendable {
 
     mutating func sentAppend(through last: LogIndex, bytes: Int, now: Instant) {
         if !isWaiting { lastAdvance = now }
-        let taken = inFlight.append(Append(lastIndex: last, bytes: bytes))
+        let taken = inFlight.append(Append(lastIndex: last, bytes: bytes, sentAt: now))
         invariant(taken, "an append was sent beyond the window")
         inFlightBytes += bytes
         next = last.next
@@ -145,6 +148,7 @@ struct Progress: Sendable {
         while let first = inFlight.first, first.lastIndex <= index {
             _ = inFlight.popFirst()
             inFlightBytes -= first.bytes
+            latency = now.since(first.sentAt)
         }
         guard index > match else { return }
         match = index

@@ -22,8 +22,10 @@ extension Raft {
 
     /// Drawn anew each time, so that split votes are rare and resolved quickly (Raft §5.2).
     mutating func drawElectionDeadline(_ now: Instant, patience: UInt64 = 1) -> Instant {
-        let low = configuration.electionMin
-        let high = configuration.electionMax
+        // One split vote is chance. After more, messages most likely take longer than the timeouts are apart.
+        let backoff: UInt64 = 1 << (min(max(leaderlessTerms, 2), 6) - 2)
+        let low = configuration.electionMin * backoff
+        let high = configuration.electionMax * backoff
         // A replica that is no voter stands too, because it may have the only log that can win. The voters come first.
         guard isVoter else { return now + random.interval(from: low * max(4, patience), to: high * max(4, patience)) }
         if let suspicion, suspicion.attempts < 8 {
@@ -35,6 +37,13 @@ extension Raft {
             return now + random.interval(from: low / 4, to: low / 2)
         }
         return now + random.interval(from: low * patience, to: high * patience)
+    }
+
+    /// The other voters are likely to need as long as this one did for its vote, after the sync that they are in.
+    mutating func awaitOtherDisks() {
+        guard let since = votedAt.take(), leader == nil else { return }
+        let allowance = min(clock.since(since) * 2, RaftConfiguration.longestAllowance)
+        electionDeadline = max(electionDeadline, clock) + allowance
     }
 
     /// The connection to the leader was reset, most likely because its process ended: ask for votes almost at once
@@ -67,13 +76,15 @@ extension Raft {
             return
         }
         electionDeadline = drawElectionDeadline(now)
+        // The last election has not failed while its vote is still on the way to the disk.
+        guard votedAt == nil else { return }
         suspicion?.attempts += 1
         role = .preCandidate
         leader = nil
-        tally.reset()
+        preVotes.reset()
         let request = voteRequest(term: term.next, transfer: false)
-        tally.record(configuration.id, granted: isVoter && mayVote(for: configuration.id, request))
-        guard quorum.result(tally.answer(of:)) != .won else { return campaign(transfer: false, now, &effects) }
+        preVotes.record(configuration.id, granted: isVoter && mayVote(for: configuration.id, request))
+        guard quorum.result(preVotes.answer(of:)) != .won else { return campaign(transfer: false, now, &effects) }
         for voter in log.membership.counted where voter.node != configuration.id {
             effects.sendNow.append(Envelope(to: voter, message: .preVote(request)))
         }
@@ -86,13 +97,16 @@ extension Raft {
         leader = nil
         term = termToStandFor
         vote = own.ballot
+        votedAt = now
+        leaderlessTerms += 1
         trustedUntil = .zero
         matchedIndex = commitIndex
         persistence.markHardStateDirty()
         electionDeadline = drawElectionDeadline(now)
-        tally.reset()
+        var tally = VoteTally()
         let request = voteRequest(term: term, transfer: transfer)
         tally.record(configuration.id, granted: isVoter && mayVote(for: configuration.id, request))
+        votes = tally
         guard quorum.result(tally.answer(of:)) != .won else { return becomeLeader(now, &effects) }
         for voter in log.membership.counted where voter.node != configuration.id {
             effects.sendAfterPersist.append(Envelope(to: voter, message: .vote(request)))
@@ -111,8 +125,8 @@ extension Raft {
     ) {
         guard role == .preCandidate, !reply.granted || reply.term == term.next, log.membership.counts(voter)
         else { return }
-        tally.record(voter.node, granted: reply.granted)
-        switch quorum.result(tally.answer(of:)) {
+        preVotes.record(voter.node, granted: reply.granted)
+        switch quorum.result(preVotes.answer(of:)) {
         case .won: campaign(transfer: false, now, &effects)
         case .lost: becomeFollower(term: term, leader: nil, now, &effects)
         case .pending: break
@@ -125,12 +139,13 @@ extension Raft {
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
-        guard role == .candidate, log.membership.counts(voter) else { return }
+        guard var tally = votes, log.membership.counts(voter) else { return }
         tally.record(voter.node, granted: reply.granted)
+        votes = tally
         switch quorum.result(tally.answer(of:)) {
         case .won: becomeLeader(now, &effects)
-        case .lost: becomeFollower(term: term, leader: nil, now, &effects)
-        case .pending: break
+        case .lost where role == .candidate: becomeFollower(term: term, leader: nil, now, &effects)
+        case .lost, .pending: break
         }
     }
 
@@ -152,6 +167,8 @@ extension Raft {
             // With the voter's term, which a candidate that lags behind then adopts (tikv/raft-rs#84).
             return reply(.preVoteReply(VoteReply(term: term, granted: false)), to: candidate, &effects)
         }
+        // A newer term would void the vote before anybody has seen it.
+        guard votedAt == nil else { return }
         if role == .follower, let suspected = suspicion, !suspected.gaveWay {
             suspicion?.gaveWay = true
             electionDeadline = max(electionDeadline, drawElectionDeadline(now))
@@ -186,6 +203,7 @@ extension Raft {
         #endif
         if vote != candidate.ballot {
             vote = candidate.ballot
+            votedAt = now
             persistence.markHardStateDirty()
         }
         effects.sendAfterPersist.append(grant)
@@ -197,6 +215,8 @@ extension Raft {
         role = .leader
         leader = configuration.id
         metLeader = true
+        votes = nil
+        leaderlessTerms = 0
         suspicion = nil
         electionDeadline = .distantFuture
         followMembership(now)

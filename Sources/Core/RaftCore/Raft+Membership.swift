@@ -118,26 +118,25 @@ extension Raft {
     /// Hands over even to a voter that declines leadership, since this leader cannot stay.
     private mutating func yieldLeadership(_ now: Instant, _ effects: inout RaftEffects) {
         guard handover.transfer == nil, let successor = successor(now), mayLeave(now) else { return }
-        handover.start(successor.node, deadline: now + configuration.electionMax)
-        continueTransfer(&effects)
+        startTransfer(to: successor, now, &effects)
     }
 
     /// A membership without this leader is committed.
     private mutating func resign(_ now: Instant, _ effects: inout RaftEffects) {
         if let successor = successor(now) {
-            effects.sendNow.append(Envelope(to: successor, message: .timeoutNow(term: term)))
+            effects.sendNow.append(Envelope(to: successor.replica, message: .timeoutNow(term: term)))
         }
         becomeFollower(term: term, leader: nil, now, &effects)
     }
 
     /// The preferred leader saves a second transfer. Otherwise it is the voter that has most.
-    private func successor(_ now: Instant) -> ReplicaID? {
+    private func successor(_ now: Instant) -> Progress? {
         let able = followers.filter {
             log.membership.voters.contains($0.replica) && $0.connected && $0.state != .snapshot
                 && now.since($0.lastHeard) < configuration.electionMax
         }
         let preferred = able.first { $0.id == preferredLeader && isFit($0, handover.lastCommit, now) }
-        return (preferred ?? able.max { $0.match < $1.match })?.replica
+        return preferred ?? able.max { $0.match < $1.match }
     }
 
     /// The follower is there, is being replicated to, and has the log up to the index.

@@ -58,6 +58,7 @@ extension Raft {
         if newTerm > term {
             term = newTerm
             vote = nil
+            leaderlessTerms += 1
             matchedIndex = commitIndex
             persistence.markHardStateDirty()
             trustedUntil = .zero
@@ -65,6 +66,7 @@ extension Raft {
         }
         role = .follower
         leader = newLeader
+        votes = nil
     }
 
     /// "If one server's current term is smaller than the other's, then it updates its current term to the larger
@@ -116,6 +118,7 @@ extension Raft {
         if role != .follower || leader == nil { becomeFollower(term: term, leader: sender.node, now, &effects) }
         leaderNumber = sender.number
         metLeader = true
+        leaderlessTerms = 0
         suspicion = nil
         votePromise = now + configuration.electionMin
         let patience = connected.contains(sender.node) ? configuration.patience : 1

@@ -173,7 +173,7 @@ extension Raft {
         _ now: Instant,
         _ effects: inout RaftEffects
     ) {
-        if role == .leader { becomeFollower(term: term, leader: nil, now, &effects) }
+        if role == .leader || votes != nil { becomeFollower(term: term, leader: nil, now, &effects) }
         persistence.reset(to: installed.index, term: installed.term)
         log.reset(to: installed)
         followMembership(now)

@@ -81,7 +81,14 @@ extension Raft {
             handover.transfer?.target != target
         else { return }
         guard mayLeave(now) else { return handover.deferred = .some(wanted) }
-        handover.start(target, deadline: now + configuration.electionMax)
+        startTransfer(to: followers[position], now, &effects)
+    }
+
+    /// The target has to store the rest of the log and then its vote. An entry that was proposed meanwhile would cost
+    /// it the election.
+    mutating func startTransfer(to target: Progress, _ now: Instant, _ effects: inout RaftEffects) {
+        let allowance = min(target.latency * 4, RaftConfiguration.longestAllowance)
+        handover.start(target.id, deadline: now + configuration.electionMax + allowance)
         continueTransfer(&effects)
     }
 

@@ -56,7 +56,14 @@ package struct Raft: Sendable {
     var suspicion: Suspicion?
     /// A leader was heard from since this process started.
     var metLeader = false
-    var tally = VoteTally()
+    var preVotes = VoteTally()
+    /// The answers in the present term, while this replica can still win it. They outlast the election timeout, because
+    /// a voter's disk may take longer than that.
+    var votes: VoteTally?
+    /// The number of terms that have begun since a leader was last known.
+    var leaderlessTerms: UInt64 = 0
+    /// The moment of a vote that has not reached the disk yet.
+    var votedAt: Instant?
     var amnesia: Amnesia?
 
     var followers: [Progress] = []
@@ -227,6 +234,7 @@ package struct Raft: Sendable {
     private mutating func persisted(_ mark: UInt64, _ effects: inout RaftEffects) {
         let rose = persistence.complete(mark, log)
         if rose && role == .leader { advanceCommit(&effects) }
+        if votedAt != nil, persistence.hardStateDurable { awaitOtherDisks() }
     }
 
     private mutating func peerConnected(_ peer: NodeID, _ now: Instant) {

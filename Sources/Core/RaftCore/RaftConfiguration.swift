@@ -49,6 +49,9 @@ package struct RaftConfiguration: Sendable {
         self.founders = founders
     }
 
+    /// The most by which slow disks and links prolong a timeout.
+    static let longestAllowance = Interval.milliseconds(5_000)
+
     /// An idle leader beats this seldom. Its followers still get six heartbeats within their patience.
     var idleHeartbeatInterval: Interval {
         heartbeatInterval * min(4, max(1, (electionMin * patience).nanoseconds / 6 / heartbeatInterval.nanoseconds))
