@@ -57,4 +57,42 @@ struct SlowClusterTests {
         }
         #expect(cluster.readyLeader === target && target.raft!.term == term.next)
     }
+
+    enum Absence: CaseIterable { case plain, withNewLeader, withSnapshot }
+
+    @Test("A follower that catches up over a narrow link is sent each piece once", arguments: Absence.allCases)
+    func catchUp(absence: Absence) throws {
+        let cluster = TestCluster { $0.compactionTailEntries = 0 }
+        func write(_ count: Int) throws {
+            for _ in 0..<count { cluster.propose(try #require(cluster.leader)) }
+            cluster.run(milliseconds: 200)
+        }
+        #expect(cluster.run { cluster.converged })
+        try write(30)
+        let away = try #require(cluster.nodes.first { $0 !== cluster.leader })
+        cluster.crash(away)
+        cluster.resetConnections(of: away)
+        try write(10)
+        if absence == .withNewLeader { cluster.step(cluster.leader!, .transferLeadership(to: nil)) }
+        if absence == .withSnapshot { cluster.snapshot(cluster.leader!) }
+        cluster.run(milliseconds: 200)
+        cluster.narrow = (away.id, .milliseconds(1_000))
+        cluster.restart(away)
+        #expect(cluster.run(limit: 60_000) { cluster.converged })
+        // A new leader's no-op goes with its first probe too, and the snapshot has seven chunks.
+        #expect(cluster.narrowPieces == [.plain: 10, .withNewLeader: 12, .withSnapshot: 7][absence])
+    }
+
+    @Test("Committed entries are sent within the shard's part of the window")
+    func window() {
+        var solo = Solo()
+        solo.lead()
+        solo.raft.catchUpWindow = 200
+        _ = solo.step(.peerDisconnected(NodeID(3)))
+        for _ in 0..<10 { #expect(solo.propose([UInt8](repeating: 0, count: 68)).appends.count == 1) }
+        _ = solo.persist()
+        _ = solo.acknowledge(2, 11)
+        #expect(solo.step(.peerConnected(NodeID(3))).appends.map(\.entries.count) == [2])
+        #expect(solo.acknowledge(3, 3).appends.map(\.entries.count) == [2] && solo.raft.hasLaggingFollower)
+    }
 }

@@ -25,6 +25,10 @@ final class TestCluster {
     private(set) var now = Instant.zero
     var random: SeededRandom
     var faults = Faults()
+    /// A node whose link takes this long for each entry or chunk. Heartbeats overtake them, as on a real link.
+    var narrow: (to: NodeID, pace: Interval)?
+    private(set) var narrowPieces = 0
+    private var narrowFree = Instant.zero
     /// Directed links that lose everything.
     var cut: [(from: NodeID, to: NodeID)] = []
     private(set) var violations: [String] = []
@@ -221,6 +225,11 @@ final class TestCluster {
     private func send(_ envelope: Envelope, from: NodeID) {
         guard !cut.contains(where: { $0.from == from && $0.to == envelope.to }) else { return }
         guard !random.chance(faults.drop, in: 1000) else { return }
+        if let narrow, envelope.to == narrow.to, let pieces = envelope.message.pieces {
+            narrowPieces += pieces
+            narrowFree = max(narrowFree, now) + narrow.pace * UInt64(pieces) + .microseconds(1)
+            return network.insert(Packet(from: from, envelope: envelope), at: narrowFree)
+        }
         let copies = random.chance(faults.duplicate, in: 1000) ? 2 : 1
         for _ in 0..<copies {
             let delay = random.interval(from: faults.fastest, to: faults.slowest)
@@ -314,6 +323,16 @@ final class TestCluster {
                     index = index.previous
                 }
             }
+        }
+    }
+}
+
+extension RaftMessage {
+    fileprivate var pieces: Int? {
+        switch self {
+        case .append(let request): request.entries.count
+        case .snapshotChunk(let chunk): chunk.bytes.isEmpty ? 0 : 1
+        default: nil
         }
     }
 }

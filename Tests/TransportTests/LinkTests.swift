@@ -54,7 +54,7 @@ struct LinkTests {
         try await pair.toA.shutdown().get()
     }
 
-    @Test("order and bytes survive chopped and delayed streams and frames of many mebibytes")
+    @Test("each lane's order and bytes survive chopped and delayed streams and frames of many mebibytes")
     func order() async throws {
         let pair = try await Pair()
         let faults = FaultProxy.Faults(delayMilliseconds: 0...2, maxChunkBytes: 30_000)
@@ -68,7 +68,9 @@ struct LinkTests {
         #expect(try await pair.a.send([append(41, bytes: 3 << 20)], to: pair.b.id))
         sent.append(append(41, bytes: 3 << 20))
         try await eventually("everything arrives") { pair.b.recorder.messages.count == sent.count }
-        #expect(pair.b.recorder.messages == sent)
+        for lane in OutboundQueue.Lane.allCases {
+            #expect(pair.b.recorder.messages.filter { $0.lane == lane } == sent.filter { $0.lane == lane })
+        }
         try await pair.shutdown()
     }
 

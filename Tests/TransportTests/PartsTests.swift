@@ -56,8 +56,8 @@ struct PartsTests {
     func lanes() {
         var queue = OutboundQueue()
         for number: UInt8 in 1...3 {
-            queue.append(OutboundQueue.Frame(bytes: [number], messages: 1), urgent: false)
-            queue.append(OutboundQueue.Frame(bytes: [number + 10], messages: 1), urgent: true)
+            queue.append(OutboundQueue.Frame(bytes: [number], messages: 1), to: .requests)
+            queue.append(OutboundQueue.Frame(bytes: [number + 10], messages: 1), to: .urgent)
         }
         #expect(queue.bytes == 6)
         var order: [UInt8] = []
@@ -67,14 +67,23 @@ struct PartsTests {
         #expect(queue.isEmpty && queue.bytes == 0)
     }
 
+    @Test("requests pass a backlog of entries, and leave it half of the link")
+    func shares() {
+        var queue = OutboundQueue()
+        for _ in 0..<9 { queue.append(OutboundQueue.Frame(bytes: [0, 0, 0], messages: 1), to: .replication) }
+        for number: UInt8 in 1...9 { queue.append(OutboundQueue.Frame(bytes: [number], messages: 1), to: .requests) }
+        #expect((0..<9).map { _ in queue.popFirst()?.bytes[0] } == [1, 0, 2, 3, 4, 0, 5, 6, 7])
+    }
+
     @Test("heartbeats and renewals are urgent; what changes something or is large keeps its place")
     func urgency() {
         func request(_ request: Request) -> PeerMessage {
             let id = RequestID(origin: 1, number: 1)
             return .request(RoutedRequest(shard: ShardID(1), id: id, acknowledgedBelow: 1, request: request))
         }
-        #expect(heartbeat(1).isUrgent && request(.renewConsumer("c")).isUrgent)
-        #expect(!append(1, bytes: 1).isUrgent && !digest(1).isUrgent && !request(.cache(.removeAll(.zero))).isUrgent)
+        #expect(heartbeat(1).lane == .urgent && request(.renewConsumer("c")).lane == .urgent)
+        #expect(digest(1).lane == .requests && request(.cache(.removeAll(.zero))).lane == .requests)
+        #expect(append(1, bytes: 1).lane == .replication)
     }
 
     @Test("silence is met with a ping, then with the end of the link; a stalled loop blames no one")

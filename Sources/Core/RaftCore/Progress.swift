@@ -54,6 +54,8 @@ struct Progress: Sendable {
     private(set) var latency = Interval.zero
     /// In probe: an append is in flight.
     private(set) var probeSent = false
+    /// In probe: the first append has had no answer in time.
+    private(set) var isRepeating = false
     /// In replicate: an empty append is due, to find out whether appends were lost.
     private(set) var nudgeDue = false
     var transfer: SnapshotTransfer?
@@ -89,6 +91,7 @@ struct Progress: Sendable {
     mutating func becomeProbe(next: LogIndex) {
         state = .probe
         self.next = max(next, match.next)
+        isRepeating = false
         probeSent = false
         nudgeDue = false
         transfer = nil
@@ -127,7 +130,9 @@ struct Progress: Sendable {
     mutating func retry(now: Instant) {
         lastAdvance = now
         switch state {
-        case .probe: probeSent = false
+        case .probe:
+            probeSent = false
+            isRepeating = true
         case .replicate: nudgeDue = true
         case .snapshot: transfer?.probeSent = false
         }
@@ -195,26 +200,28 @@ struct SnapshotTransfer: Sendable {
     private(set) var cursor: UInt64 = 0
     /// The question how far the follower has come is in flight.
     var probeSent = false
-    /// No chunk is read before the first answer to that question.
-    private(set) var answered = false
+    /// The moment of the first question that has no answer yet. No chunk is read meanwhile.
+    private var askedAt: Instant?
+    /// The time that the last answer took, unless something was lost.
+    private(set) var latency = Interval.zero
 
     init(snapshot: SnapshotMetadata) { self.snapshot = snapshot }
 
-    /// Sends the question again and then goes on from the answer, wherever that is.
-    mutating func probe() {
+    mutating func probe(now: Instant) {
         probeSent = true
-        answered = false
+        askedAt = askedAt ?? now
     }
 
-    /// True when the follower came further.
-    mutating func followerStored(_ offset: UInt64) -> Bool {
-        if !answered {
-            answered = true
-            stored = offset
-            cursor = offset
-            return true
+    /// True when the transfer goes on.
+    mutating func followerStored(_ offset: UInt64, now: Instant) -> Bool {
+        if let asked = askedAt.take() {
+            // If the follower has come further, the chunks were only slow, and the others are still on their way.
+            let isLost = offset <= stored && offset < cursor
+            latency = isLost ? .zero : now.since(asked)
+            if isLost { cursor = offset }
+        } else if offset <= stored {
+            return false
         }
-        guard offset > stored else { return false }
         stored = offset
         cursor = max(cursor, offset)
         return true
@@ -224,7 +231,7 @@ struct SnapshotTransfer: Sendable {
     mutating func nextRead(chunkBytes: Int) -> (offset: UInt64, limit: Int)? {
         let chunk = UInt64(clamping: chunkBytes)
         let (window, overflow) = chunk.multipliedReportingOverflow(by: Self.windowChunks)
-        guard answered, cursor < snapshot.size, overflow || cursor - stored < window else { return nil }
+        guard askedAt == nil, cursor < snapshot.size, overflow || cursor - stored < window else { return nil }
         let offset = cursor
         let limit = min(chunk, snapshot.size - cursor)
         cursor += limit

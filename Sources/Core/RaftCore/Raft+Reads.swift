@@ -43,7 +43,9 @@ extension Raft {
             remember: configuration.leaseReads
         )
         for position in followers.indices {
-            let beat = Heartbeat(term: term, commit: min(commitIndex, followers[position].match), round: round)
+            // A follower that has restarted would refuse each heartbeat that overtakes the probe, and get another.
+            let known = followers[position].state == .probe ? .zero : followers[position].match
+            let beat = Heartbeat(term: term, commit: min(commitIndex, known), round: round)
             effects.sendNow.append(Envelope(to: followers[position].replica, message: .heartbeat(beat)))
         }
         if quorum.isAlone { serveReads(&effects) }

@@ -79,7 +79,9 @@ extension Raft {
         case .probe:
             guard !followers[position].probeSent else { return }
             let first = followers[position].next
-            let last = log.batchEnd(from: first, maximumBytes: configuration.maxBatchBytes)
+            // On a slow link the first probe is still on its way, so a repeated one carries nothing.
+            let limit = min(configuration.maxBatchBytes, catchUpWindow)
+            let last = followers[position].isRepeating ? first.previous : log.batchEnd(from: first, maximumBytes: limit)
             sendAppend(first, through: last, to: followers[position].replica, &batch, &effects)
             followers[position].sentProbe(now: now)
         case .replicate: pipeline(position, now, &batch, &effects)
@@ -97,11 +99,11 @@ extension Raft {
         _ batch: inout OutgoingBatch,
         _ effects: inout RaftEffects
     ) {
-        while followers[position].next <= log.lastIndex,
-            followers[position].hasRoom(maximumBytes: configuration.maxInflightBytes)
-        {
+        while followers[position].next <= log.lastIndex {
             let first = followers[position].next
-            let last = log.batchEnd(from: first, maximumBytes: configuration.maxBatchBytes)
+            let window = min(configuration.maxInflightBytes, first <= commitIndex ? catchUpWindow : .max)
+            guard followers[position].hasRoom(maximumBytes: window) else { break }
+            let last = log.batchEnd(from: first, maximumBytes: min(configuration.maxBatchBytes, window))
             sendAppend(first, through: last, to: followers[position].replica, &batch, &effects)
             let bytes = log.cost(first, through: last)
             followers[position].sentAppend(through: last, bytes: bytes, now: now)
@@ -136,18 +138,20 @@ extension Raft {
 
     /// What was in flight to this follower may be lost with its connection: ask again where the logs agree.
     mutating func restartFeed(_ position: Int) {
-        if followers[position].state == .snapshot {
-            followers[position].transfer?.probeSent = false
+        let follower = followers[position]
+        if let transfer = follower.transfer {
+            followers[position].transfer = SnapshotTransfer(snapshot: transfer.snapshot)
         } else {
-            followers[position].becomeProbe(next: followers[position].match.next)
+            // One that has confirmed nothing to this leader may have most of the log all the same.
+            followers[position].becomeProbe(next: follower.state == .probe ? follower.next : follower.match.next)
         }
     }
 
     /// On each heartbeat: a follower that is alive and yet has not moved for two intervals may have lost a message.
     mutating func retryLostMessages(_ now: Instant) {
         for position in followers.indices {
-            let bySnapshot = followers[position].state == .snapshot
-            let patience = bySnapshot ? configuration.electionMax * 2 : configuration.heartbeatInterval * 2
+            let latency = followers[position].transfer.map { min($0.latency, RaftConfiguration.longestAllowance) }
+            let patience = (latency.map { configuration.electionMax + $0 } ?? configuration.heartbeatInterval) * 2
             if followers[position].isOverdue(patience, now: now) { followers[position].retry(now: now) }
         }
     }

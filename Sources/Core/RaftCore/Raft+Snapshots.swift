@@ -62,11 +62,12 @@ extension Raft {
         let follower = followers[position].replica
         guard let transfer = followers[position].transfer else { return }
         if !transfer.probeSent {
-            followers[position].transfer?.probe()
+            followers[position].transfer?.probe(now: now)
             let question = SnapshotChunk(term: term, snapshot: transfer.snapshot, offset: 0, bytes: [], checksum: 0)
             effects.sendNow.append(Envelope(to: follower, message: .snapshotChunk(question)))
         }
-        while let piece = followers[position].transfer?.nextRead(chunkBytes: configuration.snapshotChunkBytes) {
+        let chunkBytes = min(configuration.snapshotChunkBytes, catchUpWindow / Int(SnapshotTransfer.windowChunks))
+        while let piece = followers[position].transfer?.nextRead(chunkBytes: chunkBytes) {
             effects.snapshotReads.append(
                 SnapshotRead(to: follower.node, snapshot: transfer.snapshot, offset: piece.offset, limit: piece.limit)
             )
@@ -106,7 +107,7 @@ extension Raft {
             advanceCommit(&effects)
         } else if reply.nextOffset <= sent.size {
             if reply.nextOffset > followers[position].transfer?.stored ?? 0 { followers[position].lastProgress = now }
-            if followers[position].transfer?.followerStored(reply.nextOffset) == true {
+            if followers[position].transfer?.followerStored(reply.nextOffset, now: now) == true {
                 followers[position].lastAdvance = now
             }
         }

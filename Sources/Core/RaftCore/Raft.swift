@@ -30,6 +30,10 @@ package struct Raft: Sendable {
     /// Cost of the log entries after the newest snapshot: what a new snapshot would release, on disk too.
     package internal(set) var bytesSinceSnapshot: Int
 
+    /// The bytes of committed entries or of a snapshot that may be on their way to one follower. All shards of a node
+    /// share the link to it, so the owner divides one window among them.
+    package var catchUpWindow = 1 << 20
+
     var quorum: Quorum
     var goal: MembershipGoal?
     var preferredLeader: NodeID?
@@ -181,6 +185,11 @@ package struct Raft: Sendable {
 
     /// A leader that has committed an entry of its own term, and so knows of every committed entry (Raft §8).
     package var isReadyLeader: Bool { role == .leader && commitIndex >= noopIndex }
+
+    /// Whether a follower that is there has not been sent all that is committed.
+    package var hasLaggingFollower: Bool {
+        followers.contains { [commitIndex] in $0.connected && $0.next <= commitIndex }
+    }
 
     /// Leadership is being handed over: proposals are refused until it is done or given up.
     package var isTransferring: Bool { handover.transfer != nil }

@@ -33,6 +33,9 @@ extension Replica {
         )
     }
 
+    /// Sets this shard's part of what its node may have on the way to a peer that catches up.
+    package mutating func limitCatchUp(toBytes bytes: Int) { raft.catchUpWindow = bytes }
+
     mutating func keepTime(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard isLeading else { return }
         // Raft takes no proposal during a transfer, and one that it refused would be repeated only after a second.

@@ -109,15 +109,15 @@ final class DialledConnection: ChannelInboundHandler {
         if queue.isEmpty, channel.isWritable, let isComplete = sendInOrder(messages) { return isComplete }
         // Heartbeats and votes must not wait behind what fills the socket.
         var isComplete = true
-        for isUrgent in [true, false] {
-            for frame in encode(messages.filter { $0.isUrgent == isUrgent }, &isComplete)
-            where !enqueue(frame, urgent: isUrgent) { isComplete = false }
+        for lane in OutboundQueue.Lane.allCases {
+            for frame in encode(messages.filter { $0.lane == lane }, &isComplete)
+            where !enqueue(frame, in: lane) { isComplete = false }
         }
         drain()
         return isComplete
     }
 
-    /// Returns nil, and sends nothing, if a message is too large or an urgent one would wait behind a whole frame.
+    /// Returns nil, and sends nothing, if a message is too large or a frame with several lanes might have to wait.
     private func sendInOrder(_ messages: [PeerMessage]) -> Bool? {
         let (limit, room) = (transport.configuration.maxFrameBytes, transport.configuration.maxOutboundBytes)
         defer { scratch.bytes.clear(keeping: Self.keptBytes) }
@@ -130,10 +130,10 @@ final class DialledConnection: ChannelInboundHandler {
             return true
         }
         guard let frames = try? FrameBatch.cut(scratch.bytes, messages: messages.count, maxFrameBytes: limit),
-            frames.count == 1 || !messages.contains(where: \.isUrgent)
+            let lane = messages.last?.lane, frames.count == 1 || messages.allSatisfy({ $0.lane == lane })
         else { return nil }
         defer { drain() }
-        return frames.count { !enqueue($0, urgent: false) } == 0
+        return frames.count { !enqueue($0, in: lane) } == 0
     }
 
     private func count(bytes: Int, messages: Int) {
@@ -143,13 +143,13 @@ final class DialledConnection: ChannelInboundHandler {
         if messages > 0 { transport.metrics.frames.sent.increment() }
     }
 
-    private func enqueue(_ frame: OutboundQueue.Frame, urgent: Bool) -> Bool {
-        let reserve = urgent ? transport.configuration.urgentReserveBytes : 0
+    private func enqueue(_ frame: OutboundQueue.Frame, in lane: OutboundQueue.Lane) -> Bool {
+        let reserve = lane == .urgent ? transport.configuration.urgentReserveBytes : 0
         guard pendingBytes + frame.bytes.count <= transport.configuration.maxOutboundBytes + reserve else {
             transport.metrics.dropped["too_much_pending"].increment(by: frame.messages)
             return false
         }
-        queue.append(frame, urgent: urgent)
+        queue.append(frame, to: lane)
         transport.metrics.pendingBytes.add(frame.bytes.count)
         return true
     }

@@ -4,31 +4,53 @@ import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
 
-/// Frames that wait until the socket takes them, at two priorities.
-///
-/// With large values, a snapshot or a long catch-up in the socket's way, heartbeats, votes and renewals would come too
-/// late, start elections and end leases and sessions. They overtake; Raft is safe under any reordering. Within a
-/// priority the order is kept.
+/// Frames that wait until the socket takes them, in three lanes. Each lane keeps its order.
 struct OutboundQueue {
+    enum Lane: CaseIterable {
+        /// Small messages whose delay costs an election, a lease or a session. They overtake all others, and Raft is
+        /// safe under any reordering.
+        case urgent
+        /// Requests, replies and the cache's messages, for which a client waits.
+        case requests
+        /// Entries and snapshots, of which a peer that catches up is sent very many.
+        case replication
+    }
+
     struct Frame {
         var bytes: [UInt8]
         var messages: Int
     }
 
     private var urgent = CircularBuffer<Frame>()
-    private var bulk = CircularBuffer<Frame>()
+    private var requests = CircularBuffer<Frame>()
+    private var replication = CircularBuffer<Frame>()
+    /// The bytes by which replication has had more of the link than requests while both waited.
+    private var replicationLead = 0
     private(set) var bytes = 0
 
-    var isEmpty: Bool { urgent.isEmpty && bulk.isEmpty }
+    var isEmpty: Bool { bytes == 0 }
 
-    mutating func append(_ frame: Frame, urgent isUrgent: Bool) {
+    mutating func append(_ frame: Frame, to lane: Lane) {
         bytes += frame.bytes.count
-        if isUrgent { urgent.append(frame) } else { bulk.append(frame) }
+        switch lane {
+        case .urgent: urgent.append(frame)
+        case .requests: requests.append(frame)
+        case .replication: replication.append(frame)
+        }
     }
 
     mutating func popFirst() -> Frame? {
-        guard let frame = urgent.popFirst() ?? bulk.popFirst() else { return nil }
+        guard let frame = urgent.popFirst() ?? popFairly() else { return nil }
         bytes -= frame.bytes.count
+        return frame
+    }
+
+    /// Requests and replication get equal shares, so that neither can starve the other.
+    private mutating func popFairly() -> Frame? {
+        guard !requests.isEmpty, !replication.isEmpty else { return requests.popFirst() ?? replication.popFirst() }
+        let isRequestsTurn = replicationLead >= 0
+        let frame = isRequestsTurn ? requests.removeFirst() : replication.removeFirst()
+        replicationLead += isRequestsTurn ? -frame.bytes.count : frame.bytes.count
         return frame
     }
 
@@ -41,18 +63,18 @@ struct OutboundQueue {
 }
 
 extension PeerMessage {
-    /// Small messages whose delay costs an election, a lease or a session.
-    var isUrgent: Bool {
+    var lane: OutboundQueue.Lane {
         switch self {
-        case .request(let request): return request.request.isRenewal
-        case .reply(_, _, let reply): return reply.isRenewal
-        case .report, .health, .note(_, .question), .note(_, .answer): return true
+        case .request(let request): request.request.isRenewal ? .urgent : .requests
+        case .reply(_, _, let reply): reply.isRenewal ? .urgent : .requests
+        case .report, .health, .note(_, .question), .note(_, .answer): .urgent
         case .raft(_, let message), .member(_, _, _, let message):
             switch message {
-            case .heartbeat, .heartbeatReply, .preVote, .preVoteReply, .vote, .voteReply, .timeoutNow: return true
-            case .append, .appendReply, .snapshotChunk, .snapshotReply: return false
+            case .heartbeat, .heartbeatReply, .preVote, .preVoteReply, .vote, .voteReply, .timeoutNow: .urgent
+            case .appendReply, .snapshotReply: .requests
+            case .append, .snapshotChunk: .replication
             }
-        default: return false
+        default: .requests
         }
     }
 }

@@ -64,6 +64,7 @@ package final class ShardLoop: @unchecked Sendable {
     /// When the first loop looks after memory again, and when it asks the allocator for some.
     var nextRelief = Instant.zero
     var nextTrim = Instant.zero
+    private var nextLook = Instant.zero
     /// Only then is memory looked at on every tick, which is a sixth of what an idle node does.
     var isMemoryNear = false
     /// The time for all steps of the messages that have just been read together.
@@ -179,10 +180,18 @@ package final class ShardLoop: @unchecked Sendable {
         }
         watchShortage()
         watchHealth(now)
+        if now >= nextLook { lookAtLeaders(now) }
         gauges.publish(self)
         isGathering = false
         scheduleTurn()
         pace.tickEnded(NodeClock.now())
+    }
+
+    /// Does what would cost an idle node too much on every tick.
+    private func lookAtLeaders(_ now: Instant) {
+        nextLook = now + .milliseconds(100)
+        let leaders = hosted.compactMap { $0?.isLeader == true ? $0 : nil }
+        shareCatchUpWindow(among: leaders)
     }
 
     /// A full disk or memory, and shards whose old entries keep the log long.

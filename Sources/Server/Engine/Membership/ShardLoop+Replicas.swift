@@ -25,6 +25,7 @@ extension ShardLoop {
     func host(_ replica: Replica, _ record: ReplicaRecord, _ bodies: BodyStore, damage: StorageError? = nil) {
         copies.records[replica.shard] = record
         hosted[Int(replica.shard.rawValue)] = HostedReplica(replica, bodies)
+        hosted[Int(replica.shard.rawValue)]?.replica.limitCatchUp(toBytes: firstCatchUpWindow)
         context.board.hosts(replica.shard, true)
         guard let damage, let hosted = hosted[Int(replica.shard.rawValue)] else { return }
         context.metrics.damage.found.increment()
