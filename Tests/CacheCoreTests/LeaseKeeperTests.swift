@@ -14,11 +14,16 @@ struct LeaseKeeperTests {
     )
 
     /// Answers a request as a leader that has taken the member in.
-    private mutating func grant(_ member: CacheMember, version: UInt64) {
-        keeper.answered(member, isGranted: true, view: CacheView(version: version, members: [member]), now: now)
+    private mutating func grant(_ request: LeaseKeeper.Request, version: UInt64) {
+        keeper.answered(
+            request,
+            isGranted: true,
+            view: CacheView(version: version, members: [request.member]),
+            now: now
+        )
     }
 
-    private mutating func ask() throws -> CacheMember {
+    private mutating func ask() throws -> LeaseKeeper.Request {
         let request = keeper.tick(now: now)
         return try #require(request)
     }
@@ -38,13 +43,13 @@ struct LeaseKeeperTests {
     mutating func givenUp() throws {
         let first = try ask()
         grant(first, version: 1)
-        #expect(keeper.own(now: now) == first)
+        #expect(keeper.own(now: now) == first.member)
         keeper.giveUp()
         #expect(keeper.own(now: now) == nil && keeper.leaseEnd == .zero && keeper.losses == 1)
         let second = try ask()
-        #expect(second.incarnation > first.incarnation)
+        #expect(second.member.incarnation > first.member.incarnation)
         grant(second, version: 2)
-        #expect(keeper.own(now: now) == second)
+        #expect(keeper.own(now: now) == second.member)
     }
 
     @Test("an answer to what was asked before it was given up grants nothing")
@@ -57,5 +62,23 @@ struct LeaseKeeperTests {
         let member = keeper.member
         keeper.giveUp()
         #expect(keeper.member == member && keeper.losses == 0)
+    }
+
+    @Test("it is kept without a gap although each answer takes most of its length")
+    mutating func slowAnswers() {
+        var open: [Int: LeaseKeeper.Request] = [:]
+        for step in 0..<100 {
+            now = now + .milliseconds(100)
+            open[step] = keeper.tick(now: now)
+            if let request = open[step - 14] { grant(request, version: 1) }
+            #expect((keeper.own(now: now) != nil) == (step >= 14))
+        }
+    }
+
+    @Test("it is not asked for over a link that could not keep it, nor without bound")
+    mutating func limits() {
+        let distant = keeper.tick(now: now, roundTrip: .milliseconds(1_600))
+        let requests = (0..<20).compactMap { keeper.tick(now: now + .milliseconds($0 * 500)) }
+        #expect(distant == nil && requests.count == 8)
     }
 }

@@ -16,6 +16,7 @@ struct VersionTests {
         "0.5.0": ProgramFormats(level: 4, ruleSet: 4, peerVersion: 9),
         "0.6.0": ProgramFormats(level: 5, ruleSet: 5, peerVersion: 10),
         "0.7.0": ProgramFormats(level: 5, ruleSet: 6, peerVersion: 11),
+        "0.8.0": ProgramFormats(level: 5, ruleSet: 6, peerVersion: 12),
     ]
 
     @Test("it changes whenever the level, the rule set or the peer version does")

@@ -103,7 +103,7 @@ struct MembershipTests {
     func handsOver() {
         var solo = joint(goal: [4, 2, 3])
         solo.catchUp(2, 3, 4)
-        _ = solo.hear(4, .heartbeatReply(HeartbeatReply(term: Term(1), round: 1, declinesLeadership: true)))
+        _ = solo.hear(4, .heartbeatReply(HeartbeatReply(term: Term(1), round: 1, reluctance: .asked)))
         #expect(solo.beat().messages(to: 4).contains(.timeoutNow(term: Term(1))))
         #expect(solo.raft.membership.isJoint)
     }

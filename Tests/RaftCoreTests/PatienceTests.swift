@@ -109,7 +109,7 @@ struct PatienceTests {
     func idlenessEnds() {
         let goal = MembershipGoal(holders: [NodeID(1), NodeID(2), NodeID(4)], version: 1)
         for input: RaftInput in [
-            .propose(payload: [1]), .peerDisconnected(NodeID(3)), .goal(goal), .declineLeadership(true),
+            .propose(payload: [1]), .peerDisconnected(NodeID(3)), .goal(goal), .reluctance(.asked),
         ] {
             var solo = idleLeader()
             #expect(solo.raft.nextDeadline == solo.now + .milliseconds(200))

@@ -78,14 +78,14 @@ struct TransferTests {
         #expect(cluster.run { cluster.converged })
         let full = cluster.leader!
         let others = cluster.nodes.filter { $0 !== full }
-        cluster.step(others[0], .declineLeadership(true))
+        cluster.step(others[0], .reluctance(.full))
         cluster.run(milliseconds: 200)
-        cluster.step(full, .declineLeadership(true))
+        cluster.step(full, .reluctance(.full))
         #expect(cluster.run { others[1].raft!.isReadyLeader }, "the one that does not decline")
         cluster.step(others[1], .transferLeadership(to: full.id))
         cluster.run(milliseconds: 400)
         #expect(cluster.leader === others[1] && !others[1].raft!.isTransferring)
-        cluster.step(full, .declineLeadership(false))
+        cluster.step(full, .reluctance(.willing))
         cluster.run(milliseconds: 200)
         cluster.step(others[1], .transferLeadership(to: full.id))
         #expect(cluster.run { full.raft!.isReadyLeader }, "it has room again")
@@ -97,10 +97,30 @@ struct TransferTests {
         let cluster = TestCluster()
         #expect(cluster.run { cluster.converged })
         let old = cluster.leader!
-        for node in cluster.nodes where node !== old { cluster.step(node, .declineLeadership(true)) }
+        for node in cluster.nodes where node !== old { cluster.step(node, .reluctance(.full)) }
         cluster.run(milliseconds: 200)
-        cluster.step(old, .declineLeadership(true))
+        cluster.step(old, .reluctance(.full))
         cluster.run(milliseconds: 2_000)
         #expect(cluster.leader === old && old.raft!.term == Term(1))
+    }
+
+    @Test(
+        "A leader that cannot serve yields to a drained follower, although that one lags under load",
+        arguments: [Reluctance.slow, .cutOff, .full, .unable]
+    )
+    func yieldsToDrained(cause: Reluctance) {
+        let cluster = TestCluster()
+        #expect(cluster.run { cluster.converged })
+        let old = cluster.leader!
+        let others = cluster.nodes.filter { $0 !== old }
+        cluster.step(others[0], .reluctance(cause))
+        cluster.step(others[1], .reluctance(.asked))
+        others[1].syncTime = .milliseconds(100)
+        for step in 0..<400 {
+            if step == 50 { cluster.step(old, .reluctance(cause)) }
+            cluster.propose(old)
+            cluster.run(milliseconds: 10)
+        }
+        #expect(cluster.readyLeader === others[1] && others[1].raft!.term == Term(2))
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclineLockCore
 import SynclinePrimitives
 import SynclineRaftCore
@@ -43,5 +44,44 @@ struct HandOverTests {
         #expect(try hasSession)
         trio.pass(200)
         #expect(try trio.leader == leader && !hasSession)
+    }
+
+    @Test("a leader without the cache's lease yields to a drained replica, but not for a moment's gap")
+    func withoutLease() throws {
+        var trio = try Trio(shard: ShardID(1))
+        let old = try trio.leader
+        for place in 0..<3 where place != old { trio.step(place, .declineLeadership(true)) }
+        trio.step(old, .cache(.membership(CacheView(), own: nil, leaseEnd: .zero)))
+        trio.pass(500)
+        #expect(try trio.leader == old)
+        trio.pass(1_000)
+        #expect(try trio.leader != old)
+    }
+
+    @Test("a leader that is too distant to grant leases yields to a replica without one")
+    func distantGrantor() throws {
+        var trio = try Trio()
+        let old = try trio.leader
+        for place in 0..<3 where place != old {
+            trio.step(place, .peerConnected(NodeID(UInt64(old + 1)), version: Pulse.peerVersion))
+            trio.step(place, .cache(.membership(CacheView(), own: nil, leaseEnd: .zero)))
+        }
+        trio.pass(200)
+        trio.step(old, .hindered(.slow))
+        trio.pass(500)
+        #expect(try trio.leader != old)
+    }
+
+    @Test("an older leader is told only that a follower declines", arguments: [11, 12] as [UInt16])
+    func olderLeader(version: UInt16) throws {
+        var trio = try Trio()
+        let leader = NodeID(UInt64(try trio.leader + 1))
+        let place = (try trio.leader + 1) % 3
+        let term = trio.replicas[place].raft.term
+        trio.step(place, .peerConnected(leader, version: version))
+        trio.step(place, .hindered(.cutOff))
+        trio.step(place, .message(from: leader, .heartbeat(Heartbeat(term: term, commit: .zero, round: 1))))
+        let reply = HeartbeatReply(term: term, round: 1, reluctance: version == 11 ? .asked : .cutOff)
+        #expect(trio.effects[place].sendNow.last?.message == .heartbeatReply(reply))
     }
 }

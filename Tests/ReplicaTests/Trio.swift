@@ -16,10 +16,10 @@ struct Trio {
     var answers = 0
     private var number: UInt64 = 0
 
-    init(preferring preferred: NodeID? = nil) throws {
+    init(preferring preferred: NodeID? = nil, shard: ShardID = .system) throws {
         let nodes = (1...3).map { NodeID($0) }
         replicas = try nodes.map {
-            var configuration = ReplicaConfiguration(shard: .system, raft: RaftConfiguration(id: $0, founders: nodes))
+            var configuration = ReplicaConfiguration(shard: shard, raft: RaftConfiguration(id: $0, founders: nodes))
             configuration.raft.preferredLeader = preferred
             return try Replica(
                 configuration: configuration,

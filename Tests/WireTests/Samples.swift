@@ -56,7 +56,7 @@ enum Samples {
         ),
         .heartbeat(Heartbeat(term: Term(9), commit: LogIndex(7), round: 1 << 50)),
         .heartbeatReply(HeartbeatReply(term: Term(9), round: 300)),
-        .heartbeatReply(HeartbeatReply(term: Term(9), round: 301, declinesLeadership: true)),
+        .heartbeatReply(HeartbeatReply(term: Term(9), round: 301, reluctance: .asked)),
         .snapshotChunk(
             SnapshotChunk(
                 term: Term(9),

@@ -191,13 +191,12 @@ package struct Heartbeat: Sendable, Equatable {
 package struct HeartbeatReply: Sendable, Equatable {
     package var term: Term
     package var round: UInt64
-    /// The follower would lead badly, for instance because its disk is full.
-    package var declinesLeadership: Bool
+    package var reluctance: Reluctance
 
-    package init(term: Term, round: UInt64, declinesLeadership: Bool = false) {
+    package init(term: Term, round: UInt64, reluctance: Reluctance = .willing) {
         self.term = term
         self.round = round
-        self.declinesLeadership = declinesLeadership
+        self.reluctance = reluctance
     }
 }
 

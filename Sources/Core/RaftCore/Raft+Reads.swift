@@ -60,7 +60,7 @@ extension Raft {
         guard reply.round <= reads.round, let position = hear(sender, now) else { return }
         guard reply.round > followers[position].confirmedRound else { return }
         followers[position].confirmedRound = reply.round
-        followers[position].declinesLeadership = reply.declinesLeadership
+        followers[position].reluctance = reply.reluctance
         serveReads(&effects)
     }
 

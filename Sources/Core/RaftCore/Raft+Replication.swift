@@ -248,7 +248,7 @@ extension Raft {
     ) {
         guard followLeader(sender, now, &effects) else { return }
         advanceCommit(to: min(beat.commit, matchedIndex), &effects)
-        let answer = HeartbeatReply(term: term, round: beat.round, declinesLeadership: declinesLeadership)
+        let answer = HeartbeatReply(term: term, round: beat.round, reluctance: reluctance)
         reply(.heartbeatReply(answer), to: sender, &effects)
         // The leader counts on entries that this process has not seen match: it restarted since, perhaps on an older
         // disk. Say so, or an idle leader would never send an append again.

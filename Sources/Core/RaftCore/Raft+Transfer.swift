@@ -76,8 +76,9 @@ struct Handover: Sendable {
 extension Raft {
     /// Ignored unless this replica leads: whoever asked learns of it by the role.
     mutating func transferLeadership(to wanted: NodeID?, _ now: Instant, _ effects: inout RaftEffects) {
-        guard role == .leader, let target = wanted ?? mostCaughtUpFollower(), log.membership.hasVoter(on: target),
-            let position = followerPosition(target), !followers[position].declinesLeadership,
+        guard role == .leader, let target = wanted ?? bestSuccessor(where: { $0.state != .snapshot })?.id,
+            log.membership.hasVoter(on: target),
+            let position = followerPosition(target), mayTakeOver(followers[position]),
             handover.transfer?.target != target
         else { return }
         guard mayLeave(now) else { return handover.deferred = .some(wanted) }
@@ -99,7 +100,7 @@ extension Raft {
     }
 
     /// The preferred leader has to keep up for the whole while again before it gets the leadership back.
-    package mutating func postponeHandover() { handover.preferredFitSince = nil }
+    package mutating func postponeHandover() { if reluctance == .willing { handover.preferredFitSince = nil } }
 
     /// Puts off transfers until then, for work that a successor could not finish.
     package mutating func holdLeadership(until end: Instant) { handover.heldUntil = end }
@@ -157,7 +158,7 @@ extension Raft {
     /// lease would run out between two heartbeats.
     private var isIdle: Bool {
         let last = log.lastIndex
-        guard last == handover.lastCommit, goal != nil, preferredLeader == configuration.id, !declinesLeadership,
+        guard last == handover.lastCommit, goal != nil, preferredLeader == configuration.id, reluctance == .willing,
             !configuration.leaseReads
         else { return false }
         for follower in followers where follower.match != last || !connected.contains(follower.id) { return false }
@@ -169,11 +170,12 @@ extension Raft {
         now + Interval(nanoseconds: interval.nanoseconds - now.nanoseconds % interval.nanoseconds)
     }
 
-    /// A leader that declines hands over as soon as somebody else is fit. Otherwise leaders are spread over the nodes
+    /// A reluctant leader hands over as soon as a better one is there. Otherwise leaders are spread over the nodes
     /// by handing each shard to its preferred leader, once that has kept up for a while. Attempts are far apart, so
     /// that a node which cannot hold leadership does not make it wander.
     private mutating func considerHandover(_ commitBefore: LogIndex, _ now: Instant, _ effects: inout RaftEffects) {
-        guard declinesLeadership || preferredLeader != configuration.id, handover.transfer == nil, isReadyLeader,
+        let isUrgent = reluctance > .willing
+        guard isUrgent || preferredLeader != configuration.id, handover.transfer == nil, isReadyLeader,
             let target = betterLeader(commitBefore, now)
         else {
             handover.preferredFitSince = nil
@@ -181,33 +183,32 @@ extension Raft {
         }
         let since = handover.preferredFitSince ?? now
         handover.preferredFitSince = since
-        let isDue = now.since(since) >= configuration.electionMax * 3 && now >= handover.heldUntil
-        guard declinesLeadership ? mayLeave(now) : isDue,
-            handover.automaticAllowed(now, isUrgent: declinesLeadership)
+        // All nodes lose their leases and get them back together, but not at the same instant.
+        let needsProof = reluctance == .willing || reluctance == .unable
+        guard !needsProof || now.since(since) >= configuration.electionMax * 3,
+            isUrgent ? mayLeave(now) : now >= handover.heldUntil, handover.automaticAllowed(now, isUrgent: isUrgent)
         else { return }
         handover.startedAutomatically(now)
         transferLeadership(to: target, now, &effects)
     }
 
     private func betterLeader(_ commitBefore: LogIndex, _ now: Instant) -> NodeID? {
-        let mayLead = { (follower: Progress) in
-            !follower.declinesLeadership && log.membership.hasVoter(on: follower.id)
-                && isFit(follower, commitBefore, now)
+        // A follower tells its reluctance with its first answer to a heartbeat.
+        let preferred = bestSuccessor {
+            $0.id == preferredLeader && $0.confirmedRound > 0 && isFit($0, commitBefore, now)
         }
-        if let preferredLeader, let position = followerPosition(preferredLeader), mayLead(followers[position]) {
-            return preferredLeader
-        }
-        return declinesLeadership ? followers.first(where: mayLead)?.id : nil
+        if reluctance == .willing || preferred?.reluctance == .willing { return preferred?.id }
+        // Under load a slow follower is always behind, so it is enough that it has been sent the log.
+        return bestSuccessor { $0.confirmedRound > 0 && $0.next > commitBefore && isFit($0, .zero, now) }?.id
     }
 
-    private func mostCaughtUpFollower() -> NodeID? {
-        var best: Progress?
-        for follower in followers
-        where follower.connected && follower.state != .snapshot && !follower.declinesLeadership {
-            guard log.membership.hasVoter(on: follower.id) else { continue }
-            if let best, best.match >= follower.match { continue }
-            best = follower
-        }
-        return best?.id
+    private func mayTakeOver(_ follower: Progress) -> Bool {
+        follower.reluctance == .willing || follower.reluctance < reluctance
+    }
+
+    /// Returns the least reluctant voter, and among equals the one that has most of the log.
+    private func bestSuccessor(where isSuitable: (Progress) -> Bool) -> Progress? {
+        followers.filter { $0.connected && log.membership.hasVoter(on: $0.id) && mayTakeOver($0) && isSuitable($0) }
+            .min { ($0.reluctance, $1.match) < ($1.reluctance, $0.match) }
     }
 }

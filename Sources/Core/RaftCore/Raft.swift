@@ -82,7 +82,7 @@ package struct Raft: Sendable {
     var nextIdleHeartbeat = Instant.zero
     var reads = ReadQueue()
     var handover = Handover()
-    var declinesLeadership = false
+    package private(set) var reluctance = Reluctance.willing
     var commitHeldUntil: Instant?
 
     /// `recovered` must have passed `RecoveredLog.validate()`.
@@ -133,7 +133,7 @@ package struct Raft: Sendable {
         case .peerDisconnected(let peer): peerDisconnected(peer, clock)
         case .peerConnected(let peer): peerConnected(peer, clock)
         case .transferLeadership(let target): transferLeadership(to: target, clock, &effects)
-        case .declineLeadership(let declines): declinesLeadership = declines
+        case .reluctance(let reluctance): self.reluctance = reluctance
         case .snapshotTaken(let snapshot): snapshotTaken(snapshot, &effects)
         case .snapshotChunkRead(let peer, let snapshot, let offset, let bytes, let checksum):
             let chunk = SnapshotChunk(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePrimitives
+package import SynclineRaftCore
 
 /// What a node tells its peers about itself whenever it changes.
 package struct HealthReport: FieldList, Sendable, Equatable {
@@ -25,6 +26,17 @@ package struct HealthWatch: Sendable {
         /// Another peer has a link to this one.
         case cutOff(from: NodeID)
         case slow(milliseconds: UInt64)
+        /// Another node has fewer slow links.
+        case distant
+        /// Another node reaches the backing store.
+        case cutOffFromRedis
+
+        package var reluctance: Reluctance {
+            switch self {
+            case .cutOff, .cutOffFromRedis: .cutOff
+            case .slow, .distant: .slow
+            }
+        }
     }
 
     private static let lookInterval = Interval.milliseconds(100)

@@ -23,6 +23,9 @@ extension Replica {
         switch input {
         case .membership(let view, let own, let leaseEnd):
             leadership.home.membership(view, own: own, leaseEnd: leaseEnd, now: now, into: &leadership.homeEffects)
+            guard fitness.lacksLease != (own == nil) else { break }
+            fitness.lacksLease = own == nil
+            tellFitness(now, &effects)
         case .request(let from, let epoch, let request):
             guard epoch == leadership.home.epoch else { return }
             if case .sets(let sets) = request, sets.contains(where: { state.requests.lookup($0.id) != .new }) {

@@ -30,8 +30,7 @@ package struct Replica: Sendable {
     var lastTick = Instant.zero
     var snapshots: SnapshotSchedule
     var shortage: Shortage?
-    private var isAskedToDecline = false
-    private var isHindered = false
+    var fitness = Fitness()
     var digests = DigestHistory()
     package internal(set) var halted: String?
     var replacement: Replacement
@@ -116,10 +115,10 @@ package struct Replica: Sendable {
             self.shortage = shortage
             tellFitness(now, &effects)
         case .declineLeadership(let declines):
-            isAskedToDecline = declines
+            fitness.isAskedToDecline = declines
             tellFitness(now, &effects)
-        case .hindered(let isHindered):
-            self.isHindered = isHindered
+        case .hindered(let hindrance):
+            fitness.hindrance = hindrance
             tellFitness(now, &effects)
         case .snapshotWanted: takeSnapshot(now, &effects)
         case .snapshotFailed: snapshots.failed(now)
@@ -171,10 +170,6 @@ package struct Replica: Sendable {
         drive(.peerDisconnected(node), now, &effects)
     }
 
-    private mutating func tellFitness(_ now: Instant, _ effects: inout ReplicaEffects) {
-        drive(.declineLeadership(shortage != nil || isAskedToDecline || isHindered), now, &effects)
-    }
-
     /// Sends what the turn has gathered: one append per follower, one persist for all proposals, one round for reads.
     package mutating func flush(now: Instant, into effects: inout ReplicaEffects) {
         guard halted == nil else { return }
@@ -193,6 +188,7 @@ package struct Replica: Sendable {
     }
 
     private mutating func absorb(_ now: Instant, _ effects: inout ReplicaEffects) {
+        if raft.reluctance > .asked { hideReluctanceFromOlderPeers() }
         effects.persist.take(from: &raftEffects.persist)
         if let mark = raftEffects.persistMark { effects.persistMark = mark }
         effects.sendNow.take(from: &raftEffects.sendNow)

@@ -23,8 +23,8 @@ package enum ReplicaInput: Sendable {
     case transferLeadership(to: NodeID?)
     /// An operator wants this replica to leave leadership to the others, or no longer does.
     case declineLeadership(Bool)
-    /// The node's `HealthWatch` finds that others would lead better, or no longer does.
-    case hindered(Bool)
+    /// The node finds that others would lead better, or no longer does.
+    case hindered(Reluctance)
     /// The snapshot of an earlier `SnapshotJob` is durable.
     case snapshotTaken(SnapshotMetadata)
     /// The snapshot could not be written; another may be asked for.

@@ -295,6 +295,7 @@ package enum PeerMessage: Sendable, Equatable {
     indirect case note(ShardID, ReplicaNote)
     indirect case health(HealthReport)
     case sealing([EncryptionClaim])
+    indirect case pulse(Pulse)
 
     /// The first version of the peer protocol that has questions.
     package static let questionVersion: UInt16 = 4

@@ -95,6 +95,8 @@ package struct MemberStatus: Sendable, Equatable {
     package var zone: String?
     /// The number of shards for which the map lists the node, as a holder or as leaving.
     package var copies: Int = 0
+    /// The shortest of the last round trips to the node, or nil while they are not known.
+    package var roundTripMilliseconds: UInt64?
 
     package init(
         name: String,

@@ -67,7 +67,7 @@ extension PeerMessage {
         switch self {
         case .request(let request): request.request.isRenewal ? .urgent : .requests
         case .reply(_, _, let reply): reply.isRenewal ? .urgent : .requests
-        case .report, .health, .note(_, .question), .note(_, .answer): .urgent
+        case .report, .health, .pulse, .note(_, .question), .note(_, .answer): .urgent
         case .raft(_, let message), .member(_, _, _, let message):
             switch message {
             case .heartbeat, .heartbeatReply, .preVote, .preVoteReply, .vote, .voteReply, .timeoutNow: .urgent

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePlacementCore
 package import SynclinePrimitives
+import SynclineReplica
 
 /// Decides from a peer's hello whether to talk to it. Both sides check: the one that accepted before its reply,
 /// the one that dialled when the reply comes.
 package struct HandshakePolicy: Sendable {
     /// Peer protocol versions that this build speaks, both inclusive.
     package static let minVersion: UInt16 = 1
-    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, ClusterMap.databasePeerVersion)
+    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, Pulse.peerVersion)
 
     package var own: Hello
     /// The nodes of the cluster, this one included or not.

@@ -44,6 +44,7 @@ extension PeerMessage: ByteCodable {
         case .note(let shard, let note): writer.put(Byte(25), shard, note)
         case .health(let report): writer.put(Byte(26), report)
         case .sealing(let claims): writer.put(Byte(27), claims)
+        case .pulse(let pulse): writer.put(Byte(28), pulse)
         }
     }
 
@@ -83,6 +84,7 @@ extension PeerMessage: ByteCodable {
         case 25: self = try .note(reader.read(), reader.read())
         case 26: self = try .health(reader.read())
         case 27: self = try .sealing(reader.read())
+        case 28: self = try .pulse(reader.read())
         case let tag: throw .unknownTag(what: "peer message", value: UInt64(tag))
         }
     }

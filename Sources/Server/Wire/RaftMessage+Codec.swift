@@ -12,6 +12,8 @@ extension RaftMessage: ByteCodable {
         case .append(let request): writer.put(Byte(5), request)
         case .appendReply(let reply): writer.put(Byte(6), reply)
         case .heartbeat(let beat): writer.put(Byte(7), beat)
+        case .heartbeatReply(let reply) where reply.reluctance > .asked:
+            writer.put(Byte(12), reply.term, reply.round, reply.reluctance)
         case .heartbeatReply(let reply): writer.put(Byte(8), reply)
         case .snapshotChunk(let chunk): writer.put(Byte(9), chunk)
         case .snapshotReply(let reply): writer.put(Byte(10), reply)
@@ -32,6 +34,10 @@ extension RaftMessage: ByteCodable {
         case 9: self = try .snapshotChunk(reader.read())
         case 10: self = try .snapshotReply(reader.read())
         case 11: self = try .timeoutNow(term: reader.term())
+        case 12:
+            self = try .heartbeatReply(
+                HeartbeatReply(term: reader.term(), round: reader.position("round"), reluctance: reader.read())
+            )
         case let tag: throw .unknownTag(what: "raft message", value: UInt64(tag))
         }
     }
@@ -126,10 +132,14 @@ extension Heartbeat: ByteCodable {
 }
 
 extension HeartbeatReply: ByteCodable {
-    package func encode(into writer: inout ByteWriter) { writer.put(term, round, declinesLeadership) }
+    package func encode(into writer: inout ByteWriter) { writer.put(term, round, reluctance > .willing) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        try self.init(term: reader.term(), round: reader.position("round"), declinesLeadership: reader.read())
+        try self.init(
+            term: reader.term(),
+            round: reader.position("round"),
+            reluctance: reader.bool() ? .asked : .willing
+        )
     }
 }
 

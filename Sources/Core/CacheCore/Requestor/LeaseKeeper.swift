@@ -4,6 +4,11 @@ package import SynclinePrimitives
 /// A node's own lease: asks for it, knows when it ends, and begins anew when it is lost. Pure; the shell sends the
 /// requests to the system shard and reports the answers.
 package struct LeaseKeeper: Sendable {
+    package struct Request: Sendable {
+        package let member: CacheMember
+        fileprivate let sent: Instant
+    }
+
     package let node: NodeID
     /// How long a lease is good from the sending of its request: what the grantor counts, less a margin for clocks that
     /// drift.
@@ -14,8 +19,9 @@ package struct LeaseKeeper: Sendable {
     package private(set) var leaseEnd = Instant.zero
     package private(set) var losses: UInt64 = 0
     private var nextRequest = Instant.zero
-    /// When the request was sent that is not answered yet.
-    private var asked: Instant?
+    /// The number of requests without an answer. They overlap, or a slow link would have to carry two within a lease.
+    private var open = 0
+    private let maxOpen: Int
 
     /// What a node may count of a lease for it to be the first to think that it is over, whatever the clocks do within
     /// this bound: its own may be slow and the grantor's fast. - Parameter drift: of each clock, in permille.
@@ -39,7 +45,8 @@ package struct LeaseKeeper: Sendable {
     private static let retry = Interval.milliseconds(50)
 
     /// - Parameter incarnation: greater than any of the node's before.
-    package init(node: NodeID, incarnation: UInt64, duration: Interval, interval: Interval) {
+    package init(node: NodeID, incarnation: UInt64, duration: Interval, interval: Interval, maxOpen: Int = 8) {
+        self.maxOpen = maxOpen
         self.node = node
         self.incarnation = incarnation
         self.duration = duration
@@ -51,26 +58,28 @@ package struct LeaseKeeper: Sendable {
     /// Nil while this node is no member with a lease.
     package func own(now: Instant) -> CacheMember? { now < leaseEnd && view.contains(member) ? member : nil }
 
-    /// The request that is due, if any.
-    package mutating func tick(now: Instant) -> CacheMember? {
+    /// The request that is due, if any. A node asks for no lease that it could not keep, since every leader would wait
+    /// for it as a member.
+    ///
+    /// - Parameter roundTrip: that of the link to the leader which grants leases.
+    package mutating func tick(now: Instant, roundTrip: Interval = .zero) -> Request? {
         if leaseEnd != .zero, now >= leaseEnd { lose() }
-        guard now >= nextRequest, asked == nil else { return nil }
-        asked = now
+        guard now >= nextRequest, open < maxOpen, roundTrip <= duration - interval else { return nil }
+        open += 1
         nextRequest = now + interval
-        return member
+        return Request(member: member, sent: now)
     }
 
     /// What became of a request. - Parameter isGranted: nil when nobody answered.
-    package mutating func answered(_ member: CacheMember, isGranted: Bool?, view newer: CacheView?, now: Instant) {
-        let sent = asked
-        asked = nil
+    package mutating func answered(_ request: Request, isGranted: Bool?, view newer: CacheView?, now: Instant) {
+        open -= 1
         if leaseEnd != .zero, now >= leaseEnd { lose() }
         if let newer { learn(newer, now: now) }
-        guard member == self.member, isGranted == true, let sent, view.contains(member) else {
+        guard request.member == member, isGranted == true, view.contains(member) else {
             nextRequest = min(nextRequest, now + Self.retry)
             return
         }
-        let end = sent + duration
+        let end = request.sent + duration
         if end > now { leaseEnd = max(leaseEnd, end) }
     }
 
@@ -85,7 +94,7 @@ package struct LeaseKeeper: Sendable {
     /// How long the lease still runs is not known: the node's clock has missed some time. Nor does an answer tell that
     /// is still on its way.
     package mutating func giveUp() {
-        if leaseEnd != .zero || asked != nil { lose() }
+        if leaseEnd != .zero || open > 0 { lose() }
     }
 
     /// Everything the node holds is void; it comes back as another.

@@ -21,6 +21,7 @@ extension MemberStatus: ReplyFormatted {
         Member("weight", \.weight, "The weight, in proportion to which nodes hold replicas."),
         Member("copies", \.copies, "The number of the node's replicas, including those that arrive or leave."),
         Member("zone", \.zone, "The node's zone, or null if the cluster knows of none."),
+        Member("round_trip_ms", \.roundTripMilliseconds, "The round trip to the node, or null if it is not measured."),
     ]
 }
 

@@ -8,7 +8,7 @@ import SynclineReplica
 /// Nodes that are half alive leave leadership to the others.
 extension Simulation {
     func tickHealth(_ node: SimNode, _ local: Instant) {
-        let wasHindered = node.health.hindrance != nil
+        let before = node.health.hindrance?.reluctance
         let delay = node.log.inFlight != nil && swarm.comparesDelays ? now.since(node.syncBegan) : .zero
         for peer in node.health.tick(delay: delay, now: local) {
             send(.health(node.health.report), to: peer, from: node)
@@ -17,9 +17,10 @@ extension Simulation {
         #if PLANTED_BUGS
             if options.plantedClusterBug == .leadsWhileHindered { return }
         #endif
-        guard wasHindered != (node.health.hindrance != nil) else { return }
-        if !wasHindered { probes.hit(.nodeHindered) }
-        for host in node.hosted { step(.hindered(!wasHindered), host, node, local) }
+        let reluctance = node.health.hindrance?.reluctance
+        guard reluctance != before else { return }
+        if before == nil { probes.hit(.nodeHindered) }
+        for host in node.hosted { step(.hindered(reluctance ?? .willing), host, node, local) }
     }
 
     /// Checks after the time allowed that none of these nodes leads, and that every shard serves its lines.

@@ -78,7 +78,7 @@ extension Simulation {
             if let version { step(.peerConnected(nodes[peer].id, version: version), host, node, local) }
         }
         if let map = node.member.map { step(.cluster(.map(map)), host, node, local) }
-        step(.hindered(node.health.hindrance != nil), host, node, local)
+        step(.hindered(node.health.hindrance?.reluctance ?? .willing), host, node, local)
         if let keeper = node.cache?.keeper {
             let lease = CacheInput.membership(keeper.view, own: keeper.own(now: local), leaseEnd: keeper.leaseEnd)
             step(.cache(lease), host, node, local)

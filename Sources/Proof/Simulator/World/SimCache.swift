@@ -25,7 +25,7 @@ final class SimCache {
     let stripes: [SimStripe]
     var keeper: LeaseKeeper
     /// Who was named in the request that is not answered yet.
-    var asked: CacheMember?
+    var asked: LeaseKeeper.Request?
     var planner: EvictionPlanner
     var gathered: GatheredWrites
     /// Counts uses of lines.
@@ -40,7 +40,8 @@ final class SimCache {
             node: node,
             incarnation: UInt64(incarnation) << 20,
             duration: swarm.cache.keeper,
-            interval: swarm.cache.renewal
+            interval: swarm.cache.renewal,
+            maxOpen: 1
         )
         planner = EvictionPlanner(
             policy: swarm.cache.policy,

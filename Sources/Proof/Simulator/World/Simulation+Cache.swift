@@ -168,7 +168,7 @@ extension Simulation {
         }
         if let request {
             cache.asked = request
-            ask(.lease(request), Self.leaseCaller, node, local)
+            ask(.lease(request.member), Self.leaseCaller, node, local)
         }
         for stripe in cache.stripes where !stripe.requestor.isIdle {
             step(stripe, node, local) { $0.tick(now: local, into: &$1) }

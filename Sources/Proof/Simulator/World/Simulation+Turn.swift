@@ -115,7 +115,7 @@ extension Simulation {
         case .cacheNotice(let shard, let envelope): receive(envelope, shard, from: from, node, local)
         case .cacheView(let view): learn(view, node, local)
         case .watch, .events, .inspectLine, .lineInspected, .flushLines, .linesFlushed, .question, .answer, .scripts,
-            .sealing:
+            .sealing, .pulse:
             break
         }
     }

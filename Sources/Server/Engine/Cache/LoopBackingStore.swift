@@ -20,6 +20,8 @@ final class LoopBackingStore {
     private var toPump: Set<ShardID> = []
     private var counts = CacheStatistics.Memory()
     var walks = WalkPlaces()
+    private var nextProof = Instant.zero
+    private var provenUntil = Instant.zero
 
     init(loop: ShardLoop, redis: RedisBackingStore, storeLimit: Int) {
         self.loop = loop
@@ -105,6 +107,20 @@ final class LoopBackingStore {
             guard let found = shards[Int(shard.rawValue)], isCurrent(found) else { continue }
             found.lost()
         }
+    }
+
+    /// A connection also stands to a Redis that has hung for everybody. So before a peer hands its shards to this node,
+    /// Redis has to answer here.
+    func access(needsProof: Bool, now: Instant) -> PulseState.Redis {
+        guard redis.state.isConnected else { return .unreachable }
+        if needsProof, now >= nextProof {
+            nextProof = now + .milliseconds(500)
+            redis.scan(.system, cursor: nil, count: 1) { [loop] result in
+                guard case .success = result else { return }
+                loop.post(.perform { $0.backingStore?.provenUntil = now + .milliseconds(1_500) })
+            }
+        }
+        return now < provenUntil ? .answering : .untried
     }
 
     // MARK: Figures

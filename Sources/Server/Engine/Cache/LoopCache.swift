@@ -192,11 +192,12 @@ package final class LoopCache {
     private func tickLease(_ now: Instant) {
         guard var keeper else { return }
         let before = (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses)
-        let request = keeper.tick(now: now)
+        let roundTrip = loop.router.leader(of: .system).flatMap { loop.links.roundTrip(to: $0) }
+        let request = keeper.tick(now: now, roundTrip: roundTrip ?? .zero)
         self.keeper = keeper
         if before != (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses) { announceLease(now) }
         guard let request else { return }
-        loop.submit(.cache(.lease(request)), to: .system, timeout: keeper.interval) { response in
+        loop.submit(.cache(.lease(request.member)), to: .system, timeout: keeper.duration) { response in
             var (granted, view): (Bool?, CacheView?) = (nil, nil)
             if case .cache(.lease(let isGranted, let known)) = response { (granted, view) = (isGranted, known) }
             let now = self.loop.leaseTime()

@@ -40,6 +40,7 @@ package final class NodeAdministrator: NodeAdministration {
         }
         shards.sort { $0.shard < $1.shard }
         let (identity, map) = (directory.identity, context.map)
+        let members = members(of: map)
         var status = NodeStatus(
             name: identity.nodeName,
             version: SynclineVersion.current,
@@ -47,10 +48,17 @@ package final class NodeAdministrator: NodeAdministration {
             incarnation: identity.incarnation,
             uptimeMilliseconds: NodeClock.now().since(startedAt).milliseconds,
             dataDirectory: directory.path,
-            members: members(of: map).map(\.status),
+            members: members.map(\.status),
             shards: shards,
             checks: Self.checks(shards, map, node: context.node, hasLeft: context.hasLeft.load(ordering: .relaxed))
         )
+        let first = context.loops[0]
+        if let (service, links) = try? await first.loop.submit({ (first.service, first.links) }).get() {
+            status.checks = Self.checks(status.checks, with: service, map, now: NodeClock.now())
+            for (place, member) in members.enumerated() {
+                status.members[place].roundTripMilliseconds = links.roundTrip(to: member.id)?.milliseconds
+            }
+        }
         status.formats = .current
         status.map = map
         status.unixMilliseconds = WallClock.milliseconds
@@ -103,6 +111,23 @@ package final class NodeAdministrator: NodeAdministration {
             return placed.holders.contains(node) && placed.voters.contains(node) && !shard.learners.contains(own.name)
         }
         return joining + counted.map(check)
+    }
+
+    /// Adds what clients meet although the node's own replicas are in order. Each shard keeps its first failure.
+    static func checks(_ own: [ReadinessCheck], with service: ServiceWatch, _ map: ClusterMap, now: Instant)
+        -> [ReadinessCheck]
+    {
+        var checks = own
+        for shard in map.shardIDs where !service.isServed(shard, now: now) {
+            let check = ReadinessCheck(name: "shard \(shard.rawValue)", failure: "has no leader that serves it")
+            if let place = own.firstIndex(where: { $0.name == check.name }) {
+                checks[place].failure = own[place].failure ?? check.failure
+            } else {
+                checks.append(check)
+            }
+        }
+        if !service.hasLease(now: now) { checks.append(ReadinessCheck(name: "cache", failure: "has no lease")) }
+        return checks
     }
 
     private static func check(_ shard: ShardStatus) -> ReadinessCheck {
@@ -168,6 +193,7 @@ package final class NodeAdministrator: NodeAdministration {
     /// Hands over everything this node leads and waits until others lead, or the deadline has passed.
     package func handOver(within limit: Interval) async {
         let deadline = NodeClock.now() + limit
+        context.tellReplicas(.unable)
         _ = try? await transferLeadership(shard: nil, to: nil)
         while !context.board.led.isEmpty && NodeClock.now() < deadline {
             try? await Task.sleep(for: .milliseconds(10))

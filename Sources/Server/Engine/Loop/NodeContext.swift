@@ -113,7 +113,8 @@ package final class NodeContext: @unchecked Sendable {
 
     func loop(for message: PeerMessage) -> ShardLoop? {
         switch message {
-        case .cacheView, .inspectLine, .flushLines, .question, .answer, .map, .report, .scripts, .health, .sealing:
+        case .cacheView, .inspectLine, .flushLines, .question, .answer, .map, .report, .scripts, .health, .sealing,
+            .pulse:
             loops.first
         case .lineInspected(let ticket, _), .linesFlushed(let ticket, _): loops[Int(ticket & 0xffff) % loops.count]
         case .raft(let shard, _), .digest(let shard, _, _), .confirmWaits(let shard, _, _),

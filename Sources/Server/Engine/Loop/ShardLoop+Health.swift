@@ -4,6 +4,7 @@ import NIOCore
 import Synchronization
 import SynclinePlacementCore
 import SynclinePrimitives
+import SynclineRaftCore
 import SynclineReplica
 
 /// How promptly the loops and the disk work. Any thread may ask, also while a loop is paused.
@@ -12,11 +13,18 @@ final class Vitals: Sendable {
         /// For each loop, the moment up to which all its work is done.
         var done: [Int: Instant] = [:]
         var longestDelay = Interval.zero
+        /// For each loop, the shards that it served at its last look.
+        var served: [Int: (shards: [ShardID], at: Instant)] = [:]
+        var reluctance = Reluctance.willing
     }
 
     private let state = Mutex(State())
-    /// The first loop's `HealthWatch` wants the node to lead nothing.
-    let isHindered = Atomic(false)
+
+    /// The reason why the whole node should lead nothing.
+    var reluctance: Reluctance {
+        get { state.withLock { $0.reluctance } }
+        set { state.withLock { $0.reluctance = newValue } }
+    }
 
     /// The longest time for which a loop or its oldest write has been paused by now.
     var stall: Interval { state.withLock { $0.done.values.min().map(NodeClock.now().since) ?? .zero } }
@@ -26,6 +34,14 @@ final class Vitals: Sendable {
             let before = state.done.updateValue(moment, forKey: loop) ?? now
             state.longestDelay = max(state.longestDelay, now.since(before))
         }
+    }
+
+    func note(loop: Int, serves shards: [ShardID], now: Instant) { state.withLock { $0.served[loop] = (shards, now) } }
+
+    /// A loop that has not looked for a second serves nothing.
+    func served(now: Instant) -> [ShardID] {
+        state.withLock { $0.served.values.filter { now.since($0.at) < .milliseconds(1_000) }.flatMap(\.shards) }
+            .sorted()
     }
 
     func takeLongestDelay() -> Interval { state.withLock { exchange(&$0.longestDelay, with: .zero) } }
@@ -38,21 +54,15 @@ extension ShardLoop {
         let oldest = shortage == .space ? nil : inFlight.first?.value.began
         context.vitals.note(loop: index, doneUpTo: min(now, oldest ?? now), now: now)
         guard index == 0 else { return }
-        let before = health.hindrance
         for peer in health.tick(delay: context.vitals.takeLongestDelay(), now: now) {
             enqueue(.health(health.report), to: peer)
         }
-        guard health.hindrance != before else { return }
-        announce(health.hindrance)
-        let isHindered = health.hindrance != nil
-        context.vitals.isHindered.store(isHindered, ordering: .relaxed)
-        for loop in context.loops {
-            loop.post(
-                .perform { loop in
-                    for case let hosted? in loop.hosted { loop.step(hosted.shard, .hindered(isHindered)) }
-                }
-            )
-        }
+        let gravest = links.hindrance == .cutOffFromRedis ? links.hindrance : health.hindrance ?? links.hindrance
+        // Only a node that is stopping is unable as a whole, and it stays so.
+        guard gravest != hindrance, context.vitals.reluctance != .unable else { return }
+        hindrance = gravest
+        announce(gravest)
+        context.tellReplicas(gravest?.reluctance ?? .willing)
     }
 
     private func announce(_ hindrance: HealthWatch.Hindrance?) {
@@ -67,7 +77,22 @@ extension ShardLoop {
                 "this node hands over its shards, because its loops or its disk are far slower than its peers'",
                 metadata: ["delay_ms": "\(milliseconds)"]
             )
+        case .distant: log.warning("this node hands over its shards, because it has more slow links than a peer")
+        case .cutOffFromRedis: log.warning("this node hands over its shards, because only others reach Redis")
         case nil: log.notice("this node is fit to lead again")
+        }
+    }
+}
+
+extension NodeContext {
+    func tellReplicas(_ reluctance: Reluctance) {
+        vitals.reluctance = reluctance
+        for loop in loops {
+            loop.post(
+                .perform { loop in
+                    for case let hosted? in loop.hosted { loop.step(hosted.shard, .hindered(reluctance)) }
+                }
+            )
         }
     }
 }

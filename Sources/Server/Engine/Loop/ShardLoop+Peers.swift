@@ -32,6 +32,7 @@ extension ShardLoop {
         case .digest(let shard, let index, let hash): step(shard, .digest(from: node, index: index, hash: hash))
         case .note(let shard, let note): step(shard, .note(from: node, note))
         case .health(let report): health.heard(report, from: node)
+        case .pulse(let pulse): receive(pulse, from: node)
         case .sealing(let claims): context.noteSeals(claims, of: node)
         case .request(let request): accept(request, from: node)
         case .reply(let shard, let id, let reply):

@@ -35,8 +35,11 @@ package final class ShardLoop: @unchecked Sendable {
     var copies = ReplicaTable()
     /// Only the first loop has one.
     package var membership: MembershipKeeper?
-    /// Only the first loop's is used.
+    /// Of these four, only the first loop's are used.
     var health: HealthWatch
+    var links = LinkWatch()
+    var service: ServiceWatch
+    var hindrance: HealthWatch.Hindrance?
     var router: Router
     var routerEffects = RouterEffects()
     var callers = SlotTable<(Response) -> Void>()
@@ -85,6 +88,7 @@ package final class ShardLoop: @unchecked Sendable {
         self.context = context
         self.router = router
         health = HealthWatch(node: context.node)
+        service = ServiceWatch(shards: router.shardCount, patience: router.configuration.requestTimeout)
         pace = TurnPace(interval: context.tickInterval)
         var log = context.log
         log[metadataKey: "loop"] = "\(index)"
@@ -192,6 +196,7 @@ package final class ShardLoop: @unchecked Sendable {
         nextLook = now + .milliseconds(100)
         let leaders = hosted.compactMap { $0?.isLeader == true ? $0 : nil }
         shareCatchUpWindow(among: leaders)
+        watchService(of: leaders, now)
     }
 
     /// A full disk or memory, and shards whose old entries keep the log long.
@@ -245,6 +250,7 @@ package final class ShardLoop: @unchecked Sendable {
     func peerConnected(_ node: NodeID, version: UInt16) {
         peerVersions[node] = version
         health.connected(node, version: version)
+        links.connected(node, version: version)
         if index == 0 { tellSeals(to: node) }
         for case .some(let replica) in hosted { step(replica.shard, .peerConnected(node, version: version)) }
         WatchTable.review(on: self)
@@ -255,6 +261,7 @@ package final class ShardLoop: @unchecked Sendable {
         // The node may come back in another version.
         peerVersions[node] = nil
         health.disconnected(node)
+        links.disconnected(node)
         if index == 0 { context.noteSeals(nil, of: node) }
         for case .some(let replica) in hosted { step(replica.shard, .peerDisconnected(node)) }
         router.peerDisconnected(node, now: NodeClock.now(), into: &routerEffects)

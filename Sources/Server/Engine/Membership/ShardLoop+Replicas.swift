@@ -104,7 +104,7 @@ extension ShardLoop {
         for (node, version) in peerVersions { step(shard, .peerConnected(node, version: version)) }
         step(shard, .cluster(.map(map)))
         step(shard, .declineLeadership(context.isDrained.load(ordering: .relaxed)))
-        step(shard, .hindered(context.vitals.isHindered.load(ordering: .relaxed)))
+        step(shard, .hindered(context.vitals.reluctance))
         // The home of the shard's lines needs the node's lease as soon as it leads.
         context.loops[0].post(.perform { $0.cache?.announceLease(NodeClock.now()) })
         log.info("a copy begins", metadata: ["shard": "\(shard.rawValue)", "number": "\(record.number)"])

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+
+/// The reason why a replica had better not lead, from the least to the gravest. A leader hands over to a voter with a
+/// lesser one.
+package enum Reluctance: UInt8, ByteCodable, Comparable, Sendable {
+    case willing = 0
+    /// An operator's wish. Older programs give this for every reason, and understand no graver one.
+    case asked = 1
+    /// A disk, loop or link that is far slower than those of other nodes.
+    case slow = 2
+    /// A peer or a backing store that only other nodes reach.
+    case cutOff = 3
+    /// A full disk or memory.
+    case full = 4
+    /// A node without the cache's lease, or one that is stopping.
+    case unable = 5
+
+    package static func < (one: Reluctance, other: Reluctance) -> Bool { one.rawValue < other.rawValue }
+}

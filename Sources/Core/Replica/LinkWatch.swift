@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
+
+/// What two nodes tell each other twice a second.
+package struct Pulse: FieldList, Sendable, Equatable {
+    package static let vacant = Pulse()
+    /// The first version of the peer protocol that has pulses, and reasons for a replica's reluctance.
+    package static let peerVersion: UInt16 = 12
+
+    /// A reading of the sender's clock, which the receiver returns at once as `pong`.
+    var ping: UInt64?
+    var pong: UInt64?
+    /// The number of the sender's links that have lately been slow, or are not timed yet.
+    var slowLinks = 0
+    var state = PulseState()
+
+    package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.field(&ping)
+        try coder.field(&pong)
+        try coder.field(&slowLinks)
+        try coder.field(&state.served)
+        try coder.field(&state.redis)
+    }
+}
+
+/// What a node can do at present.
+package struct PulseState: Sendable, Equatable {
+    /// A node's access to the backing store.
+    package enum Redis: UInt8, ByteCodable, Sendable {
+        /// No backing store, or a connection that may merely be idle.
+        case untried = 0
+        case unreachable = 1
+        case answering = 2
+    }
+
+    /// The shards that it leads and serves.
+    package var served: [ShardID] = []
+    package var redis = Redis.untried
+
+    package init() {}
+}
+
+/// Times a node's links, and finds out whether other nodes have better ones.
+package struct LinkWatch: Sendable {
+    private struct Link: Sendable {
+        /// The latest round trips, oldest first.
+        var roundTrips: [Interval] = []
+        var nextPing = Instant.zero
+        var heard: Pulse?
+
+        /// One long round trip is most likely a pause of a process.
+        var lasting: Interval? { roundTrips.count == LinkWatch.samples ? roundTrips.min() : nil }
+    }
+
+    /// The round trip from which a link counts as slow.
+    package static let slowRoundTrip = Interval.milliseconds(200)
+    private static let samples = 3
+    private static let interval = Interval.milliseconds(500)
+    /// The time for which the next ping waits for an answer, so that one pause does not spoil several.
+    private static let pongPatience = Interval.milliseconds(2_000)
+    /// Nodes do not reconnect to a Redis that has come back at the same moment.
+    private static let redisPatience = Interval.milliseconds(3_000)
+
+    package private(set) var hindrance: HealthWatch.Hindrance?
+    private var links = OrderedMap<NodeID, Link>()
+    private var own = Pulse()
+    private var cutOffSince: Instant?
+
+    package init() {}
+
+    /// The shards that this node or a linked one serves.
+    package var served: [ShardID] { own.state.served + links.flatMap { $0.value.heard?.state.served ?? [] } }
+
+    package func hasPeer(whoseRedisIs state: PulseState.Redis) -> Bool {
+        links.contains { $0.value.heard?.state.redis == state }
+    }
+
+    package func roundTrip(to peer: NodeID) -> Interval? { links[peer]?.lasting }
+
+    package mutating func connected(_ peer: NodeID, version: UInt16) {
+        links[peer] = version >= Pulse.peerVersion ? Link() : nil
+    }
+
+    package mutating func disconnected(_ peer: NodeID) { links[peer] = nil }
+
+    /// Returns the answer, if one is due.
+    package mutating func heard(_ pulse: Pulse, from peer: NodeID, now: Instant) -> Pulse? {
+        links.modify(peer) { link in
+            link.heard = pulse
+            guard let sent = pulse.pong.map(Instant.init(nanoseconds:)) else { return }
+            link.roundTrips = link.roundTrips.suffix(Self.samples - 1) + [now.since(sent)]
+            link.nextPing = min(sent, now) + Self.interval
+        }
+        guard let ping = pulse.ping else { return nil }
+        var answer = own
+        answer.pong = ping
+        return answer
+    }
+
+    /// Returns the pulses to send. Due several times a second.
+    package mutating func tick(_ state: PulseState, now: Instant) -> [(peer: NodeID, pulse: Pulse)] {
+        let before = own
+        own.state = state
+        // A slow link is told before it has lasted, or the first node to judge would seem the only one to have it.
+        own.slowLinks = links.count { $0.value.roundTrips.max() ?? Self.slowRoundTrip >= Self.slowRoundTrip }
+        hindrance = judge(now)
+        var due: [(peer: NodeID, pulse: Pulse)] = []
+        for (peer, link) in links where now >= link.nextPing || own != before {
+            var pulse = own
+            if now >= link.nextPing {
+                pulse.ping = now.nanoseconds
+                links[peer]?.nextPing = now + Self.pongPatience
+            }
+            due.append((peer, pulse))
+        }
+        return due
+    }
+
+    private mutating func judge(_ now: Instant) -> HealthWatch.Hindrance? {
+        let isCutOff = own.state.redis == .unreachable && hasPeer(whoseRedisIs: .answering)
+        cutOffSince = isCutOff ? cutOffSince ?? now : nil
+        if let cutOffSince, now.since(cutOffSince) >= Self.redisPatience { return .cutOffFromRedis }
+        let slowLinks = links.count { $0.value.lasting ?? .zero >= Self.slowRoundTrip }
+        return links.contains { $0.value.heard?.slowLinks ?? .max < slowLinks } ? .distant : nil
+    }
+}

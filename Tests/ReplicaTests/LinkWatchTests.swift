@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+import Testing
+
+@testable import SynclineReplica
+
+@Suite("Whether a node's links let it serve")
+struct LinkWatchTests {
+    /// Runs three nodes for ten seconds, and returns the last hindrance that each has had at any time.
+    ///
+    /// - Parameter delay: the tenths of a second that a message between two nodes takes, by the tenth of its sending.
+    private func hindrances(
+        redis: [PulseState.Redis] = [.untried, .untried, .untried],
+        delay: (Set<Int>, Int) -> Int = { _, _ in 0 }
+    ) -> [HealthWatch.Hindrance?] {
+        let ids = (0..<3).map { NodeID($0) }
+        var watches = ids.map { own in
+            var watch = LinkWatch()
+            for peer in ids where peer != own { watch.connected(peer, version: Pulse.peerVersion) }
+            return watch
+        }
+        var found: [HealthWatch.Hindrance?] = [nil, nil, nil]
+        var flying: [(due: Int, from: Int, to: Int, pulse: Pulse)] = []
+        for step in 0..<100 {
+            let now = Instant.zero + .milliseconds(UInt64(step) * 100)
+            func send(_ pulse: Pulse, from: Int, to: Int) {
+                flying.append((step + delay([from, to], step), from, to, pulse))
+            }
+            for node in watches.indices {
+                var state = PulseState()
+                state.redis = redis[node]
+                for (peer, pulse) in watches[node].tick(state, now: now) {
+                    send(pulse, from: node, to: Int(peer.rawValue))
+                }
+                found[node] = watches[node].hindrance ?? found[node]
+            }
+            while let place = flying.firstIndex(where: { $0.due <= step }) {
+                let (_, from, to, pulse) = flying.remove(at: place)
+                if let answer = watches[to].heard(pulse, from: ids[from], now: now) { send(answer, from: to, to: from) }
+            }
+        }
+        return found
+    }
+
+    @Test("a distant node is hindered, and so are both ends of one slow link")
+    func distant() {
+        #expect(hindrances { ends, step in ends.contains(2) && step > 30 ? 3 : 0 } == [nil, nil, .distant])
+        #expect(hindrances { ends, _ in ends == [0, 1] ? 3 : 0 } == [.distant, .distant, nil])
+    }
+
+    @Test("nobody is hindered by one pause, or by links that are all slow")
+    func alike() {
+        #expect(hindrances { ends, step in ends.contains(2) && step > 30 ? max(0, 49 - step) : 0 } == [nil, nil, nil])
+        #expect(hindrances { _, step in step > 30 ? 3 : 0 } == [nil, nil, nil])
+    }
+
+    @Test("a node without Redis is hindered only if Redis answers another")
+    func redis() {
+        #expect(hindrances(redis: [.unreachable, .answering, .untried]) == [.cutOffFromRedis, nil, nil])
+        #expect(hindrances(redis: [.unreachable, .unreachable, .untried]) == [nil, nil, nil])
+    }
+
+    @Test("an older program is sent no pulse")
+    func older() {
+        var watch = LinkWatch()
+        watch.connected(NodeID(1), version: Pulse.peerVersion - 1)
+        watch.connected(NodeID(2), version: Pulse.peerVersion)
+        let peers = watch.tick(PulseState(), now: .zero).map(\.peer)
+        #expect(peers == [NodeID(2)])
+    }
+
+    @Test("a shard counts as served from its first sign until a request would have failed")
+    func service() {
+        var watch = ServiceWatch(shards: 2, patience: .milliseconds(5_000))
+        #expect(!watch.isServed(.system, now: .zero) && !watch.hasLease(now: .zero))
+        watch.note(served: [.system, ShardID(9)], hasLease: true, now: .zero)
+        for (milliseconds, holds) in [(4_999, true), (5_000, false)] as [(UInt64, Bool)] {
+            let now = Instant.zero + .milliseconds(milliseconds)
+            #expect(watch.isServed(.system, now: now) == holds && watch.hasLease(now: now) == holds)
+            #expect(!watch.isServed(ShardID(1), now: now))
+        }
+    }
+}
