@@ -101,7 +101,9 @@ struct ClusterCommandTests {
                     + #""nodes":[\#(nodes.joined(separator: ","))],"zone_risks":[\#(risks)],"#
                     + #""settings":\#(Self.settings)}"#
             )
-            return ZoneChecks.findings(status).map { "\($0.status) \($0.nodes.joined()) \($0.remedy?.prefix(5) ?? "")" }
+            return ZoneChecks.findings(status, shards: []).map {
+                "\($0.status) \($0.nodes.joined()) \($0.remedy?.prefix(5) ?? "")"
+            }
         }
         let risk = #"{"zone":"a","shards":[1,2]}"#
         #expect(try findings("---") == ["skipped  "] && findings("aabc") == ["ok  "])

@@ -6,11 +6,29 @@ package import SynclineReplica
 package protocol NodeAdministration: ClusterAdministration {
     func backup(_ id: String, _ step: BackupStep) async throws(BackupRefusal) -> BackupProgress
     func status() async -> NodeStatus
+    /// Makes real requests to every shard, which change no data.
+    func probe() async -> [ShardProbe]
     /// How long an event loop or the disk has been paused. This does not wait for either.
     var stall: Interval { get }
     /// Hands the leadership of one shard (or of all that this node leads) to `target`, or to the best other node.
     /// Returns the shards for which a hand-over was begun.
     func transferLeadership(shard: ShardID?, to target: String?) async throws(AdministrationError) -> [ShardID]
+}
+
+/// The outcome of a node's trial of one shard.
+package struct ShardProbe: Sendable {
+    package static let timeout = Interval.milliseconds(5_000)
+
+    package let shard: ShardID
+    package let milliseconds: UInt64
+    /// The reason why a request failed.
+    package let error: String?
+
+    package init(shard: ShardID, milliseconds: UInt64, error: String?) {
+        self.shard = shard
+        self.milliseconds = milliseconds
+        self.error = error
+    }
 }
 
 package enum AdministrationError: Error, Equatable, Sendable {

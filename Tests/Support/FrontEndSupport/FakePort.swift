@@ -126,6 +126,8 @@ struct FakeAdministration: NodeAdministration {
         return status
     }
 
+    func probe() async -> [ShardProbe] { [ShardProbe(shard: .system, milliseconds: 1, error: nil)] }
+
     func transferLeadership(shard: ShardID?, to target: String?) async throws(AdministrationError) -> [ShardID] {
         switch target {
         case "node-9": throw .unknownNode("node-9")

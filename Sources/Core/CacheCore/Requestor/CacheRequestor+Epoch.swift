@@ -242,6 +242,13 @@ extension CacheRequestor {
         }
     }
 
+    /// Gives up a clean line that nobody will read again. This is no eviction, since no room is lacking.
+    package mutating func discard(_ key: CacheKey, into effects: inout RequestorEffects) {
+        guard let slot = lines.find(key), !isUnlogged(slot), !isWriting(key) else { return }
+        hints.append((key, lines.gid(slot)))
+        remove(slot, key, &effects)
+    }
+
     package mutating func sendHints(into effects: inout RequestorEffects) {
         guard !hints.isEmpty else { return }
         if home != nil { effects.send.append(.hints(Array(hints.prefix(HomeRequest.maxHints)))) }

@@ -30,6 +30,10 @@ package enum NodeOperations {
         NodeDefinition("getShards", "Shows the shards with their leaders and logs.").route(.get, "/v1/cluster/shards")
             .takes([allShards]).permissions(.node(.read))
             .serves(.single(.named("shards", ShardStatus.view.list))) { try await $1.node.shards(all: $0[allShards]) },
+        NodeDefinition("probeShards", "Tries every shard from this node, and tells which fail.")
+            .note("Each shard commits a log entry that changes nothing, and reads a key that does not exist.")
+            .route(.get, "/v1/cluster/probe").permissions(.node(.read))
+            .serves(.single(.named("shards", ShardProbe.view.list))) { await $1.node.probe() },
         NodeDefinition("transferLeadership", "Begins to hand over leadership and returns the shards concerned.")
             .route(.post, "/v1/cluster/transfer", status: 202).takes([shard, target]).permissions(.node(.admin))
             .serves(.single(.named("shards", ShardID.view.list))) { given, call in

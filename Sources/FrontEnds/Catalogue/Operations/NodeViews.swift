@@ -47,6 +47,16 @@ extension ShardStatus: ReplyFormatted {
     ]
 }
 
+extension ShardProbe: ReplyFormatted {
+    static let view = ReplyFormat.record(members, named: "ShardProbe")
+
+    private static let members: [Member<Self>] = [
+        Member("shard", \.shard),
+        Member("duration_ms", \.milliseconds),
+        Member("error", \.error, "The reason why a request failed, or null."),
+    ]
+}
+
 extension NodeStatus {
     typealias Grown = (status: NodeStatus, growth: ClusterGrowth)
 

@@ -19,6 +19,7 @@ struct ClusterView: Codable, Sendable {
         var weight: Double?
         var copies: Int?
         var zone: String?
+        var roundTripMilliseconds: UInt64?
 
         enum CodingKeys: String, CodingKey {
             case name, address, serve, membership, level, weight, copies, zone
@@ -26,6 +27,7 @@ struct ClusterView: Codable, Sendable {
             case httpAddress = "http_address"
             case isSelf = "self"
             case isConnected = "connected"
+            case roundTripMilliseconds = "round_trip_ms"
         }
     }
 

@@ -7,9 +7,10 @@ struct DoctorCommand: AsyncParsableCommand {
         commandName: "doctor",
         abstract: "Check a cluster for problems, and say what to do about each.",
         discussion: """
-            The command checks nodes, ports, links, quorums, members, zones, services, clocks, disks, certificates \
-            and versions. It changes nothing and needs no quorum, and its token needs the grant 'read node:*'. The \
-            exit status is 0 if no check fails, 1 if one does, 77 if the token is refused, and 123 if no node answers.
+            The command makes real requests to every shard, and checks nodes, ports, links, quorums, members, zones, \
+            services, clocks, disks, certificates and versions. It changes no data and needs no quorum, and its token \
+            needs the grant 'read node:*'. The exit status is 0 if no check fails, 1 if one does, 77 if the token is \
+            refused, and 123 if no node answers.
             """
     )
 
@@ -22,18 +23,23 @@ struct DoctorCommand: AsyncParsableCommand {
         let (addresses, timeout) = (try options.addresses(), options.timeout)
         let earlier = await ClusterSurvey(addresses, timeout: timeout)
         var survey = earlier
+        var findings: [Finding] = []
         if earlier.outage == nil {
+            // The requests come between the two looks, so that even the disks of an idle cluster show their speed.
+            findings = await RequestChecks.findings(earlier, timeout: timeout)
             // A second look tells a replica that is stuck from one that is merely a moment behind.
             try await Task.sleep(for: .seconds(1))
             survey = await ClusterSurvey(addresses + earlier.samples.map(\.address), timeout: timeout)
         }
         let shards = ShardQuorum.all(survey, earlier: earlier)
         let network = NetworkChecks(survey: survey, timeout: timeout)
-        var findings = await network.nodes()
+        findings += await network.nodes()
         if survey.outage == nil {
             findings += await network.ports() + network.links() + network.services()
             findings += ShardQuorum.findings(shards, survey) + MachineChecks(survey: survey, earlier: earlier).all
-            findings += survey.newest.map { MemberChecks.findings($0.status) + ZoneChecks.findings($0.status) } ?? []
+            findings +=
+                survey.newest.map { MemberChecks.findings($0.status) + ZoneChecks.findings($0.status, shards: shards) }
+                ?? []
         }
         let report = DoctorReport(findings, shards: shards)
         Console.out(options.isJSON ? JSONText.encode(report) : report.text())

@@ -9,7 +9,7 @@ struct MachineChecks {
         static let clockFailure = 30.0
         static let slowestSyncs = 0.03
         static let medianSync = 0.1
-        /// Fewer syncs than this say too little, so all since the node's start are judged instead.
+        /// Fewer syncs than this say too little, so all since the start are judged, unless these few fail.
         static let recentSyncs = 5.0
         static let freeShare = 0.2
         static let freeBytes = Double(256 << 20)
@@ -73,7 +73,10 @@ struct MachineChecks {
     private var sync: [Finding] {
         judge(.sync, "syncs") { node -> (median: Double, slowest: Double, span: String)? in
             var (metrics, span, name) = (node.metrics, "Since its start", "wal_fsync_seconds")
-            if let recent = node.growth(since: earlier)?.metrics, recent[name + "_count"] ?? 0 >= Limit.recentSyncs {
+            if let recent = node.growth(since: earlier)?.metrics,
+                recent[name + "_count"] ?? 0 >= Limit.recentSyncs
+                    || recent.quantile(0.5, of: name) ?? 0 > Limit.medianSync
+            {
                 (metrics, span) = (recent, "During this check")
             }
             return metrics.quantile(0.5, of: name).map { ($0, metrics.quantile(0.99, of: name) ?? $0, span) }

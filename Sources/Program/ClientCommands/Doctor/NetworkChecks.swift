@@ -7,6 +7,8 @@ import SynclinePorts
 
 /// The checks of who can reach whom.
 struct NetworkChecks: Sendable {
+    private static let slowMilliseconds: UInt64 = 100
+
     let survey: ClusterSurvey
     let timeout: Duration
 
@@ -79,14 +81,34 @@ struct NetworkChecks: Sendable {
         let (check, broken) = (Finding.Check.links, survey.brokenLinks)
         let suspects = Set(broken.joined().map(\.address)).sorted()
         let closed: [String?] = await suspects.concurrentMap { await accepts($0) ? nil : $0 }
-        return broken.map { pair in
+        let missing = broken.map { pair in
             let (names, addresses) = (pair.map(\.name), pair.map(\.address))
             let remedy =
                 addresses.first { closed.contains($0) }
                 .map { "This machine cannot connect to \($0) either. Check peers, peer-port and the firewall." }
                 ?? "Look for a refusal in both logs, and let \(addresses.listed) reach each other in both directions."
             return check.found(.failure, names, "\(names.listed) both run, but they have no link.", remedy: remedy)
-        }.or(check.ok("No link between running nodes is missing."))
+        }
+        return (missing + slowLinks).or(check.ok("No link between running nodes is missing or slow."))
+    }
+
+    private var slowLinks: [Finding] {
+        let names = survey.members.map(\.name)
+        func roundTrip(from one: String, to other: String) -> UInt64 {
+            survey[one]?.member(other)?.roundTripMilliseconds ?? 0
+        }
+        return names.flatMap { one in
+            names.filter { one < $0 }.compactMap { other in
+                let milliseconds = max(roundTrip(from: one, to: other), roundTrip(from: other, to: one))
+                guard milliseconds > Self.slowMilliseconds else { return nil }
+                return Finding.Check.links.found(
+                    .warning,
+                    [one, other],
+                    "A round trip between \(one) and \(other) takes \(milliseconds) ms.",
+                    remedy: "Check the network between them and their processor load. Writes may wait for this link."
+                )
+            }
+        }
     }
 
     func services() -> [Finding] {

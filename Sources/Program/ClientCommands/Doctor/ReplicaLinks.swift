@@ -24,6 +24,10 @@ struct ReplicaLinks {
         return margin
     }
 
+    func canElect(without lost: [String], majority: Int) -> Bool {
+        canElect(replicas.subtracting(lost), majority: majority)
+    }
+
     private func canElect(_ survivors: Set<String>, majority: Int) -> Bool {
         survivors.contains { candidate in
             survivors.count - broken.count { $0.contains(candidate) && survivors.isSuperset(of: $0) } >= majority

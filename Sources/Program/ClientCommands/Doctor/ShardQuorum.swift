@@ -53,6 +53,8 @@ struct ShardQuorum: Encodable, Sendable {
         margin = links.margin(majority: replicas.count / 2 + 1)
     }
 
+    func survives(lossOf nodes: [String]) -> Bool { links.canElect(without: nodes, majority: replicas.count / 2 + 1) }
+
     /// Shards in the same state share one finding.
     static func findings(_ shards: [Self], _ survey: ClusterSurvey) -> [Finding] {
         let check = Finding.Check.quorum

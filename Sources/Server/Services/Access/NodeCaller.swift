@@ -52,6 +52,8 @@ package struct NodeCaller: Sendable {
         )
     }
 
+    package func probe() async -> [ShardProbe] { mayRead ? await administration.probe() : [] }
+
     package func overview() async -> ClusterOverview {
         guard mayRead else { return ClusterOverview() }
         async let growth = growth(status())
