@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """A broken link, a dead node's waits and a disk that hangs leave nothing stuck."""
 
+from types import SimpleNamespace
+
 import pytest
 
-from harness import Cluster, Refusal, eventually, fields, same
-from support.growth import begun
+from harness import HOST, Cluster, Refusal, eventually, fields, same
+from support.certificates import settled
+from support.client_relay import Relay
+from support.growth import begun, findings, leaders
 from support.machine_faults import faults
 from support.peer_tap import tap_peers
-
-
-def leaders(node):
-    return [shard["leader"] for shard in node.http("GET", "/v1/cluster/shards").json["shards"]]
+from support.redis_server import redis_server
 
 
 def test_with_one_link_down_every_node_serves_every_key_and_learns_of_a_revocation():
@@ -32,6 +33,32 @@ def test_with_one_link_down_every_node_serves_every_key_and_learns_of_a_revocati
         eventually("the token is refused", lambda: isinstance(other.resp(token=None)("AUTH", token), Refusal))
         cut.clear()
         eventually("the leaders spread again", lambda: len(set(leaders(third)) - {None}) > 1)
+
+
+def test_a_drained_node_leads_when_only_it_reaches_everybody():
+    cut = set()
+    with Cluster(3, flags=["--shards", 3]) as cluster, tap_peers(cluster, cut):
+        cluster.start()
+        settled(cluster)
+        same(cluster[2].http("POST", "/v1/cluster/nodes/node-2/drain").status, 200)
+        eventually("the others lead", lambda: not {None, "node-2"} & set(leaders(cluster[2])))
+        cut.update(("node-0", "node-1"))
+        eventually("the drained node leads", lambda: set(leaders(cluster[2])) == {"node-2"})
+        eventually("every node is served", lambda: findings(cluster[2], "requests")[0][0] == "ok")
+
+
+@pytest.mark.needs("redis-server")
+def test_a_node_that_alone_has_lost_redis_gives_its_shards_away():
+    with Cluster(3, flags=["--shards", 3, "--memory", "redis"]) as cluster, redis_server(cluster.folder) as (port, _):
+        relay = Relay(SimpleNamespace(port=port))
+        for node, address in zip(cluster, [f"{HOST}:{port}", f"{HOST}:{port}", relay.endpoint]):
+            node.flags = ["--redis-url", f"redis://{address}"]
+        cluster.start()
+        settled(cluster)
+        assert "node-2" in leaders(cluster[0])
+        relay.close()
+        eventually("the others lead", lambda: not {None, "node-2"} & set(leaders(cluster[0])))
+        eventually("every node is served", lambda: findings(cluster[2], "requests")[0][0] == "ok")
 
 
 def test_a_live_worker_gets_what_was_published_for_the_waits_of_a_dead_node():

@@ -5,13 +5,14 @@ import json
 
 import pytest
 
-from harness import HOST, Cluster, eventually, program, run, same
+from harness import Cluster, eventually, program, run, same
 from support.backups import backup, restore
 from support.browser import Browser
 from support.certificates import logged, metric
 from support.checked_load import CheckedLoad
 from support.dashboard import agree, cells, visit
-from support.growth import anyone, at_rest, change, status, tool
+from support.growth import anyone, at_rest, change, findings, status, tool
+from support.peer_tap import tap_peers
 from support.upgrade import check_nothing_is_halted, start_old
 
 SHARDS = 6
@@ -39,8 +40,7 @@ def lies_in(cluster, *wanted):
 
 
 def doctor(node):
-    report = json.loads(run(program(), "doctor", "--json", "--http", f"{HOST}:{node.http_port}", status=None).stdout)
-    return [(each["status"], each["message"]) for each in report["findings"] if each["check"] == "zones"]
+    return findings(node, "zones")
 
 
 def warns_of_every_shard(node):
@@ -132,3 +132,13 @@ def test_the_dashboard_shows_zones_and_warns():
             page.shows("Shards 0, 1 would not survive the loss of the zone a.")
             page.shows("No zone is set on node-2")
             agree("the zones", lambda: cells(page, "Nodes", "Zone"), lambda: [("a",), ("a",), ("–",)])
+
+
+def test_the_doctor_counts_a_broken_link_against_the_third_zone():
+    cut = set()
+    with Cluster(3, flags=["--shards", 1]) as cluster, tap_peers(cluster, cut):
+        give_zones(cluster, "abc")
+        cluster.start()
+        cut.update(("node-0", "node-1"))
+        eventually("the doctor warns",
+                   lambda: doctor(cluster[2]) == [("warning", "Shard 0 would not survive the loss of the zone c.")])

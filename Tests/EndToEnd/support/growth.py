@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The tests of a cluster whose members change share these steps of an operator."""
 
+import json
 import shutil
 import time
 
@@ -21,6 +22,16 @@ def anyone(cluster):
 
 def status(node):
     return node.http("GET", "/v1/cluster").json
+
+
+def leaders(node):
+    return [shard["leader"] for shard in node.http("GET", "/v1/cluster/shards").json["shards"]]
+
+
+def findings(node, check):
+    """Returns the status and the message of all that `syncline doctor` finds in one check."""
+    report = run(node.cluster.binary, "doctor", "--json", "--http", f"{HOST}:{node.http_port}", status=None).stdout
+    return [(each["status"], each["message"]) for each in json.loads(report)["findings"] if each["check"] == check]
 
 
 def member(cluster, name):
