@@ -5,7 +5,7 @@ import Testing
 @testable import SynclineCacheCore
 
 /// One owner, one key, and a memory that has let go of it.
-private struct OwnerWorld {
+struct OwnerWorld {
     static let owner = CacheMember(node: NodeID(1), incarnation: 1)
     static let other = CacheMember(node: NodeID(2), incarnation: 1)
     static let key = CacheKey("k")
@@ -15,6 +15,7 @@ private struct OwnerWorld {
     var index: UInt64 = 0
     var number: UInt64 = 0
     var notices: [CacheNotice] = []
+    var answers: [TransactionReply] = []
     var fills: [(key: CacheKey, number: UInt64)] = []
 
     var context: HomeContext { HomeContext(store: state.store, now: .zero, stamp: 1_000) }
@@ -37,6 +38,7 @@ private struct OwnerWorld {
             let wanted = effects
             effects.removeAll()
             notices += wanted.send.map(\.notice)
+            answers += wanted.answers.map(\.reply)
             fills += wanted.fills
             for proposal in wanted.proposals {
                 index += 1
@@ -68,10 +70,10 @@ private struct OwnerWorld {
         return (grant, version)
     }
 
-    /// The backing store has nothing: it has expired there.
-    mutating func answerFills() {
+    /// By default the backing store has nothing: the key has expired there, or was evicted.
+    mutating func answerFills(found: LineData? = nil) {
         while let fill = fills.popLast() {
-            let current = state.current(Self.key, found: nil, stamp: 1_000)
+            let current = state.current(Self.key, found: found, stamp: 1_000)
             step { $0.filled(fill.key, number: fill.number, current, $1, into: &$2) }
         }
     }

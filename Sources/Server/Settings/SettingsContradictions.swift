@@ -194,8 +194,8 @@ struct SettingsContradictions {
         guard policies.evicts, settings.redis.isBackingStore else { return }
         add(
             "cache-store-policy",
-            "Redis is the backing store, and decides what to evict",
-            "leave it out, and set maxmemory-policy in Redis"
+            "Redis is the backing store, so the store evicts no keys",
+            "leave it out, and give keys a time to live to keep Redis from filling up"
         )
     }
 

@@ -367,7 +367,7 @@ extension CacheHome {
     ) {
         line.lineOperation = nil
         if let current {
-            perform(lineOperation.work, key, &line, current, context, &effects)
+            performFetched(lineOperation.work, key, &line, current, context, &effects)
         } else {
             refuse(lineOperation.work, key, .backingStoreDown(reason: "the backing store does not answer"), &effects)
         }

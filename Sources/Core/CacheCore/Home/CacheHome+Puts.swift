@@ -16,11 +16,11 @@ extension CacheHome {
     ) {
         // An owner's versions share the index of the logged one that they follow. So nobody has written since if the
         // log still has that one, or an earlier write of the same owner.
-        // The backing store (Redis) may have let it expire meanwhile, and then the word of the line's only owner
-        // counts.
+        // The backing store (Redis) may have dropped it meanwhile, and then only the word of the line's present owner
+        // counts: without one, others may have been told that the key is absent.
         let isForgotten = context.store.isWrittenBack && !context.store.holds(key) && current.value == nil
         let isOwners = isForgotten && line.isSilent && line.gid(of: work.from) == gid
-        let isDescendant = data.version.index == current.version.index || isOwners
+        let isDescendant = isForgotten ? isOwners : data.version.index == current.version.index
         guard isDescendant, data.version > current.version || isOwners else {
             if !isDescendant { statistics.staleMessages += 1 }
             if reason == .evict, line.gid(of: work.from) == gid { line.drop(work.from) }

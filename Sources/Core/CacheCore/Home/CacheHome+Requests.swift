@@ -303,6 +303,7 @@ extension CacheHome {
             state = isAlone && (line.isExclusive || !history.isShared(key.hash)) ? .exclusive : .shared
             line.hold(work.from, gid)
             line.isExclusive = state == .exclusive
+            line.isAbsent = current.value == nil
         }
         statistics.reads += 1
         if current.value != nil { noteUse(KeyTag(key.hash), context) }

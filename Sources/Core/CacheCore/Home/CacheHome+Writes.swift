@@ -179,6 +179,7 @@ extension CacheHome {
             line.isSilent = wasSilent || mayBegin
             line.hold(writer.from, grant.gid)
             line.isExclusive = true
+            line.isAbsent = false
             grant.state = .modified
             grant.isSilent = line.isSilent
             if !isKnown { data = current.map { LineData($0, context.stamp) } }

@@ -101,6 +101,8 @@ struct DirectoryLine: KeyRecord {
     var isExclusive = false
     /// The owner may have written without the log.
     var isSilent = false
+    /// Whether the holders are known to have the key as absent.
+    var isAbsent = false
     var lineOperation: HomeOperation?
     /// The writes that are on their way through the log. Meanwhile the line has no holder and no line operation.
     var pipelined: [HomeWriter] = []
