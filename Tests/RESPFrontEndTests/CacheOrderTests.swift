@@ -76,6 +76,45 @@ struct CacheOrderTests {
         #expect(try talk.heard() == "+OK/*2/$-1/$1/1/+OK/:1/")
     }
 
+    /// The writes that the port queues as they begin.
+    private static let queued = [
+        "SET a 2", "SET a 3 XX GET", "SET a 4 DURABILITY through", "INCR a", "EXPIRE a 9", "GETDEL a", "DEL b a",
+    ]
+    private static let fenced = "SET a 5 LOCK l TOKEN 1"
+    private static let commands =
+        queued + [
+            fenced, "GET a", "TTL a", "MGET b a", "EXISTS b a", "WATCH a", "MSET b 6 a 7", "MSETNX c 8 a 9",
+            "COPY b a REPLACE", "MULTI|INCR a|EXEC", "EVAL return(redis.call('INCR','a')) 0", "KEYS *", "FLUSHDB",
+            "FLUSHALL", "CACHE.EVICT a",
+        ]
+
+    @Test("while a command waits, none begins on its key but a write behind a queued write", arguments: commands)
+    func everyPair(first: String) throws {
+        func begin(_ line: String) throws -> CacheTalk {
+            let talk = try holding()
+            for key in ["a", "b"] { talk.cache.store(CacheKey(key), Array("1".utf8)) }
+            try talk.say(line)
+            return talk
+        }
+        let alone = try begin(first).cache.calls
+        try #require(!alone.isEmpty)
+        for second in Self.commands {
+            let talk = try begin("\(first)|\(second)|PING")
+            let mayFollow = Self.queued.contains(first) && (Self.queued.contains(second) || second == Self.fenced)
+            #expect((talk.cache.calls != alone) == mayFollow, "\(second)")
+            talk.cache.holds = false
+            talk.cache.completeAll()
+            #expect(try talk.heardLater().hasSuffix("+PONG/"), "\(second)")
+        }
+    }
+
+    @Test("a fenced write holds up no command on another key")
+    func fencedBesideOthers() throws {
+        let talk = try holding()
+        try talk.say("\(Self.fenced)|SET b 1 LOCK l TOKEN 1|SET c 1|GET d")
+        #expect(talk.cache.calls == ["write a", "write b", "write c", "read d"])
+    }
+
     @Test("commands about all keys are alone in flight")
     func aboutAll() throws {
         let talk = try holding()
@@ -205,9 +244,10 @@ struct CacheOrderTests {
     @Test("large values that nobody takes are not all written at once, and a client that asked for them is kept")
     func largeAnswers() throws {
         let talk = try CacheTalk(CacheWorld(RESPServerConfiguration(outboundBytes: 1 << 20)))
-        talk.cache.store(CacheKey("a"), [UInt8](repeating: 0x61, count: 1 << 20))
+        let value = [UInt8](repeating: 0x61, count: 1 << 20)
+        for number in 0..<64 { talk.cache.store(CacheKey("k\(number)"), value) }
         talk.cache.holds = true
-        try talk.say(Array(repeating: "GET a", count: 64).joined(separator: "|"))
+        try talk.say((0..<64).map { "GET k\($0)" }.joined(separator: "|"))
         #expect(talk.cache.held.count == 64)
         talk.channel.isWritable = false
         talk.channel.pipeline.fireChannelWritabilityChanged()

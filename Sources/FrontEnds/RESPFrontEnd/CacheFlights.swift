@@ -1,23 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclinePorts
 import SynclineServices
 
+/// The commands in flight on one key.
 private struct Flight {
-    var reads: Int32 = 0
-    var writes: Int32 = 0
+    /// The writes that joined the key's queue as they began.
+    var queued: Int32 = 0
+    /// The commands that a later one could overtake.
+    var loose: Int32 = 0
 }
 
 extension Flight? {
     /// Changes a table's entry in place, so that its key is hashed once.
-    fileprivate mutating func add(reads: Int32, writes: Int32) {
-        let flight = Flight(reads: (self?.reads ?? 0) + reads, writes: (self?.writes ?? 0) + writes)
-        self = flight.reads == 0 && flight.writes == 0 ? nil : flight
+    fileprivate mutating func add(queued: Int32, loose: Int32) {
+        let flight = Flight(queued: (self?.queued ?? 0) + queued, loose: (self?.loose ?? 0) + loose)
+        self = flight.queued == 0 && flight.loose == 0 ? nil : flight
     }
 }
 
-/// Which keys the commands of a connection in flight are about. A command sees what those before it did, so a read
-/// waits for writes of its key, and a write for reads of its key; writes of one key may be in flight together, because
-/// the port carries them out in their order.
+/// The keys of a connection's commands in flight. A command waits for the earlier ones on its keys, except that a write
+/// may follow writes that the port has queued in their order.
+///
+/// Nothing else keeps its place: a fenced write first asks the lock's shard, a transaction takes several steps, and a
+/// read that waits may find a newer value than a later one that hits.
 struct CacheFlights {
     /// Keys in flight together.
     static let maxKeys = 1_024
@@ -27,7 +33,7 @@ struct CacheFlights {
     /// By the key's hash: two keys that share one only wait for each other.
     private var keys: [UInt64: Flight] = [:]
     private var count = 0
-    private var readCount = 0
+    private var looseCount = 0
 
     static func promisedBytes(_ request: CacheRequest) -> Int {
         switch request {
@@ -40,16 +46,14 @@ struct CacheFlights {
     func allows(_ request: CacheRequest) -> Bool {
         guard count > 0 else { return true }
         switch request {
-        case .read(let key): return count < Self.maxKeys && keys[key.hash]?.writes ?? 0 == 0
-        case .write(let key, _, _): return count < Self.maxKeys && (readCount == 0 || keys[key.hash]?.reads ?? 0 == 0)
+        case .read(let key): return count < Self.maxKeys && keys[key.hash] == nil
+        case .write(let key, _, _): return count < Self.maxKeys && (looseCount == 0 || keys[key.hash]?.loose ?? 0 == 0)
         case .readMany(let keys), .watch(let keys):
-            return count + keys.count <= Self.maxKeys && keys.allSatisfy { self.keys[$0.hash]?.writes ?? 0 == 0 }
+            return count + keys.count <= Self.maxKeys && keys.allSatisfy { self.keys[$0.hash] == nil }
         case .writeMany(let writes):
-            return count + writes.count <= Self.maxKeys
-                && writes.allSatisfy { keys[$0.key.hash]?.reads ?? 0 == 0 }
-        // A transaction keeps no order with single writes.
+            return count + writes.count <= Self.maxKeys && writes.allSatisfy { keys[$0.key.hash]?.loose ?? 0 == 0 }
         case .setAll(let writes, _):
-            return count + 2 * writes.count <= Self.maxKeys && writes.allSatisfy { keys[$0.key.hash] == nil }
+            return count + writes.count <= Self.maxKeys && writes.allSatisfy { keys[$0.key.hash] == nil }
         default: return false
         }
     }
@@ -60,21 +64,22 @@ struct CacheFlights {
 
     private mutating func change(_ request: CacheRequest, by amount: Int32) {
         switch request {
-        case .read(let key): change(key, reads: amount, writes: 0)
-        case .write(let key, _, _): change(key, reads: 0, writes: amount)
+        case .read(let key): change(key, loose: amount)
+        case .write(let key, _, let options):
+            if case .none = options.lock { change(key, queued: amount) } else { change(key, loose: amount) }
         // Nothing may start beside so many keys, so they need not be told apart.
         case _ where request.keyCount >= Self.maxKeys: count += Int(amount) * Self.maxKeys
-        case .readMany(let keys), .watch(let keys): for key in keys { change(key, reads: amount, writes: 0) }
-        case .writeMany(let writes): for write in writes { change(write.key, reads: 0, writes: amount) }
-        case .setAll(let writes, _): for write in writes { change(write.key, reads: amount, writes: amount) }
+        case .readMany(let keys), .watch(let keys): for key in keys { change(key, loose: amount) }
+        case .writeMany(let writes): for write in writes { change(write.key, queued: amount) }
+        case .setAll(let writes, _): for write in writes { change(write.key, loose: amount) }
         default: count += Int(amount)
         }
     }
 
-    private mutating func change(_ key: CacheKey, reads: Int32, writes: Int32) {
-        count += Int(reads + writes)
-        readCount += Int(reads)
-        keys[key.hash].add(reads: reads, writes: writes)
+    private mutating func change(_ key: CacheKey, queued: Int32 = 0, loose: Int32 = 0) {
+        count += Int(queued + loose)
+        looseCount += Int(loose)
+        keys[key.hash].add(queued: queued, loose: loose)
     }
 }
 
