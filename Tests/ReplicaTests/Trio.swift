@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineLockCore
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRaftCore
@@ -14,6 +15,9 @@ struct Trio {
     var isLost: (RaftMessage, Int) -> Bool = { _, _ in false }
     var now = Instant.zero
     var answers = 0
+    /// The events that each replica has reported.
+    var events: [[LockEvent]] = [[], [], []]
+    var queueEvents: [[QueueEvent]] = [[], [], []]
     private var number: UInt64 = 0
 
     init(preferring preferred: NodeID? = nil, shard: ShardID = .system) throws {
@@ -43,13 +47,15 @@ struct Trio {
                 replicas[place].flush(now: now, into: &effects[place])
                 let due = exchange(&effects[place], with: ReplicaEffects())
                 answers += due.replies.count
+                events[place] += due.events
+                queueEvents[place] += due.queueEvents
                 if let mark = due.persistMark { step(place, .persisted(mark: mark)) }
+                for (node, note) in due.notes where Int(node.rawValue) - 1 != cutOff {
+                    step(Int(node.rawValue) - 1, .note(from: NodeID(UInt64(place + 1)), note))
+                }
                 for envelope in due.sendNow + due.sendAfterPersist where Int(envelope.to.rawValue) - 1 != cutOff {
                     if isLost(envelope.message, Int(envelope.to.rawValue) - 1) { continue }
                     step(Int(envelope.to.rawValue) - 1, .message(from: NodeID(UInt64(place + 1)), envelope.message))
-                }
-                for (node, note) in due.notes where Int(node.rawValue) - 1 != cutOff {
-                    step(Int(node.rawValue) - 1, .note(from: NodeID(UInt64(place + 1)), note))
                 }
             }
         }

@@ -28,6 +28,7 @@ extension Replica {
                 halt("entry \(entry.index) of \(shard) cannot be understood (\(error)); \(error.remedy)", &effects)
                 return
             }
+            if !replay.isOver { silenceIfOld(entry, now: now) }
             if !shardEffects.queues.responses.isEmpty, raft.role == .leader, entry.term == raft.term {
                 holdOrphanedDeliveries(now)
             }
@@ -128,6 +129,7 @@ extension Replica {
                 )
                 guard restored.applied == metadata.index else { throw .invalidValue(what: "snapshot position") }
                 state = restored
+                replay.queueTotals = restored.queues.totals
                 snapshots.installed(restored)
             } catch {
                 halt("the leader's snapshot of \(shard) cannot be understood (\(error)); \(error.remedy)", &effects)

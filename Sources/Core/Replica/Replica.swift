@@ -34,6 +34,7 @@ package struct Replica: Sendable {
     var digests = DigestHistory()
     package internal(set) var halted: String?
     var replacement: Replacement
+    var replay: Replay
     /// Counts since the process started; never read by the replica itself.
     package internal(set) var statistics = ReplicaStatistics()
 
@@ -48,6 +49,7 @@ package struct Replica: Sendable {
     ) throws(DecodingError) {
         self.configuration = configuration
         replacement = Replacement(now: now)
+        replay = Replay(began: now)
         leadership = LeaderState(configuration)
         if let snapshot {
             state = try ShardState(
@@ -99,6 +101,7 @@ package struct Replica: Sendable {
         case .message(let from, .vote(let request), let number) where request.transfer && isLeading:
             handOver(.message(from: from, .vote(request), number: number), to: from, now, &effects)
         case .message(let from, let message, let number):
+            if !replay.isOver { noteFirstLeader(in: message) }
             // Another voter's answer may tell of the new term before the successor's own request arrives.
             if isLeading, let successor = raft.successor(shownBy: message) {
                 return handOver(.message(from: from, message, number: number), to: successor, now, &effects)
@@ -159,7 +162,9 @@ package struct Replica: Sendable {
         leadership.home.connectionChanged(node, isUp: true)
         drive(.peerConnected(node), now, &effects)
         raiseRules(now, &effects)
-        if raft.membership.members.contains(where: { $0.node == node }) { time.nextQuestion = .zero }
+        guard raft.membership.members.contains(where: { $0.node == node }) else { return }
+        // A replica that has just started needs the time ahead of the entries, to tell old events from new ones.
+        if isLeading { askClocks(now, &effects) } else { time.nextQuestion = .zero }
     }
 
     private mutating func disconnected(from node: NodeID, _ now: Instant, _ effects: inout ReplicaEffects) {

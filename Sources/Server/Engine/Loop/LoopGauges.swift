@@ -69,6 +69,7 @@ struct LoopGauges {
         set(metrics.locks.objects, led.map { $0.replica.state.locks.objectCount })
         set(metrics.locks.waiters, led.map { $0.replica.state.locks.waiterCount })
         for hosted in all {
+            if let replayed = hosted.replica.takeReplayedQueueTotals() { hosted.queueTotals = replayed }
             let before = exchange(&hosted.queueTotals, with: hosted.replica.state.queues.totals)
             guard hosted.isLeader, hosted.replica.isReadyLeader else { continue }
             for figure in metrics.queues.totals { figure.publish(hosted.queueTotals, after: before) }
