@@ -23,10 +23,16 @@ extension RealProcesses {
         @Test("a last record of which the end is missing: the node starts and is brought up to date by the others")
         func tornRecord() throws {
             try withCluster { cluster in
+                // A power cut that tears a record leaves an inventory from before it.
+                for node in cluster.nodes {
+                    try require(["cp", node.dataDirectory + "/inventory", node.dataDirectory + "-inventory"])
+                }
                 let held = try HeldLocks(cluster.nodes[0], count: 30)
                 let leader = try cluster.leader()
                 let follower = try #require(cluster.others(than: leader).first)
+                try cluster.waitUntilEqual()
                 try follower.kill()
+                try require(["mv", follower.dataDirectory + "-inventory", follower.dataDirectory + "/inventory"])
                 let newest = try #require(try DataFolder(follower).segments().last)
                 try newest.write([0, 0, 0, 0, 0], at: newest.used - 5)
                 let load = LockLoad(cluster.others(than: follower))

@@ -99,6 +99,7 @@ import Testing
                 let file = try File(bench.directory.segment(1), O_RDWR, calls: bench.disk.calls)
                 try file.write([UInt8](repeating: 0, count: 7000), at: end)
                 try file.sync()
+                try bench.directory.forgetSyncs()
             }
             guard bench.start(failingAt: call) else { break }
             let next = entries(2...2, term: 2, bytes: 8000)

@@ -80,6 +80,8 @@ import Testing
         let whole = try directory.bytes(of: path(1))
         let durable = SegmentHeader.byteCount + 32 + 32
         for length in durable...whole.count {
+            // The crash came before the last batch was noted.
+            opened?.inventory.note { $0.journal[0].nextSequence = 3 }
             try TestDirectory.overwrite(path(1), Array(whole.prefix(length)))
             let recovery = try open().recovery
             let found = try #require(recovery.segments.first).bodies

@@ -47,18 +47,15 @@ import Testing
         let opened = try directory.open(calls: .unsynced)
         var settings = LogSettings.small()
         settings.preparesInBackground = true
-        let preparer = SegmentPreparer(
-            directory: opened.logPath,
-            settings: settings,
-            files: opened.files
-        )
+        let preparer = SegmentPreparer(opened, settings: settings)
         preparer.start()
         defer { preparer.stop() }
         // unlink(2) refuses a folder, whoever asks.
-        let (stuck, later) = (opened.logPath + "/stuck", opened.logPath + "/later")
+        let stuck = directory.segment(1)
+        let later = directory.segment(2)
         #expect(mkdir(stuck, 0o700) == 0)
         try TestDirectory.overwrite(later, [1])
-        preparer.remove([stuck, later])
+        preparer.remove([1, 2])
         for number in 1...3 {
             let prepared = try preparer.take(minimum: 1)
             #expect(rename(prepared.path, opened.logPath + "/\(number)") == 0)
@@ -77,11 +74,7 @@ import Testing
         let opened = try directory.open(calls: calls)
         var settings = LogSettings.small()
         settings.preparesInBackground = true
-        let preparer = SegmentPreparer(
-            directory: opened.logPath,
-            settings: settings,
-            files: opened.files
-        )
+        let preparer = SegmentPreparer(opened, settings: settings)
         fault.fail(with: ENOSPC)
         let isRefused = Monitor(false)
         let appender = PosixThread {

@@ -50,10 +50,12 @@ import Testing
     }
 
     @Test("the next start repairs a crash between the first map and the identity") func mapFirst() throws {
-        _ = try directory.open()
-        let old = try directory.bytes(of: directory.data + "/identity")
-        try directory.open().store(map())
-        try FileSystem(.system).replaceFile(directory.data + "/identity", with: old)
+        do {
+            let opened = try directory.open()
+            let old = try directory.bytes(of: directory.data + "/identity")
+            try opened.store(map())
+            try FileSystem(.system).replaceFile(directory.data + "/identity", with: old)
+        }
         #expect(try directory.open().storedMap == map() && identityFormat() == 3)
     }
 

@@ -119,6 +119,7 @@ import Testing
             let promised = synced.last { $0.bytes <= cut }?.last ?? 0
             let zeros = Array(repeating: UInt8(0), count: cut % 2 * 64)
             try TestDirectory.overwrite(directory.segment(1), Array(whole[..<cut]) + zeros)
+            try directory.forgetSyncs()
             // Now and then twice: the second time finds what the first one repaired.
             for _ in 0...(cut % 5 == 0 ? 1 : 0) {
                 let log = try recover().log(0)
@@ -142,6 +143,7 @@ import Testing
         var bytes = try directory.bytes(of: directory.segment(1))
         for position in (end + 200)..<bytes.count { bytes[position] = 0 }
         bytes[end + 300] = 0xaa
+        try directory.forgetSyncs()
         try TestDirectory.overwrite(directory.segment(1), bytes)
         try run { log, recovery in
             #expect(recovery.tornTail == TornTail(path: directory.segment(1), offset: end, bytes: 301))
@@ -191,6 +193,7 @@ import Testing
         }
         var bytes = try directory.bytes(of: directory.segment(1))
         bytes[(start + end) / 2] ^= 1
+        try directory.forgetSyncs()
         try TestDirectory.overwrite(directory.segment(1), bytes)
         #expect(throws: StorageError.self) { try recover() }
     }

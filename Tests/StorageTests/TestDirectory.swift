@@ -84,6 +84,15 @@ final class TestDirectory: Sendable {
 
     func segment(_ number: UInt64) -> String { data + "/wal/" + SegmentKind.log.fileName(number) }
 
+    var inventory: String { data + "/" + InventoryFile.name }
+
+    /// Takes back the inventory's notes of records, as a crash before the end of their sync would have.
+    func forgetSyncs() throws {
+        var noted = try #require(try InventoryFile.read(in: data, FileSystem(.system)))
+        noted.logEnd = nil
+        _ = try InventoryFile(noted, in: data, FileSystem(.unsynced))
+    }
+
     func bytes(of path: String) throws -> [UInt8] { try #require(try FileSystem(.system).readFile(path)) }
 }
 

@@ -11,7 +11,7 @@ struct ChecksummedFile {
 
     /// A file that needs nothing of the newest version names an older one, so that older programs can read it.
     func encode(as older: UInt32? = nil, _ content: (inout ByteWriter) -> Void) -> [UInt8] {
-        var writer = ByteWriter(capacity: 128)
+        var writer = ByteWriter(capacity: FileSystem.sectorBytes)
         writer.raw(magic.utf8)
         writer.u32(older ?? version)
         content(&writer)
@@ -24,6 +24,12 @@ struct ChecksummedFile {
         throws(StorageError) -> Value?
     {
         guard let bytes = try io({ () throws(FileFailure) in try files.readFile(path) }) else { return nil }
+        return try decode(bytes, of: path, content)
+    }
+
+    func decode<Value>(_ bytes: [UInt8], of path: String, _ content: (inout ByteReader) throws(DecodingError) -> Value)
+        throws(StorageError) -> Value
+    {
         guard bytes.starts(with: magic.utf8) else { throw .damagedIdentity(path: path, reason: "it is not \(name)") }
         do throws(DecodingError) {
             var reader = try ByteReader(sealed: bytes, end: bytes.count)

@@ -19,6 +19,7 @@ extension DataDirectory {
         _ path: String,
         _ files: FileSystem,
         by identity: NodeIdentity,
+        inventory: InventoryFile,
         isNew: Bool,
         forgets: Bool
     )
@@ -27,19 +28,29 @@ extension DataDirectory {
         var now = timespec()
         clock_gettime(CLOCK_REALTIME, &now)
         var lineage = Lineage(born: UInt64(max(0, now.tv_sec)) * 1_000 + UInt64(now.tv_nsec) / 1_000_000)
-        if !isNew { lineage = try lineageFormat.read(path + "/lineage", files, Lineage.init(decoding:)) ?? Lineage() }
+        if !isNew { lineage = try readLineage(path, files).lineage }
         if forgets { lineage = Lineage(born: lineage.born) }
         lineage.add(incarnation: identity.incarnation, nonce: identity.nonce)
-        do {
-            try files.replaceFile(path + "/lineage", with: lineageFormat.encode { $0.put(lineage) })
+        do throws(StorageError) {
+            let revision = inventory.isKept ? identity.incarnation : 0
+            try inventory.replace(.lineage, format: lineageFormat, revision: revision) { $0.put(lineage) }
         } catch {
-            guard error.shortage == .space, !forgets else { throw .io(error) }
+            guard case .io(let failure) = error, failure.shortage == .space, !forgets else { throw error }
         }
         return lineage
     }
 
+    /// The revision is the incarnation that wrote the file, if that kept an inventory.
+    static func readLineage(_ path: String, _ files: FileSystem) throws(StorageError) -> (
+        lineage: Lineage, revision: UInt64
+    ) {
+        try lineageFormat.read(path + "/lineage", files) { reader throws(DecodingError) in
+            try (Lineage(decoding: &reader), reader.revision())
+        } ?? (Lineage(), 0)
+    }
+
     /// Whether the logs may lack what this node has confirmed. That outlasts a restart without the setting.
-    package var hasForgotten: Bool { access(path + "/forgot", F_OK) == 0 }
+    package var hasForgotten: Bool { inventory.current.hasForgotten }
 
     /// The file becomes durable with the identity, which is written next.
     static func noteLoss(_ path: String, _ files: FileSystem) throws(StorageError) {
@@ -55,18 +66,24 @@ extension DataDirectory {
     }
 
     package func noteFilled() throws(StorageError) {
-        try io { () throws(FileFailure) in try files.remove(path + "/forgot") }
+        try io { () throws(FileFailure) in try inventory.remove(path + "/forgot") { $0.hasForgotten = false } }
     }
 
     /// Returns the prefixes under which the cluster is known to encrypt values.
     package func encryptedPrefixes() throws(StorageError) -> [String] {
-        try Self.checksummedFile.read(path + "/sealed", files) { reader throws(DecodingError) in try reader.read() }
-            ?? []
+        try Self.readPrefixes(path, files).prefixes
+    }
+
+    static func readPrefixes(_ path: String, _ files: FileSystem) throws(StorageError) -> (
+        prefixes: [String], revision: UInt64
+    ) {
+        try checksummedFile.read(path + "/sealed", files) { reader throws(DecodingError) in
+            try ([String](decoding: &reader), reader.revision())
+        } ?? ([], 0)
     }
 
     package func store(encryptedPrefixes: [String]) throws(StorageError) {
-        let bytes = Self.checksummedFile.encode { $0.put(encryptedPrefixes) }
-        try io { () throws(FileFailure) in try files.replaceFile(path + "/sealed", with: bytes) }
+        try inventory.replace(.sealed, format: Self.checksummedFile) { $0.put(encryptedPrefixes) }
     }
 
     /// The note is durable on return.

@@ -23,6 +23,7 @@ extension DataDirectory {
         try currentMap.withLock { current throws(StorageError) in
             guard map.version > current?.version ?? 0 else { return }
             try Self.write(map, in: path, files)
+            inventory.note { $0[.map] = map.version }
             if current == nil { try? files.remove(path + "/new") }
             current = map
         }

@@ -10,6 +10,7 @@ package import SynclineWire
 /// ```
 /// LOCK        held by flock(2) while open; holds the process id
 /// identity    who this is (`NodeIdentity`)
+/// inventory   what the node has synced, and so must find again (`Inventory`)
 /// map         the newest cluster map that the node knows, from level 2 on
 /// new         exists until level 2 if no older program has had the directory
 /// founding    what the directory has promised while it had no identity (`EmptyDirectory`)
@@ -30,6 +31,7 @@ package final class DataDirectory: Sendable {
     let currentMap: Mutex<ClusterMap?>
     package let peers: KnownPeers
     package let lineage: Lineage
+    let inventory: InventoryFile
     let files: FileSystem
     /// The source of segment names. It is a separate object, so that whoever names segments does not keep the directory
     /// locked.
@@ -51,7 +53,8 @@ package final class DataDirectory: Sendable {
     ///   - configuration: of the cluster; nil for a node alone. From level 2 on, the identity alone has this and
     ///     `shardCount`, and they are not compared.
     ///   - member: only a new directory takes it, and then begins at level 2.
-    ///   - acceptsLoss: peers that have met this node with newer data shall talk to it all the same.
+    ///   - acceptsLoss: peers that have met this node with newer data shall talk to it all the same, and the files
+    ///     are not compared with the inventory.
     package static func open(
         path: String,
         nodeName: String,
@@ -80,6 +83,7 @@ package final class DataDirectory: Sendable {
             if map != nil { identity.member = identity.node }
             try identity.expect(nodeName, clusterID, shardCount, configuration, path: identityPath)
         } else {
+            try expectNoLog(path, files)
             identity = NodeIdentity(
                 clusterID: clusterID ?? (0..<16).map { _ in .random(in: .min ... .max) },
                 nodeName: nodeName,
@@ -93,16 +97,50 @@ package final class DataDirectory: Sendable {
             )
             try prepare(path, files, map: map, isNewCluster: !acceptsLoss)
         }
+        return try start(after: identity, in: path, lock: lock, map: map, acceptsLoss: acceptsLoss, files: files)
+    }
+
+    /// Writes the identity, the inventory and the lineage of a new incarnation. Each vouches for the one before it.
+    private static func start(
+        after last: NodeIdentity,
+        in path: String,
+        lock: consuming File,
+        map: ClusterMap?,
+        acceptsLoss: Bool,
+        files: FileSystem
+    ) throws(StorageError) -> DataDirectory {
+        var identity = last
         let isNew = identity.incarnation == 0
-        if acceptsLoss { try noteLoss(path, files) }
+        var found = try checkedInventory(path, files, identity: identity, map: map, acceptsLoss: acceptsLoss)
+        if acceptsLoss || found.hasForgotten { try noteLoss(path, files) }
+        found.hasForgotten = access(path + "/forgot", F_OK) == 0
         identity.incarnation &+= 1
         // Nobody has opened a directory once for every second since 1970, so this is above what any peer has met.
         if acceptsLoss { identity.incarnation = max(identity.incarnation, UInt64(max(0, time(nil)))) }
         identity.nonce = .random(in: .min ... .max)
         try begin(identity, in: path, files)
-        let lineage = try extendLineage(path, files, by: identity, isNew: isNew, forgets: acceptsLoss)
-        let peers = try KnownPeers(path: path + "/peers", files: files)
-        return DataDirectory(path, lock: lock, identity, lineage, map: map, peers: peers, files: files)
+        found[.identity] = identity.incarnation
+        found.nonce = identity.nonce
+        let inventory = try InventoryFile(found, in: path, files)
+        let lineage = try extendLineage(
+            path,
+            files,
+            by: identity,
+            inventory: inventory,
+            isNew: isNew,
+            forgets: acceptsLoss
+        )
+        let peers = KnownPeers(try KnownPeers.read(in: path, files).memory, inventory: inventory)
+        return DataDirectory(
+            path,
+            lock: lock,
+            identity,
+            lineage,
+            map: map,
+            peers: peers,
+            inventory: inventory,
+            files: files
+        )
     }
 
     private static func begin(_ identity: NodeIdentity, in path: String, _ files: FileSystem) throws(StorageError) {
@@ -132,10 +170,12 @@ package final class DataDirectory: Sendable {
         _ lineage: Lineage,
         map: ClusterMap?,
         peers: KnownPeers,
+        inventory: InventoryFile,
         files: FileSystem
     ) {
         (self.path, self.peers, self.lineage) = (path, peers, lineage)
         self.lock = lock
+        self.inventory = inventory
         self.currentIdentity = Mutex(identity)
         currentMap = Mutex(map)
         segmentNames = BodySegmentNames(node: identity.node.rawValue, nonce: identity.nonce)

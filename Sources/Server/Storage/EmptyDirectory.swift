@@ -36,6 +36,7 @@ package final class EmptyDirectory: Sendable {
         let lock = try DataDirectory.lock(path, files)
         let fresh = BootstrapAcceptor(ticket: (0..<ClusterNode.ticketBytes).map { _ in .random(in: .min ... .max) })
         guard let identity = try DataDirectory.identity(at: path) else {
+            try DataDirectory.expectNoLog(path, files)
             let stored = try format.read(path + "/founding", files, decode)
             return EmptyDirectory(path, files, lock, stored?.acceptor ?? fresh, stored?.former)
         }

@@ -184,7 +184,7 @@ struct FileSystem: Sendable {
     }
 
     /// The bytes that a disk writes either whole or not at all.
-    private static let sectorBytes = 512
+    static let sectorBytes = 512
 
     /// Writes over a short file in its own block, which a full disk still allows.
     ///

@@ -18,12 +18,14 @@ package struct JournalRecovery: Sendable {
     package var segments: [JournalSegment] = []
     /// What was cut off: nobody had been told that it was durable.
     package var tornTail: TornTail?
+    var ends: [SegmentEnd] = []
 }
 
 extension Journal {
     /// Opens the directory's journal and reads all of it. What is written from now on goes into new files.
     ///
-    /// - Throws: `.damaged` when bytes that were durable are not valid; the files are then untouched.
+    /// - Throws: `.damaged` when bytes that were durable are not valid, `.lostData` when they are gone; the files are
+    ///   then untouched.
     package static func open(
         _ directory: DataDirectory,
         settings: JournalSettings
@@ -31,6 +33,9 @@ extension Journal {
         let files = directory.files
         let names = try io { () throws(FileFailure) in try files.list(directory.journalPath) }
         let numbers = SegmentKind.journal.numbers(among: names)
+        for end in directory.inventory.current.journal where !numbers.contains(end.number) {
+            throw .missingOrOlder(SegmentKind.journal.path(end.number, in: directory))
+        }
         var recovery = JournalRecovery()
         for number in numbers {
             let tail = try read(number, isLast: number == numbers.last, directory, &recovery)
@@ -46,6 +51,7 @@ extension Journal {
         for name in names where name.hasSuffix(temporary) {
             try io { () throws(FileFailure) in try files.removeDurably(directory.journalPath + "/" + name) }
         }
+        directory.inventory.note { $0.journal = recovery.ends.suffix(Inventory.maxJournalSegments) }
         let journal = Journal(directory, settings, recovery.segments, lastNumber: numbers.last ?? 0)
         return (journal, recovery)
     }
@@ -64,6 +70,10 @@ extension Journal {
         segment.bytes = reader.offset
         recovery.segments.append(segment)
         let tail = try reader.tail(of: path, isLast: isLast)
+        let found = SegmentEnd(reader.header, nextSequence: reader.nextSequence)
+        for end in directory.inventory.current.journal { try end.check(found, path: path) }
+        // The name of a file without records may not be durable yet.
+        if !segment.bodies.isEmpty { recovery.ends.append(found) }
         if case .torn(let count) = tail {
             recovery.tornTail = TornTail(path: path, offset: reader.offset, bytes: count)
         }

@@ -39,14 +39,16 @@ package final class Journal {
 
     private final class ActiveSegment {
         let file: File
-        let number: UInt64
+        let header: SegmentHeader
         let framer: LogRecordFramer
         var offset: Int
         var nextSequence: UInt64 = 1
 
+        var number: UInt64 { header.number }
+
         init(_ file: consuming File, _ header: SegmentHeader, offset: Int) {
             self.file = file
-            self.number = header.number
+            self.header = header
             framer = LogRecordFramer(header)
             self.offset = offset
         }
@@ -88,6 +90,7 @@ package final class Journal {
         }
         try write(writer.bytes, to: segment)
         segment.nextSequence = sequence
+        directory.inventory.note { $0.noteJournal(SegmentEnd(segment.header, nextSequence: sequence)) }
         sizes[segment.number] = segment.offset
         counts[segment.number, default: 0] += bodies.count
         settings.onSync?(MonotonicClock.nanoseconds() &- begun, writer.count)
@@ -140,7 +143,9 @@ package final class Journal {
         guard count == records else { return false }
         if active?.number == number { active = nil }
         try io { () throws(FileFailure) in
-            try directory.files.removeDurably(SegmentKind.journal.path(number, in: directory))
+            try directory.inventory.remove(SegmentKind.journal.path(number, in: directory)) { inventory in
+                inventory.journal.removeAll { $0.number == number }
+            }
         }
         counts[number] = nil
         sizes[number] = nil

@@ -10,27 +10,32 @@ package import SynclineWire
 package final class KnownPeers: Sendable {
     private static let format = ChecksummedFile(magic: "SYNCPEER", version: 1, name: "a file of peers")
 
-    private let path: String
-    private let files: FileSystem
+    private let inventory: InventoryFile
     private let known: Mutex<PeerMemory>
 
     package var memory: PeerMemory { known.withLock { $0 } }
 
-    init(path: String, files: FileSystem) throws(StorageError) {
-        self.path = path
-        self.files = files
-        known = Mutex(try Self.format.read(path, files, Self.decode) ?? PeerMemory())
+    init(_ memory: PeerMemory, inventory: InventoryFile) {
+        self.inventory = inventory
+        known = Mutex(memory)
+    }
+
+    static func read(in directory: String, _ files: FileSystem) throws(StorageError) -> (
+        memory: PeerMemory, revision: UInt64
+    ) {
+        try format.read(directory + "/peers", files) { reader throws(DecodingError) in
+            try (decode(&reader), reader.revision())
+        } ?? (PeerMemory(), 0)
     }
 
     /// The memory is durable on return.
     package func store(_ memory: PeerMemory) throws(StorageError) {
         known.withLock { $0 = memory }
-        let bytes = Self.format.encode { writer in
+        try inventory.replace(.peers, format: Self.format) { writer in
             Self.encode(memory.met, into: &writer)
             // Older programs stop reading before this.
-            if !memory.copies.isEmpty { Self.encode(memory.copies, into: &writer) }
+            Self.encode(memory.copies, into: &writer)
         }
-        try io { () throws(FileFailure) in try files.replaceFile(path, with: bytes) }
     }
 
     private static func encode(_ starts: [PeerIncarnation], into writer: inout ByteWriter) {

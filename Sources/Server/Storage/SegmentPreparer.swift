@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
+import SynclineWire
 
-/// Makes the segment after the current one ready ahead of need, and removes dead ones, off the log's path.
+/// Makes the segment after the current one ready ahead of need, removes dead ones and syncs the inventory, all off the
+/// log's path.
 final class SegmentPreparer: Sendable {
     private enum Slot: Sendable {
         case empty
@@ -17,18 +19,21 @@ final class SegmentPreparer: Sendable {
         /// Someone waits: do not pause between writes.
         var isUrgent = false
         var isStopping = false
-        var removals: [String] = []
+        var removals: [UInt64] = []
     }
 
     private let directory: String
     private let bytes: Int
     private let files: FileSystem
+    private let inventory: InventoryFile
     let board = LogStatusBoard()
     private let state = Monitor(State())
     private let isBackground: Bool
     private let thread = WorkerThread()
 
     private static let retryNanoseconds: UInt64 = 500_000_000
+    /// The pause between syncs of the inventory, and so about the most by which a power cut sets it back.
+    private static let inventoryNanoseconds: UInt64 = 1_000_000_000
     private static let chunkBytes = 1 << 20
     /// The size of one write. Linux caches it as one piece, which each later sync of a part of it has to walk.
     private static let pieceBytes = 16 << 10
@@ -38,10 +43,11 @@ final class SegmentPreparer: Sendable {
     private var workPath: String { directory + "/next.tmp" }
     private var largePath: String { directory + "/large.tmp" }
 
-    init(directory: String, settings: LogSettings, files: FileSystem) {
-        self.directory = directory
+    init(_ data: DataDirectory, settings: LogSettings) {
+        directory = data.logPath
         bytes = settings.segmentBytes
-        self.files = files
+        files = data.files
+        inventory = data.inventory
         isBackground = settings.preparesInBackground
     }
 
@@ -110,20 +116,20 @@ final class SegmentPreparer: Sendable {
         }
     }
 
-    func remove(_ paths: [String]) {
-        state.update { $0.removals += paths }
+    func remove(_ numbers: [UInt64]) {
+        state.update { $0.removals += numbers }
         guard !isBackground else { return }
         let left = removeAll(state.read { $0.removals })
         state.update { $0.removals = left }
     }
 
     private func run() {
-        enum Work { case prepare, remove([String]), stop }
+        enum Work { case prepare, remove([UInt64]), stop }
         // What cannot be removed rests for a while; the next segment must not wait for it.
         var removalsRest = false
         while true {
             let hasFailed = state.read { if case .failed = $0.slot { true } else { false } }
-            let pause = hasFailed || removalsRest ? Self.retryNanoseconds : nil
+            let pause = hasFailed || removalsRest ? Self.retryNanoseconds : Self.inventoryNanoseconds
             let work: Work? = state.wait(atMost: pause) { [removalsRest] state in
                 if !state.removals.isEmpty, !removalsRest {
                     defer { state.removals = [] }
@@ -138,13 +144,14 @@ final class SegmentPreparer: Sendable {
             }
             switch work {
             case .stop: return
-            case .remove(let paths):
-                let left = removeAll(paths)
+            case .remove(let numbers):
+                let left = removeAll(numbers)
                 removalsRest = !left.isEmpty
                 state.exchange { $0.removals = left + $0.removals }
             case .prepare: prepare()
             case .none:
                 removalsRest = false
+                try? inventory.sync()
                 if hasFailed { prepare() }
             }
         }
@@ -215,9 +222,14 @@ final class SegmentPreparer: Sendable {
 
     /// One after the other, each durable before the next: a gap in the numbers would look like a lost segment at the
     /// next start. The result is what is left after the first failure, to be tried again before anything later.
-    private func removeAll(_ paths: [String]) -> [String] {
-        for (count, path) in paths.enumerated() {
-            do throws(FileFailure) { try files.removeDurably(path) } catch { return Array(paths[count...]) }
+    private func removeAll(_ numbers: [UInt64]) -> [UInt64] {
+        for (count, number) in numbers.enumerated() {
+            let path = directory + "/" + SegmentKind.log.fileName(number)
+            do throws(FileFailure) {
+                try inventory.remove(path) { $0.firstLogSegment = number + 1 }
+            } catch {
+                return Array(numbers[count...])
+            }
         }
         return []
     }

@@ -54,6 +54,8 @@ package enum StorageError: Error, Equatable, Sendable {
     case damagedIdentity(path: String, reason: String)
     /// Bytes that were durable are not what was written. `offset` is in the file.
     case damaged(path: String, offset: Int, reason: String)
+    /// A file is missing, shorter or older than the inventory says. `finding` continues a sentence about it.
+    case lostData(path: String, finding: String)
     /// The directory had a log and has none now.
     case logMissing(path: String)
     case damagedSnapshot(path: String, shard: ShardID, reason: String)
@@ -99,16 +101,19 @@ extension StorageError: CustomStringConvertible {
         case .newerFormat(let path, let detail):
             "\(path): \(detail). Start the newer version that wrote it."
         case .damagedIdentity(let path, let reason):
-            "\(path) is damaged (\(reason)). Restore it from a copy of this disk, or \(rebuild)."
+            "\(path) is damaged (\(reason)). If the node does not start, \(rebuild)."
         case .damaged(let path, let offset, let reason):
-            "\(path) is damaged at byte \(offset): \(reason). Nothing was changed. Restore the directory from a copy "
-                + "of this disk, or \(rebuild). What it had promised may be lost here."
+            "\(path) is damaged at byte \(offset): \(reason). Nothing was changed. If the node does not start, "
+                + "\(rebuild)."
+        case .lostData(let path, let finding):
+            "\(path) \(finding), so the disk has lost data that this node had synced. Check the disk, and \(rebuild). "
+                + "If no other node has the data, restore a backup, or keep the directory and start once with "
+                + "--accept-data-loss to go on with what is left."
         case .logMissing(let path):
-            "\(path) holds no log although this node has written one. Restore it, or \(rebuild). "
-                + "Starting empty without that could break promises it made."
+            "\(path) holds no log although this node has written one. Check the disk, and \(rebuild)."
         case .damagedSnapshot(let path, let shard, let reason):
             "\(path), the snapshot of shard \(shard), is damaged (\(reason)), and the log does not reach back to an "
-                + "older one. Restore it from a copy of this disk, or \(rebuild)."
+                + "older one. If the node does not start, \(rebuild)."
         case .badChunk(let shard, let reason):
             "a snapshot chunk of shard \(shard) was refused: \(reason). The sender starts over."
         case .missingBody(let shard, let id):

@@ -21,13 +21,13 @@ package struct LogRecovery: Sendable {
 extension WriteAheadLog {
     /// Opens the directory's log, or begins one, and reads all of it.
     ///
-    /// - Throws: `.damaged` when bytes that were durable are not valid, `.logMissing` when there must be a log and is
-    ///   none; the files are then untouched.
+    /// - Throws: `.damaged` when bytes that were durable are not valid, `.lostData` when they are gone, `.logMissing`
+    ///   when there must be a log and is none; the files are then untouched.
     package static func open(
         _ directory: DataDirectory,
         settings: LogSettings = LogSettings()
     ) throws(StorageError) -> (log: WriteAheadLog, recovery: LogRecovery) {
-        let preparer = SegmentPreparer(directory: directory.logPath, settings: settings, files: directory.files)
+        let preparer = SegmentPreparer(directory, settings: settings)
         var scan = try LogScan.run(directory, LogReplay())
         let position: LogPosition
         if let last = scan.last {
@@ -40,6 +40,7 @@ extension WriteAheadLog {
             scan.tracker.beginSegment(1)
             scan.recovery = LogRecovery(shards: [], tornTail: nil, segments: 1, records: 1)
         }
+        directory.inventory.note { $0.firstLogSegment = scan.tracker.segments.first?.number }
         let log = WriteAheadLog(directory, settings, preparer, position, scan.tracker)
         preparer.request()
         return (log, scan.recovery)
@@ -56,7 +57,9 @@ extension WriteAheadLog {
     private static func create(_ directory: DataDirectory, _ preparer: SegmentPreparer) throws(StorageError)
         -> LogPosition
     {
-        guard !directory.identity.hasLog else { throw .logMissing(path: directory.logPath) }
+        guard !directory.identity.hasLog, directory.inventory.current.logEnd == nil else {
+            throw .logMissing(path: directory.logPath)
+        }
         preparer.start()
         var isBegun = false
         defer {
@@ -103,7 +106,7 @@ struct LogScan {
         return scan
     }
 
-    /// Returns the numbers in order, and checks that there is no gap.
+    /// Returns the numbers in order, and checks that none is missing at either end or in between.
     private static func segmentNumbers(_ directory: DataDirectory) throws(StorageError) -> [UInt64] {
         let names = try io { () throws(FileFailure) in try directory.files.list(directory.logPath) }
         let numbers = SegmentKind.log.numbers(among: names)
@@ -113,6 +116,14 @@ struct LogScan {
                 offset: 0,
                 reason: "this segment is missing between \(earlier) and \(later)"
             )
+        }
+        guard let first = numbers.first, let last = numbers.last else { return [] }
+        let inventory = directory.inventory.current
+        if let expected = inventory.firstLogSegment, expected < first {
+            throw .missingOrOlder(SegmentKind.log.path(expected, in: directory))
+        }
+        if let expected = inventory.logEnd?.number, expected > last {
+            throw .missingOrOlder(SegmentKind.log.path(expected, in: directory))
         }
         return numbers
     }
@@ -137,6 +148,8 @@ struct LogScan {
         guard reader.nextSequence > first else {
             throw .damaged(path: path, offset: reader.offset, reason: "the segment's first record is not valid")
         }
+        let found = SegmentEnd(reader.header, nextSequence: reader.nextSequence)
+        try directory.inventory.current.logEnd?.check(found, path: path)
         last = End(
             path: path,
             header: reader.header,

@@ -24,6 +24,7 @@ package final class WriteAheadLog {
 
     /// The segment being written.
     private var file: File
+    private var header: SegmentHeader
     private var capacity: Int
     private(set) var offset: Int
     private var framer: LogRecordFramer
@@ -50,12 +51,14 @@ package final class WriteAheadLog {
         board = preparer.board
         self.preparer = preparer
         self.tracker = tracker
+        header = position.header
         capacity = position.capacity
         offset = position.offset
         framer = LogRecordFramer(position.header)
         nextSequence = position.nextSequence
         batchStart = position.nextSequence
         file = position.file
+        noteEnd()
         publish()
     }
 
@@ -107,6 +110,7 @@ package final class WriteAheadLog {
             pending.bytes.removeAll(keepingCapacity: true)
         }
         batchStart = nextSequence
+        noteEnd()
         if isShort {
             isShort = false
             preparer.request()
@@ -134,6 +138,7 @@ package final class WriteAheadLog {
             try append(.closed)
             try sync()
         }
+        try? directory.inventory.sync()
     }
 
     /// Whether about this many bytes can be appended, waiting for the next segment if it is being prepared.
@@ -228,6 +233,7 @@ package final class WriteAheadLog {
                 checkpoint: checkpoint,
                 in: directory
             )
+            header = next.header
             capacity = next.capacity
             offset = next.offset
             framer = LogRecordFramer(next.header)
@@ -241,6 +247,7 @@ package final class WriteAheadLog {
         }
         batchStart = nextSequence
         tracker.beginSegment(number)
+        noteEnd()
         publish()
         preparer.request()
     }
@@ -248,8 +255,13 @@ package final class WriteAheadLog {
     private func release() {
         mayRelease = false
         let dead = tracker.releaseDead()
-        if !dead.isEmpty { preparer.remove(dead.map { SegmentKind.log.path($0, in: directory) }) }
+        if !dead.isEmpty { preparer.remove(dead) }
         publish()
+    }
+
+    /// This comes before anybody is told of the records, so the inventory covers all that the node has confirmed.
+    private func noteEnd() {
+        directory.inventory.note { $0.logEnd = SegmentEnd(header, nextSequence: batchStart) }
     }
 
     private func publish() {

@@ -146,7 +146,7 @@ package struct NodeStore {
 extension TornTail {
     func report(in file: String, to logger: Logger) {
         logger.notice(
-            "an incomplete record at the \(file)'s end was cut, as after a crash; damage to the last write looks alike",
+            "an incomplete record at the \(file)'s end was cut, as after a crash",
             metadata: ["file": "\(path)", "offset": "\(offset)", "bytes": "\(bytes)"]
         )
     }

@@ -4,7 +4,7 @@ import Glibc
 /// A restore fills the directory in place, because it is often a mount point that cannot be renamed. Until the restore
 /// is complete, a marker keeps nodes from starting with some of their shards empty.
 extension DataDirectory {
-    static let contents = ["identity", "peers", "lineage", "wal", "snapshots", "journal"]
+    static let contents = ["identity", "peers", "lineage", InventoryFile.name, "wal", "snapshots", "journal"]
     /// The marker allows files to be removed, so a file that merely has its name does not count.
     private static let markerText = Array("syncline restore has not finished\n".utf8)
 
