@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Damaged snapshots and message bodies are mended from the other replicas, without an operator."""
+"""Damaged snapshots, message bodies and logs are mended from memory or the other replicas, without an operator."""
 
 import glob
 import os
@@ -126,6 +126,20 @@ def test_the_scrub_has_a_damaged_state_or_header_written_anew(suffix, offset):
         node = fill(cluster, "--scrub-ms", 100)[0]
         flip(files(node, suffix)[0], offset)
         is_mended(node)
+        node.kill()
+        node.start()
+        receives_all(node)
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_the_scrub_has_a_damaged_log_replaced_by_snapshots(count):
+    with Cluster(count) as cluster:
+        node = fill(cluster, "--scrub-ms", 100)[-1]
+        segment = max(glob.glob(f"{node.data}/wal/*.log"))
+        flip(segment, 90)
+        is_mended(node)
+        assert f"{segment} is damaged at byte 64" in node.log()
+        same(metric(node, "damage_found_total"), 1)
         node.kill()
         node.start()
         receives_all(node)

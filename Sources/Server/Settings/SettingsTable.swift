@@ -168,7 +168,7 @@ extension SettingDefinition {
         Self("snapshot-log-bytes", .bytes((64 << 10)...(16 << 30)), default: "16MiB")
             .advanced("The amount of log after which a shard takes a snapshot and drops the entries that it covers."),
         Self("scrub-ms", .integer(0...31_536_000_000), default: "21600000")
-            .advanced("The pause between two checks of all snapshots and message bodies for damage, or 0 for none."),
+            .advanced("The pause between two checks of the log, snapshots and bodies for damage, or 0 for none."),
     ]
 
     private static let limits: [SettingDefinition] = [

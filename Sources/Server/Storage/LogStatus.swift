@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
 package import SynclinePrimitives
+import SynclineWire
 
 package struct LogSettings: Sendable {
     /// Bytes of one segment. Two exist at least: the one in use and the next, prepared ahead.
@@ -20,9 +21,16 @@ package struct SegmentPin: Equatable, Sendable {
     package var upTo: LogIndex
 }
 
+/// The durable part of a segment.
+struct WrittenSegment: Equatable, Sendable {
+    let header: SegmentHeader
+    var bytes: Int
+}
+
 package struct LogStatus: Equatable, Sendable {
-    /// Segments with a place in the log, the current one included.
-    package var segments = 0
+    /// The segments with a place in the log, from the oldest to the current one.
+    var written: [WrittenSegment] = []
+    package var segments: Int { written.count }
     /// Why the next segment cannot be prepared; nil when it can. It is tried again twice a second.
     var unprepared: FileFailure?
     /// Why the last batch cannot be written for the moment, although it has its place; nil when it was.

@@ -34,6 +34,8 @@ package final class LogWriterThread: Sendable {
         /// A group is being written, by the thread or by a caller.
         var isWriting = false
         var isStopping = false
+        /// The segment that the log is to abandon before the next group.
+        var damagedSegment: UInt64?
 
         var isIdle: Bool { batches.isEmpty && !isWriting && !isStopping }
     }
@@ -89,6 +91,14 @@ package final class LogWriterThread: Sendable {
         return result
     }
 
+    /// Has the log abandon a damaged segment. A full disk may prevent that, so call it until the segment is gone.
+    package func abandon(segment number: UInt64) {
+        mailbox.update { mailbox in
+            mailbox.damagedSegment = number
+            if mailbox.batches.isEmpty { _ = mailbox.batches.append([], bytes: 0) }
+        }
+    }
+
     /// Bytes handed over and not yet taken to disk. What bounds them is the caller: Raft's window of uncommitted
     /// bytes, or refusing work while this is high.
     package var queuedBytes: Int { mailbox.read { $0.batches.bytes } }
@@ -128,6 +138,10 @@ package final class LogWriterThread: Sendable {
 
     private func write(_ group: [Batch]) -> Result<Void, StorageError> {
         let bytes = group.reduce(0) { $0 + $1.bytes }
+        if let damaged = mailbox.exchange({ $0.damagedSegment.take() }) {
+            // A failure that ends the log is thrown again by the write below.
+            log.withLock { try? $0.abandon(segment: damaged) }
+        }
         while true {
             let result = log.withLock { log -> Result<Void, StorageError> in
                 do throws(StorageError) { try log.ensureRoom(bytes) } catch { return .failure(error) }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
+import Synchronization
 package import SynclinePrimitives
 package import SynclineRaftCore
 
 /// One pass over a shard's snapshot, in steps between which no file is held. Damage goes to `onDamage`.
 package struct Scrub: Sendable {
-    private static let stepBytes = 256 << 10
+    static let stepBytes = 256 << 10
 
     private let shard: ShardID
     /// What was written after the pass began is left to the next one.
@@ -61,20 +62,20 @@ package struct Scrub: Sendable {
 extension SnapshotDirectory {
     /// A snapshot's files go when there is a newer one, or when the replica is deleted.
     fileprivate func isNewest(_ snapshot: SnapshotMetadata, of shard: ShardID) -> Bool {
-        guard let names = try? folder(shard).names(), !names.isEmpty, let all = try? list(shard) else { return false }
+        guard !activity(shard).state.withLock({ $0.isEmptied }), let all = try? list(shard) else { return false }
         return all.allSatisfy { $0.index <= snapshot.index }
     }
 }
 
 extension StorageError {
-    fileprivate var isDamage: Bool {
+    var isDamage: Bool {
         if case .io(let failure) = self { failure.code == EIO || failure.code == ENOENT } else { true }
     }
 }
 
 extension File {
     /// The next read then shows what the disk has, and not what memory remembers of it.
-    fileprivate func uncache(_ length: Int = 0, at offset: Int = 0) {
+    func uncache(_ length: Int = 0, at offset: Int = 0) {
         _ = posix_fadvise(descriptor, offset, length, POSIX_FADV_DONTNEED)
     }
 }

@@ -34,6 +34,7 @@ extension SnapshotDirectory {
     private func remove(_ shard: ShardID, keeping metadata: SnapshotMetadata?, isStart: Bool) throws(StorageError) {
         let folder = folder(shard)
         try activity(shard).state.withLock { (state) throws(StorageError) in
+            state.isEmptied = metadata == nil
             let garbage = try Garbage.find(folder, keeping: metadata, isStart: isStart, &state, bodies)
             try io { () throws(FileFailure) in
                 // First what names segments, then these: no snapshot is left behind whose segments are gone.

@@ -117,6 +117,8 @@ final class ShardActivity: Sendable {
         /// File names of segments that no snapshot file names yet.
         var unnamed: Set<String> = []
         var writers = 0
+        /// Whether the folder was emptied on purpose, and no snapshot has been recorded since.
+        var isEmptied = false
         var reception: SnapshotReception?
     }
 

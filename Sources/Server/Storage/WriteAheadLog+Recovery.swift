@@ -41,6 +41,7 @@ extension WriteAheadLog {
             scan.recovery = LogRecovery(shards: [], tornTail: nil, segments: 1, records: 1)
         }
         directory.inventory.note { $0.firstLogSegment = scan.tracker.segments.first?.number }
+        preparer.board.update { $0.written = scan.written }
         let log = WriteAheadLog(directory, settings, preparer, position, scan.tracker)
         preparer.request()
         return (log, scan.recovery)
@@ -93,6 +94,7 @@ struct LogScan {
 
     var recovery = LogRecovery(shards: [], tornTail: nil, segments: 0, records: 0)
     var tracker = LogTracker()
+    var written: [WrittenSegment] = []
     var last: End?
     private var replay: LogReplay
 
@@ -150,6 +152,7 @@ struct LogScan {
         }
         let found = SegmentEnd(reader.header, nextSequence: reader.nextSequence)
         try directory.inventory.current.logEnd?.check(found, path: path)
+        written.append(WrittenSegment(header: reader.header, bytes: reader.offset))
         last = End(
             path: path,
             header: reader.header,

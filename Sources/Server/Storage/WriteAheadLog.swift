@@ -176,6 +176,13 @@ package final class WriteAheadLog {
         publish()
     }
 
+    /// Writes no more into a damaged segment, so that it goes as soon as snapshots cover its entries.
+    package func abandon(segment number: UInt64) throws(StorageError) {
+        try sync()
+        if header.number == number { try beginSegment(fitting: 0) }
+        release()
+    }
+
     // MARK: Records
 
     private func appendEntries(_ shard: ShardID, _ entries: [Entry]) throws(StorageError) {
@@ -255,6 +262,8 @@ package final class WriteAheadLog {
     private func release() {
         mayRelease = false
         let dead = tracker.releaseDead()
+        // The scrub must learn of this before the files go.
+        board.update { $0.written.removeFirst(dead.count) }
         if !dead.isEmpty { preparer.remove(dead) }
         publish()
     }
@@ -262,14 +271,16 @@ package final class WriteAheadLog {
     /// This comes before anybody is told of the records, so the inventory covers all that the node has confirmed.
     private func noteEnd() {
         directory.inventory.note { $0.logEnd = SegmentEnd(header, nextSequence: batchStart) }
+        board.update { status in
+            if status.written.last?.header.number == header.number { status.written.removeLast() }
+            status.written.append(WrittenSegment(header: header, bytes: offset))
+        }
     }
 
     private func publish() {
-        let count = tracker.segments.count
         let pins = tracker.pins
         let durable = durableSequence
         board.update { status in
-            status.segments = count
             status.pins = pins
             status.durableSequence = durable
         }

@@ -31,6 +31,22 @@ package struct LogSegmentReader: Sendable {
         self.bytes = bytes
     }
 
+    /// Reads a part of a segment that begins with a record. Offsets count from there.
+    package init(part: [UInt8], of header: SegmentHeader, nextSequence: UInt64) {
+        self.header = header
+        self.nextSequence = nextSequence
+        framer = LogRecordFramer(header)
+        bytes = part
+        offset = 0
+        batchOffset = 0
+    }
+
+    /// Returns the length that a record claims to have in the file, or nil if there are too few bytes to tell.
+    package static func lengthOfRecord(startingWith bytes: [UInt8]) -> Int? {
+        var reader = ByteReader(bytes, from: 0, to: bytes.count)
+        return (try? reader.u32()).map { LogRecordFramer.paddedBytes(body: Int($0)) }
+    }
+
     /// The next record, or nil where the valid records end; `tail` then says how.
     ///
     /// - Throws: when a record passes its checksum and yet cannot be decoded: it was written by a newer version.

@@ -88,7 +88,11 @@ package struct NodeProcess: Sendable {
             let search = MemberSearch.start(built.context, built.store, tls: tls)
             let refilling = Refilling.watch(built.context, built.store.directory)
             let healing = Healer(context: built.context).start(built.store.damaged)
-            let scrubbing = Scrubber(context: built.context, pause: settings.scrubPause).start()
+            let scrubbing = Scrubber(
+                context: built.context,
+                directory: built.store.directory,
+                pause: settings.scrubPause
+            ).start()
             defer { for task in [search, refilling, healing, scrubbing] { task?.cancel() } }
             try await built.handOver.run(httpPort: httpPort)
         } catch {

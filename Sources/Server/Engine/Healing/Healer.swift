@@ -62,6 +62,26 @@ package struct Healer: Sendable {
         }
     }
 
+    /// Memory has all that the log's damaged segments held, so snapshots can take their place.
+    func healLog(after scrub: LogScrub) async throws {
+        guard let newest = scrub.damage.last?.segment else { return }
+        context.metrics.damage.shards.add(1)
+        defer { context.metrics.damage.shards.add(-1) }
+        for (_, error) in scrub.damage {
+            context.metrics.damage.found.increment()
+            context.log.error("the disk has damaged data", metadata: ["error": "\(error)"])
+        }
+        while !scrub.isMended {
+            context.writer.abandon(segment: newest)
+            for pin in context.writer.board.current.pins {
+                context.loop(ofShard: pin.shard).post(.step(pin.shard, .snapshotWanted))
+            }
+            try await Task.sleep(for: Self.shortestPause)
+        }
+        context.metrics.damage.repairs.increment()
+        context.log.notice("the damage in the log is mended")
+    }
+
     /// A peer that is ahead has dropped some bodies. This replica needs them no more once it has caught up.
     private func fetch(_ block: BodyBlockRef, of shard: ShardID) async throws {
         let (loop, first) = (context.loop(ofShard: shard), context.loops[0])

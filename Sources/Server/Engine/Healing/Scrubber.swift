@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePlacementCore
 import SynclinePrimitives
-import SynclineStorage
+package import SynclineStorage
 import SynclineTelemetry
 
-/// Reads all snapshots slowly, so that damage is found while the other replicas still have good copies.
+/// Reads all snapshots and the log slowly, so that damage is found while memory or other replicas have good copies.
 package struct Scrubber: Sendable {
     private static let bytesPerSecond = 8 << 20
     /// A node that is restarted more often than the pause lasts is checked too.
@@ -12,9 +12,12 @@ package struct Scrubber: Sendable {
 
     package let context: NodeContext
     package let pause: Duration
+    private let directory: DataDirectory
 
-    package init(context: NodeContext, pause: Duration) {
-        (self.context, self.pause) = (context, pause)
+    package init(context: NodeContext, directory: DataDirectory, pause: Duration) {
+        self.context = context
+        self.directory = directory
+        self.pause = pause
     }
 
     package func start() -> Task<Void, any Error>? {
@@ -23,6 +26,7 @@ package struct Scrubber: Sendable {
             try await Task.sleep(for: min(pause, Self.firstPause))
             while true {
                 for shard in context.map.shardIDs { try await check(shard) }
+                try await checkLog()
                 context.metrics.damage.scrubPasses.increment()
                 try await Task.sleep(for: pause)
             }
@@ -32,20 +36,33 @@ package struct Scrubber: Sendable {
     private func check(_ shard: ShardID) async throws {
         guard let (snapshot, bodies) = try await context.newestSnapshot(of: shard) else { return }
         var scrub = Scrub(shard, snapshot, consume bodies)
-        while let bytes = try await step(&scrub, shard) {
-            context.metrics.damage.scrubBytes.increment(by: bytes)
-            try await Task.sleep(for: .seconds(bytes) / Self.bytesPerSecond)
+        while let bodies = try await context.newestSnapshot(of: shard)?.bodies,
+            let bytes = try await step(&scrub, by: { $0.step(in: context.snapshots, bodies) })
+        {
+            try await rest(after: bytes)
         }
     }
 
-    private func step(_ scrub: inout Scrub, _ shard: ShardID) async throws -> Int? {
-        guard let bodies = try await context.newestSnapshot(of: shard)?.bodies else { return nil }
-        let bytes: Int?
-        (scrub, bytes) = try await context.inBackground { [scrub] in
+    private func checkLog() async throws {
+        var scrub = LogScrub(directory, board: context.writer.board)
+        while let bytes = try await step(&scrub, by: { $0.step() }) { try await rest(after: bytes) }
+        try await Healer(context: context).healLog(after: scrub)
+    }
+
+    private func rest(after bytes: Int) async throws {
+        context.metrics.damage.scrubBytes.increment(by: bytes)
+        try await Task.sleep(for: .seconds(bytes) / Self.bytesPerSecond)
+    }
+
+    private func step<Pass: Sendable>(_ scrub: inout Pass, by read: @escaping @Sendable (inout Pass) -> Int?)
+        async throws -> Int?
+    {
+        let result = try await context.inBackground { [scrub] in
             var scrub = scrub
-            let bytes = scrub.step(in: context.snapshots, bodies)
-            return (scrub, bytes)
+            let bytes = read(&scrub)
+            return (scrub: scrub, bytes: bytes)
         }
-        return bytes
+        scrub = result.scrub
+        return result.bytes
     }
 }

@@ -59,6 +59,8 @@ package final class LogWriter: Sendable {
     /// Whether the last sync was so short that waiting for one costs less than working round it.
     var isFast: Bool { board.lastSyncNanoseconds < SyncPlan.slowNanoseconds }
 
+    func abandon(segment number: UInt64) { thread.abandon(segment: number) }
+
     /// Writes what is left and closes the log. Nothing may be written afterwards.
     package func close() { thread.shutdown() }
 }
