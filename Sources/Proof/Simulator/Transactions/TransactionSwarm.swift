@@ -82,7 +82,13 @@ extension Scenario {
             _ in
             (transactions.hasRedis, transactions.hasDatabases) = (true, true)
         },
-        transactions("commits-eviction", "commits in two databases meet evictions and FLUSHDB") { _, transactions, _ in
+        transactions("commits-eviction", "commits in two databases meet eviction and FLUSHDB") {
+            swarm,
+            transactions,
+            _ in
+            // A node that returns then needs a snapshot, which must keep the order of eviction.
+            swarm.snapshotLogBytes = 2048
+            swarm.compactionTailEntries = 0
             (transactions.evicts, transactions.hasDatabases, transactions.keys) = (true, true, 8)
             transactions.weights[ClientJob.Kind.flush.rawValue] = 1
         },

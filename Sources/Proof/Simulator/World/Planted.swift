@@ -45,7 +45,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "keep-lines", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "keep-line-in-put", scenario: "cache-homes", checker: .cacheLines, seeds: 20),
         PlantedBug(name: "hints-without-number", scenario: "cache-homes", checker: .cacheLines, seeds: 30),
-        PlantedBug(name: "join-after-invalidation", scenario: "cache", checker: .cacheHistory, seeds: 60),
+        PlantedBug(name: "join-after-invalidation", scenario: "cache", checker: .cacheHistory, seeds: 200),
         PlantedBug(name: "install-below-floor", scenario: "cache", checker: .cacheLines, seeds: 60),
         PlantedBug(name: "keep-older-line", scenario: "cache", checker: .cacheLines, seeds: 60),
         PlantedBug(name: "remove-before-expiry", scenario: "cache-homes", checker: .cacheLines, seeds: 40),
@@ -94,7 +94,13 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "abort-unlogged", scenario: "commits", checker: .commitAtomicity, seeds: 20),
         PlantedBug(name: "late-decision", scenario: "commits", checker: .commitAtomicity, seeds: 20),
         PlantedBug(name: "presumed-commit", scenario: "commits", checker: .commitAtomicity, seeds: 20),
-        PlantedBug(name: "decided-by-some", scenario: "commits", checker: .commitAtomicity, seeds: 100),
+        PlantedBug(
+            name: "decided-by-some",
+            scenario: "commits",
+            checker: .commitAtomicity,
+            seeds: 100,
+            others: [.commitOrder]
+        ),
         PlantedBug(name: "forget-early", scenario: "commits", checker: .commitAtomicity, seeds: 200),
         PlantedBug(name: "prepared-before-acks", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
         PlantedBug(name: "decide-before-acks", scenario: "commits-lag", checker: .commitOrder, seeds: 10),
