@@ -45,7 +45,7 @@ final class DemoCluster: Sendable {
             self.folder = try Self.temporaryFolder()
         }
         executable = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let base = try basePort ?? Self.freeBase()
+        let base = try basePort ?? Self.reserveBase()
         nodes = (0..<3).map { index in
             let first = base + index * 10
             return DemoNode(index: index, clientPort: first, httpPort: first + 1, peerPort: first + 2)
@@ -144,33 +144,44 @@ final class DemoCluster: Sendable {
         return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    /// A base whose nine ports are free: 7700 if it can be had, so that commands find the demo without being told, else
-    /// one that depends on this process, so that demos started together do not meet. All of them are below the range
-    /// from which the system gives ports to outgoing connections.
-    static func freeBase() throws -> Int {
+    /// Reserves a base whose ports are free: 7700 if it can be had, so that commands find the demo without being told.
+    /// All bases are below the range from which the system gives ports to outgoing connections.
+    static func reserveBase() throws -> Int {
         let start = Int(getpid()) % 200
         let bases = [7_700] + (0..<200).map { 10_000 + (start + $0) % 200 * 100 }
         let base = bases.first { base in
-            [0, 10, 20].allSatisfy { offset in (0..<3).allSatisfy { isFree(base + offset + $0) } }
+            // The nodes take their ports later. A spare port, held until this process ends, keeps other demos away.
+            guard let reservation = listener(on: base + 8) else { return false }
+            if [0, 1, 2, 9, 10, 11, 12, 20, 21, 22].allSatisfy({ isFree(base + $0) }) { return true }
+            close(reservation)
+            return false
         }
         guard let base else { throw DemoFailure("no free ports were found; choose some with --base-port") }
         return base
     }
 
     private static func isFree(_ port: Int) -> Bool {
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        guard descriptor >= 0 else { return false }
-        defer { close(descriptor) }
+        guard let descriptor = listener(on: port) else { return false }
+        close(descriptor)
+        return true
+    }
+
+    private static func listener(on port: Int) -> Int32? {
+        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        guard descriptor >= 0 else { return nil }
         var reuse: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &reuse, socklen_t(MemoryLayout<Int32>.size))
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
         address.sin_port = UInt16(port).bigEndian
-        return withUnsafePointer(to: &address) { pointer in
+        let isBound = withUnsafePointer(to: &address) { pointer in
             pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { generic in
                 bind(descriptor, generic, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
             }
         }
+        if isBound, listen(descriptor, 1) == 0 { return descriptor }
+        close(descriptor)
+        return nil
     }
 }

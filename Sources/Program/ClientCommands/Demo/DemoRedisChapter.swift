@@ -16,7 +16,7 @@ struct DemoRedisChapter {
     /// - Parameter folder: for the data of the nodes.
     init(folder: String, narrator: DemoNarrator) throws {
         self.narrator = narrator
-        let base = try DemoCluster.freeBase()
+        let base = try DemoCluster.reserveBase()
         // The nodes take 0 to 2, 10 to 12 and 20 to 22 of these.
         redisPort = base + 9
         logPath = "\(folder)/redis.log"
