@@ -181,9 +181,9 @@ enum UncheckedAllowance {
     static let files = [
         // State that a lock or an event loop guards.
         "Sources/Server/Engine/Loop/NodeContext.swift", "Sources/Server/Engine/Loop/ShardLoop.swift",
-        "Sources/Server/Storage/Monitor.swift",
+        "Sources/Server/Storage/Threads/Monitor.swift",
         // Bytes outside the heap that are written once, before anybody else knows of them.
-        "Sources/Core/Primitives/ColdBlock.swift", "Sources/Server/Storage/ColdArena.swift",
+        "Sources/Core/Primitives/ColdBlock.swift", "Sources/Server/Storage/Bodies/ColdArena.swift",
         // Memory of its own, which cannot be copied: who has it has it alone.
         "Sources/Core/CacheCore/Lines/LineTable.swift",
         // What a signal handler may touch.
