@@ -55,12 +55,13 @@ COPY Package.swift ./
 RUN swift package resolve
 
 COPY Sources ./Sources
-# The tests are not built, but the manifest names them and the package manager wants to see them.
+# The tests and the example are not built, but the manifest names them and the package manager wants to see them.
 COPY Tests ./Tests
-# The program is stripped, so compiling debug information would only cost time.
-RUN swift build -c release --static-swift-stdlib -debug-info-format none --product syncline \
-    && mkdir -p /out \
-    && install -m 0755 "$(swift build -c release --static-swift-stdlib --show-bin-path)/syncline" /out/syncline \
+COPY examples/swift/Sources ./examples/swift/Sources
+# This is the recipe of `make build`, so the image holds the program that the tests have run.
+COPY scripts/swift.sh scripts/clang.sh ./scripts/
+RUN scripts/swift.sh release build --product syncline \
+    && install -D -m 0755 "$(scripts/swift.sh release build --show-bin-path)/syncline" /out/syncline \
     && strip /out/syncline
 COPY LICENSE ./
 COPY deploy/package/licences.sh ./deploy/package/
