@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Every target does its own set-up; `make help` lists them.
+# Every target does its own set-up; `make help-all` lists them.
 
 SHELL := bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -29,20 +29,21 @@ CHECKS := scripts/setup.sh checks && exec python3 -B -m scripts.checks
 ON_HARNESS := SYNCLINE_BINARY="$(BINARY)" PYTHONPATH=Tests/EndToEnd
 RUN := $(ON_HARNESS) .build-venv/bin/python -B -m benchmarks.runs
 LIBRARY_RUN := $(ON_HARNESS) .build-libraries/bin/python -B -m benchmarks.runs
-CLUSTER_TEST := SYNCLINE_BINARY="$$(realpath "$(BINARY)")" scripts/swift.sh test test --skip-build --no-parallel --filter
+SOME_TESTS := SYNCLINE_TIER=$${SYNCLINE_TIER:-slow} scripts/swift.sh debug test --skip-build --filter
+CLUSTER_TEST := SYNCLINE_BINARY="$$(realpath "$(BINARY)")" $(SOME_TESTS)
+DAILY := build|run|cluster|test|test-slow|test-deep|check|test-one|core|format|docs|help-all
 
-.PHONY: help tools test-build
+.PHONY: help help-all tools test-build
 
 help:
-	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", groups++ ? "\n" : "", substr($$0, 5) } \
-		/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@$(MAKE) help-all | grep -E '^  make ($(DAILY)) '
 
 tools:
 	@scripts/setup.sh build
 
 test-build:
 	@scripts/setup.sh quick
-	@scripts/swift.sh test build --build-tests
+	@scripts/swift.sh debug build --build-tests
 
 ##@ Build and run
 .PHONY: build run cluster package clean
@@ -61,24 +62,25 @@ package: $(BUILT) ## Write a .deb and a tarball to .build-package/dist (PROGRAM=
 	@deploy/package/build.sh "$(BINARY)" .build-package/dist
 
 clean: ## Remove everything that was built.
-	@rm -rf .build .build-core .build-test .build-planted .build-coverage .build-logs .build-venv .build-docker
-	@rm -rf .build-package .build-helm .build-kubernetes .build-prometheus .build-old .build-libraries
-	@rm -rf .build-sqs .build-tofu
+	@rm -rf .build .build-{core,planted,coverage,logs,tools,docker,package,old}
 
 ##@ Test
-.PHONY: test test-slow check test-one test-end-to-end core lint coverage old-program
+.PHONY: test test-slow test-deep check test-one test-end-to-end core lint coverage old-program
 
 test: ## Run the linters, the unit tests, a few simulations and some real clusters, on one debug build.
 	@$(CHECKS) quick $(ARGS)
 
-test-slow: ## Run the searches, the cost gate, and all cluster and end-to-end tests on the release program.
+test-slow: ## Run the simulator's seeds, the cost gate, and all cluster and end-to-end tests on the release build.
 	@$(CHECKS) slow $(ARGS)
 
-check: ## Run both of the above, and check that each module declares its imports.
-	@$(CHECKS) quick slow imports $(ARGS)
+test-deep: ## Search for planted bugs and through the largest state spaces, in a third build that CI leaves out.
+	@$(CHECKS) deep $(ARGS)
+
+check: ## Run all three of the above.
+	@$(CHECKS) quick slow deep $(ARGS)
 
 test-one: test-build ## Run the Swift tests whose names match, in the debug build (ARGS=HTTPTests).
-	@scripts/swift.sh test test --skip-build --filter $(ARGS)
+	@$(SOME_TESTS) $(ARGS)
 
 test-end-to-end: $(BUILT) ## Run the pytest cases of Tests/EndToEnd, or some of them (ARGS="-k revoked").
 	@scripts/setup.sh test
@@ -112,7 +114,7 @@ rewrite: tools ## Write the actual answers into the text scenarios. Read the dif
 	@git --no-pager diff --stat -- 'Tests/*/Scripts/*'
 
 docs: test-build ## Write the generated pages, and copy the version to the chart, image and Python package.
-	@SYNCLINE_REWRITE=1 scripts/swift.sh test test --skip-build --filter \
+	@SYNCLINE_REWRITE=1 $(SOME_TESTS) \
 		'AccessMatrixTests|CatalogueTests|SettingsTests.SettingsTests|MetricsPageTests|NodeTests.VersionTests'
 	@git --no-pager diff --stat -- docs deploy clients Tests/HTTPFrontEndTests/Scripts
 
@@ -159,10 +161,9 @@ else
 	@scripts/cluster.sh .build/release/syncline bench $(BENCH) $(ARGS)
 endif
 
-bench-stages: $(BUILT) ## Count the instructions, retains and mallocs of an operation (ARGS=--write updates docs/PERFORMANCE.md).
+bench-stages: $(BUILT) ## Count the instructions, retains and mallocs of an operation (ARGS=--write sets the baseline).
 	@scripts/setup.sh test
-	@scripts/swift.sh release build --product stage-bench
-	@python3 -B -m benchmarks.stages --cores .build/release/stage-bench --nodes "$(BINARY)" $(ARGS)
+	@python3 -B -m benchmarks.stages --nodes "$(BINARY)" $(ARGS)
 
 stall-figures: $(BUILT) ## Measure how long the largest requests keep a loop from its sockets, and fail above 50 ms.
 	@scripts/setup.sh python
@@ -216,3 +217,9 @@ chart-test: ## Install and upgrade the Helm chart on a real Kubernetes API serve
 client-test: $(BUILT) ## Build and run a program that depends on the last commit by its git URL.
 	@scripts/setup.sh test
 	@$(RUN).client_dependency
+
+##@ Help
+
+help-all: ## List all targets, with the long runs, the measurements and the trials of other people's software.
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", groups++ ? "\n" : "", substr($$0, 5) } \
+		/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

@@ -4,22 +4,15 @@ import PackageDescription
 
 // MARK: Flags
 
-// scripts/swift.sh sets these for the builds that serve tests. The program that users get has neither.
-let isStrict = Context.environment["SYNCLINE_STRICT"] == "1"
-let isTesting = Context.environment["SYNCLINE_TESTING"] == "1"
-
-let common: [SwiftSetting] =
-    [
-        .enableUpcomingFeature("ExistentialAny"),
-        .enableUpcomingFeature("MemberImportVisibility"),
-        .enableUpcomingFeature("InternalImportsByDefault"),
-    ]
-    + (isStrict ? [.treatAllWarnings(as: .error)] : [])
-    // This allows `@testable import` in a release build too.
-    + (isTesting ? [.unsafeFlags(["-enable-testing"])] : [])
+let common: [SwiftSetting] = [
+    .enableUpcomingFeature("ExistentialAny"),
+    .enableUpcomingFeature("MemberImportVisibility"),
+    .enableUpcomingFeature("InternalImportsByDefault"),
+    .treatAllWarnings(as: .error, .when(configuration: .debug)),
+]
 
 // Each loop owns what it changes and debug builds check that, so release builds leave the dynamic exclusivity checks
-// out. SwiftPM refuses unsafe flags in a dependency, so nothing that `SynclineClient` imports may carry them.
+// out. The client keeps them, because it runs on an application's threads.
 let server = common + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
 
 // Without this the generic containers of Primitives are not specialised in other targets and are three to five times
@@ -29,8 +22,8 @@ let generic = server + [.unsafeFlags(["-enable-cmo-everything"], .when(configura
 // The trait compiles in classic bugs, which a test can switch on to see that the checkers find them.
 let planted: [SwiftSetting] = [.define("PLANTED_BUGS", .when(traits: ["PlantedBugs"]))]
 
-// Every build for tests can leave out a rule of the coherence protocol, so that small worlds show that it is needed.
-let removable: [SwiftSetting] = isTesting ? [.define("PLANTED_BUGS")] : planted
+// A debug build can also leave out a rule of the coherence protocol, so that small worlds show that it is needed.
+let removable = planted + [.define("PLANTED_BUGS", .when(configuration: .debug))]
 
 // These tests leave the work to the code under test, and optimising them would take longer than running them.
 let light = common + [.unsafeFlags(["-Onone"])]
@@ -44,13 +37,9 @@ let staticRuntime: [LinkerSetting] = [
     .linkedLibrary("stdc++", .when(platforms: [.linux])),
 ]
 
-// The stage benchmark counts retains by standing between the program and the runtime.
-let countedRetains = LinkerSetting.unsafeFlags(["-Xlinker", "--wrap=swift_retain", "-Xlinker", "--wrap=swift_retain_n"])
-
 // MARK: Packages
 
-// docs/PERFORMANCE.md says what each of them adds to a build. An application that adds the client inherits these
-// ranges, so none may be narrower than it has to be.
+// An application that adds the client inherits these ranges, so none may be narrower than it has to be.
 let argumentParser = Package.Dependency.package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2")
 let packages: [Package.Dependency] = [
     argumentParser,
@@ -152,7 +141,8 @@ let inner: [Target] = [
     module("Sources/Server/Storage", ["Primitives", "RaftCore", "PlacementCore", "Wire", "CChecksum"]),
     module("Sources/Proof/Simulator", cores + ["Wire"], server + planted),
 
-    module("Tests/Support/TestSupport", [], common),
+    cModule("Tests/Support/CSerialTests"),
+    module("Tests/Support/TestSupport", ["CSerialTests"], common),
     module("Tests/Support/ScriptTesting", ["Primitives"], common),
     tests("PrimitivesTests", ["Primitives"]),
     tests("RaftCoreTests", ["RaftCore", "Primitives"], server + planted),
@@ -290,8 +280,13 @@ let outer: [Target] = [
     ),
     program("Sources/Program/syncline", ["NodeCommands"], link: staticRuntime),
 
-    cModule("Sources/Proof/CStageCounts"),
-    program("Sources/Proof/stage-bench", cores + ["Wire", "CStageCounts"], link: staticRuntime + [countedRetains]),
+    // The example is also a package of its own. The tests use this build, whose dependencies are compiled anyway.
+    .executableTarget(
+        name: "SynclineInvoices",
+        dependencies: ["SynclineClient"],
+        path: "examples/swift/Sources/invoices",
+        swiftSettings: common
+    ),
 
     module("Tests/Support/FaultProxy", nio + ["Primitives"], common),
     module("Tests/Support/ClientTestSupport", nio + ["RESP"], common),
@@ -337,9 +332,6 @@ let outer: [Target] = [
     tests("TidyTests", []),
 ]
 
-// The example is a package of its own. The tests build it here, where its dependencies are compiled anyway.
-let examples = isTesting ? [program("examples/swift/Sources/invoices", ["SynclineClient"], common)] : []
-
 let package = Package(
     name: "syncline",
     // `Mutex` needs this version. Only the client is meant for macOS, and nobody has built it there yet.
@@ -357,16 +349,12 @@ switch Context.environment["SYNCLINE_PART"] {
 case "core": package.targets = inner
 case "planted":
     package.dependencies = [argumentParser]
-    // Compiling a test takes longer than running it, so the files that the debug build runs whole are left out.
-    let finished = (Context.environment["SYNCLINE_QUICK_FILES"] ?? "").split(separator: "\n").map(String.init)
-    for target in inner {
-        target.exclude += finished.filter { $0.hasPrefix("Tests/\(target.name)/") }.map(folder)
-    }
+    // These have no deep test, and the debug build runs all that they have.
     let unused = ["CChecksum", "Primitives", "AccessCore", "Wire", "ScriptCore"].map { $0 + "Tests" }
     package.targets = inner.filter { !unused.contains($0.name) && $0.name != name("ScriptCore") } + [simulator]
 default:
     package.dependencies = packages
-    package.targets = inner + [simulator] + outer + examples
+    package.targets = inner + [simulator] + outer
     package.products = [
         .library(name: "SynclineClient", targets: ["SynclineClient"]),
         .executable(name: "syncline", targets: ["syncline"]),

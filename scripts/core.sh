@@ -7,9 +7,11 @@ cd "$(dirname "$0")/.."
 
 if [ $# -eq 0 ]; then
     echo "The simulator runs one seed, and the tests that are marked .slow are left to make test-slow."
-    export SYNCLINE_QUICK=1 SYNCLINE_SIM_SEEDS=1
+    export SYNCLINE_SIM_SEEDS=1
+else
+    export SYNCLINE_TIER=${SYNCLINE_TIER:-slow}
 fi
 
 # Hundreds of lines about tests that start and pass would bury a failure.
-noise='^(◇|➜ .*make test-slow runs it|✔ Test ["a-z].* passed after|remark: Incremental compilation)'
+noise='^(◇|➜ .*make test-(slow|deep) runs it|✔ Test ["a-z].* passed after|remark: Incremental compilation)'
 scripts/swift.sh core test "$@" 2>&1 | sed -uE "/Test run with/b; /$noise/d"

@@ -1,29 +1,27 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-#   scripts/swift.sh release|test|core|planted|coverage build|test [ARGUMENTS …]
+#   scripts/swift.sh release|debug|core|planted|coverage build|test [ARGUMENTS …]
 #
-# This runs `swift build` or `swift test` for one of the project's builds. Each has one set of flags and its own folder,
-# so switching between them compiles nothing again. CONTRIBUTING.md says what they are for.
+# This runs `swift build` or `swift test` for one of the project's builds. CONTRIBUTING.md says what they are for.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-usage() { echo "usage: scripts/swift.sh release|test|core|planted|coverage build|test [ARGUMENTS …]" >&2; exit 2; }
+usage() { echo "usage: scripts/swift.sh release|debug|core|planted|coverage build|test [ARGUMENTS …]" >&2; exit 2; }
 [ $# -ge 2 ] || usage
 name=$1 verb=$2
 shift 2
 folder=$PWD/.build-$name
-[ "$name" != release ] || folder=$PWD/.build
-flags=(--scratch-path "$folder" -debug-info-format none)
+flags=()
 
 toolchain() { dirname "$(readlink -f "$(command -v swift)")"; }
 
 swiftc_flags() { for flag in "$@"; do flags+=(-Xswiftc "$flag"); done; }
 
-for_tests() {
-    flags+=(--disable-xctest --enable-swift-testing)
+# These flags make a build of the tests quicker, and of no use to a debugger.
+lean() {
+    flags+=(-debug-info-format none --disable-xctest --enable-swift-testing)
     swiftc_flags -use-ld=lld -index-ignore-system-modules
-    export SYNCLINE_STRICT=1 SYNCLINE_TESTING=1
 }
 
 # Whole modules compile a quarter faster than batches of files, but a changed line then costs its whole module.
@@ -37,7 +35,7 @@ select_part() {
     mkdir -p "$root"
     [ -e "$root/Package.swift" ] || ln -sf ../../{Sources,Tests,docs,Package.swift} "$root"
     export SYNCLINE_PART=$name
-    flags+=(--package-path "$root" --traits PlantedBugs)
+    flags+=(--package-path "$root" --scratch-path "$folder" --traits PlantedBugs)
 }
 
 # Whoever names a compiler gets that one.
@@ -47,48 +45,38 @@ precompile_headers() {
     export SYNCLINE_CLANG CC=$PWD/scripts/clang.sh
 }
 
-# The driver looks for its libraries beside the compiler, so the stand-in gets a toolchain's layout.
-spare_cold_modules() {
-    SYNCLINE_FRONTEND=$(toolchain)/swift-frontend
-    [ -x "$SYNCLINE_FRONTEND" ] || return 0
-    export SYNCLINE_FRONTEND SWIFT_DRIVER_SWIFT_FRONTEND_EXEC=$folder/toolchain/bin/swift-frontend
-    install -CD scripts/frontend.sh "$SWIFT_DRIVER_SWIFT_FRONTEND_EXEC"
-    ln -sfn "$(toolchain)/../lib" "$folder/toolchain/lib"
-}
-
 case $name in
     # Backtraces and profiles need only the lines, and the rest of the debug information is slow to make.
     release)
-        flags+=(-c release)
+        flags+=(-c release -debug-info-format none)
         swiftc_flags -gline-tables-only
         precompile_headers
-        export SYNCLINE_STRICT=0 SYNCLINE_TESTING=0
-        spare_cold_modules
         ;;
-    test)
-        for_tests
-        precompile_headers
-        [ -z "${CI:-}" ] || whole_modules
+    # Outside CI this has no flags, so it shares its work with a plain `swift build` or `swift test`.
+    debug)
+        if [ -n "${CI:-}" ]; then
+            lean
+            precompile_headers
+            whole_modules
+        fi
         ;;
     # The counters lie in a mapped file, so that a node keeps them when it is killed.
     coverage)
-        for_tests
+        lean
         precompile_headers
+        flags+=(--scratch-path "$folder")
         swiftc_flags -profile-generate -profile-coverage-mapping -Xllvm -runtime-counter-relocation
         ;;
     core)
-        for_tests
+        lean
         select_part
         whole_modules
-        export SYNCLINE_STRICT=0
         ;;
     planted)
-        for_tests
+        lean
         select_part
-        spare_cold_modules
         flags+=(-c release)
-        SYNCLINE_QUICK_FILES=$(grep -l @Test Tests/*/*.swift | xargs grep -LE '\.slow|PLANTED_BUGS|DEBUG')
-        export SYNCLINE_QUICK_FILES
+        swiftc_flags -enable-testing
         ;;
     *) usage ;;
 esac

@@ -14,8 +14,10 @@ struct SmallWorldTests {
 
     @Test("nobody reads an old value and no write is lost, whatever happens when", arguments: plans)
     func isCoherent(_ plan: SmallWorldPlan) {
-        let explorer = SmallWorldExplorer.explored(plan)
-        #expect(explorer.isComplete, "\(plan.name): more than \(explorer.states) states")
+        // A debug build can afford the smaller worlds, and a part of each of the others.
+        let isWhole = Tier.current == .deep
+        let explorer = SmallWorldExplorer.explored(plan, maxStates: isWhole ? .max : 10_000)
+        #expect(explorer.isComplete || !isWhole, "\(plan.name): more than \(explorer.states) states")
         if let found = explorer.found { Issue.record("\(plan.name): \(found)") }
     }
 

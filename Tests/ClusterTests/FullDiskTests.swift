@@ -75,7 +75,7 @@ extension RealProcesses {
             arguments: [false, true]
         )
         func queue(isBtrfs: Bool) throws {
-            if isBtrfs, Installation.find("mkfs.btrfs") == nil { try Test.cancel("there is no mkfs.btrfs") }
+            if isBtrfs { try Tools.need("mkfs.btrfs") }
             let disk = try LoopFileSystem(mebibytes: 128, isBtrfs: isBtrfs)
             let settings = ["--wal-segment-bytes", "4MiB", "--shards", "1"]
             try withCluster(nodes: 1, settings: settings, dataRoot: disk.path) { cluster in

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineTestSupport
 import Testing
 
 extension RealProcesses {
     @Suite(
         "A memory limit",
         .serialized,
-        .enabled(if: Installation.isRoot && Installation.find("unshare") != nil, "needs root and unshare")
+        .enabled(if: Installation.isRoot && Tools.find("unshare") != nil, "needs root and unshare")
     )
     struct MemoryLimit {
         private static let mebibytes = 256

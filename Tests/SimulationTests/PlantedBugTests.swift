@@ -5,18 +5,12 @@ import SynclineTestSupport
 import Testing
 
 /// The simulator has to find classic bugs: otherwise its silence would mean nothing.
-@Suite(
-    "Planted bugs",
-    .slow,
-    .enabled(if: SimulatorBinary.plantedPath() != nil, "needs scripts/swift.sh planted build")
-)
+@Suite("Planted bugs", .deep, .enabled(if: PlantedBug.isAvailable, "make test-deep runs it"))
 struct PlantedBugTests {
     @Test("is found by the checker of its rule", arguments: PlantedBug.all.map(\.name))
     func isFound(_ name: String) throws {
         let bug = try #require(PlantedBug.named(name))
-        let path = try #require(SimulatorBinary.plantedPath())
         let outcome = try SimulatorBinary.run(
-            path,
             ["--scenario", bug.scenario, "--planted", bug.name, "--seeds", "\(bug.seeds)"]
         )
         #expect(outcome.status == 1, "not found in \(bug.seeds) seeds")

@@ -7,32 +7,46 @@ import Testing
 /// it.
 @Suite("Simulation")
 struct ScenarioTests {
-    /// Returns the probes of `seeds`. The slow tier goes on through the first seeds on which bugs are planted, since
-    /// finding one there means something only if they are clean without it.
-    private func run(_ name: String, seeds: Range<UInt64>) throws -> Tally {
-        let scenario = try #require(Scenario.named(name))
-        var probes: Tally?
-        let planted = PlantedBug.all.filter { $0.scenario == name && !isQuickTier }.map(\.seeds).max() ?? 0
-        for seed in seeds.lowerBound..<max(seeds.upperBound, UInt64(min(planted, 20)) + 1) {
-            let result = Simulation(SimulationOptions(seed: seed, scenario: scenario)).run()
-            if let violation = result.violation {
-                Issue.record(
-                    "\(name), seed \(seed): \(violation.checker.rawValue) at \(violation.time): \(violation.text)"
-                )
-                break
-            }
-            guard seeds.contains(seed) else { continue }
-            if probes == nil { probes = result.probes } else { probes?.add(result.probes) }
+    /// How often each rare path was taken, as the simulator has printed it.
+    private struct Probes {
+        let line: Substring
+
+        subscript(probe: Probe) -> Int {
+            let words = line.split { $0 == " " || $0 == "," }
+            return words.firstIndex(of: "\(probe)").flatMap { Int(words[$0 + 1]) } ?? 0
         }
-        return try #require(probes)
     }
 
-    @Test("the mix of all faults breaks no rule, and the rare paths are taken")
+    /// Returns the probes of `seeds`. It goes on through the first seeds on which bugs are planted, since finding one
+    /// there means something only if they are clean without it.
+    private func run(_ name: String, seeds: Range<UInt64>) throws -> Probes {
+        let planted = PlantedBug.all.filter { $0.scenario == name }.map(\.seeds).max() ?? 0
+        let end = UInt64(min(planted, 20)) + 1
+        if end > seeds.upperBound { _ = try simulate(name, seeds: seeds.upperBound..<end) }
+        return try simulate(name, seeds: seeds)
+    }
+
+    /// The seeds run in a process of their own, so that debug tests can use the optimised simulator.
+    private func simulate(_ name: String, seeds: Range<UInt64>) throws -> Probes {
+        let arguments = ["--scenario", name, "--first", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
+        let outcome = try SimulatorBinary.run(arguments)
+        let lines = outcome.output.split(separator: "\n")
+        let status = outcome.status
+        try #require(status == 0, "\(lines.filter { $0.hasPrefix("violation: ") || $0.hasPrefix("replay: ") })")
+        return Probes(line: try #require(lines.first { $0.hasPrefix("probes: ") }))
+    }
+
+    @Test(
+        "the first seeds pass the assertions of a debug build",
+        arguments: 1...SimulatorBinary.number("SYNCLINE_SIM_SEEDS", default: 3)
+    )
+    func firstSeeds(_ seed: UInt64) {
+        #expect(Simulation(SimulationOptions(seed: seed, scenario: .mix)).run().violation == nil)
+    }
+
+    @Test("the mix of all faults breaks no rule, and the rare paths are taken", .slow)
     func mix() throws {
-        let count = SimulatorBinary.number("SYNCLINE_SIM_SEEDS", default: 40)
-        let probes = try run("mix", seeds: 1..<(count + 1))
-        // With fewer seeds than these a rare path may be missed by chance.
-        guard count >= 40 else { return }
+        let probes = try run("mix", seeds: 1..<41)
         let expected: [Probe] = [
             .leaderElected, .leaderDeposed, .leadershipTransferred, .logConflictTruncated, .oldTermEntryCommitted,
             .snapshotTaken, .snapshotChunkStored, .snapshotInstalled, .recoveredFromSnapshot, .tornTailCut,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
+import Testing
 
 /// The simulator as a process of its own: what a run must be the same in.
 enum SimulatorBinary {
@@ -8,31 +9,14 @@ enum SimulatorBinary {
         var output: String
     }
 
-    private static let root: URL = {
-        // The optimised build reaches this file through a link.
-        var folder = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
-        for _ in 0..<3 { folder.deleteLastPathComponent() }
-        return folder
+    /// The program that `SYNCLINE_SIM` names, or else the one that was built together with the tests.
+    private static let path: String = {
+        let folder = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
+        return ProcessInfo.processInfo.environment["SYNCLINE_SIM"] ?? folder.path + "/syncline-sim"
     }()
 
-    /// This one is built together with the tests, and lies beside them.
-    static func path() -> String? {
-        let tests = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
-        return found(environment: "SYNCLINE_SIM", folder: tests.deletingLastPathComponent())
-    }
-
-    /// `scripts/swift.sh planted build` makes this one.
-    static func plantedPath() -> String? {
-        found(environment: "SYNCLINE_SIM_PLANTED", folder: root.appendingPathComponent(".build-planted/release"))
-    }
-
-    private static func found(environment: String, folder: URL) -> String? {
-        if let path = ProcessInfo.processInfo.environment[environment] { return path }
-        let path = folder.appendingPathComponent("syncline-sim").path
-        return FileManager.default.isExecutableFile(atPath: path) ? path : nil
-    }
-
-    static func run(_ path: String, _ arguments: [String]) throws -> Outcome {
+    static func run(_ arguments: [String]) throws -> Outcome {
+        if !FileManager.default.isExecutableFile(atPath: path) { try Test.cancel("\(path) is not built.") }
         let process = Process()
         process.executableURL = URL(fileURLWithPath: path)
         process.arguments = arguments

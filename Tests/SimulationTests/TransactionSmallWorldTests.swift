@@ -138,7 +138,7 @@ struct TransactionSmallWorldTests {
         #expect(world.ends > 1, "only \(world.states) states")
     }
 
-    @Test("without a rule they go wrong", arguments: CommitWorldPlan.usual.flatMap(\.needs))
+    @Test("without a rule they go wrong", .deep, arguments: CommitWorldPlan.usual.flatMap(\.needs))
     func isNeeded(_ bug: PlantedTransactionBug) throws {
         var plan = try #require(CommitWorldPlan.usual.first { $0.needs.contains(bug) })
         plan.bug = bug

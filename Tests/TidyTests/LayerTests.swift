@@ -73,7 +73,6 @@ struct LayerTests {
 
         "Simulator": cores + ["Wire"],
         "syncline-sim": system + ["Primitives", "Simulator", "ArgumentParser"],
-        "stage-bench": cores + ["Wire", "CStageCounts"],
     ]
 
     private let sources = SourceTree.shared.swift.filter(\.isSource)

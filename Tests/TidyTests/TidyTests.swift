@@ -10,7 +10,7 @@ struct TidyTests {
     static let cores = [
         "Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "AccessCore", "PlacementCore", "Replica",
     ]
-    private static let executables = ["syncline", "syncline-sim", "stage-bench"]
+    private static let executables = ["syncline", "syncline-sim"]
 
     private func report(_ problems: [String], _ rule: Comment) {
         #expect(problems.isEmpty, "\(rule.rawValue):\n\(problems.joined(separator: "\n"))")

@@ -26,8 +26,6 @@ class Profile:
 
     # The instructions of a function alone, by its file and name.
     own: Counter[tuple[str, str]] = field(default_factory=Counter)
-    # The instructions of a function with all that it calls.
-    inclusive: Counter[str] = field(default_factory=Counter)
     # The number of calls, by caller and callee.
     calls: Counter[tuple[str, str]] = field(default_factory=Counter)
 
@@ -44,9 +42,6 @@ class Profile:
                 current[key] = names.setdefault((key.removeprefix("c"), number), name)
             elif key == "calls":
                 self.calls[current["fn"], current["cfn"]] += int(value.split()[0])
-            elif line.startswith(POSITIONS) and len(fields := line.split()) > 1:
-                if is_call:
-                    self.inclusive[current["cfn"]] += int(fields[1])
-                else:
-                    self.own[Path(current["ob"]).name, current["fn"]] += int(fields[1])
+            elif not is_call and line.startswith(POSITIONS) and len(fields := line.split()) > 1:
+                self.own[Path(current["ob"]).name, current["fn"]] += int(fields[1])
             is_call = key == "calls"

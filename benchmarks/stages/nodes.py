@@ -9,11 +9,10 @@ from ..compare.loads import BODY, LEASE_SECONDS, SCRIPT
 from ..compare.servers.base import BenchError
 from ..compare.servers.resp import SCRIPT_DIGEST, encode
 from .callgrind import Profile
-from .costs import Cost, Costs, Table
+from .costs import Cost, Costs
 from .lockstep import Client, Lockstep
 from .symbols import costs_by_stage
 
-TABLE = Table("Whole nodes", decimals=1, slack=0.5)
 CONNECTIONS = 16
 # Each of these returns a request, given its connection's name, its place there, and the round's number.
 REQUESTS: dict[str, Callable[[str, int, int], bytes]] = {

@@ -7,7 +7,7 @@ import re
 import signal
 import subprocess
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -18,6 +18,7 @@ LOGS = ROOT / ".build-logs"
 # A script says with such a line that it has left out a part of its work.
 SKIP_LINE = re.compile(r"^skipped: (.*)", re.MULTILINE)
 TIMED_OUT = 124
+SECONDS_BETWEEN_LOOKS = 20
 
 _groups: set[int] = set()
 
@@ -47,21 +48,51 @@ def log_path(name: str, suffix: str) -> Path:
     return path
 
 
-def execute(name: str, words: Sequence[str | Path], minutes: int, env: Mapping[str, str] = {}) -> Ending:
+@dataclass
+class Progress:
+    """The growth of a log, which shows that a build or a script still advances."""
+
+    log: Path
+    show: Callable[[str], None]
+    size: int = 0
+    silent_seconds: int = 0
+
+    def look(self) -> None:
+        output = self.log.read_bytes().rstrip()
+        if len(output) == self.size:
+            self.silent_seconds += SECONDS_BETWEEN_LOOKS
+            return
+        self.size = len(output)
+        self.silent_seconds = 0
+        self.show(output.splitlines()[-1].decode(errors="replace")[:100])
+
+
+def execute(name: str, words: Sequence[str | Path], minutes: int, env: Mapping[str, str] = {},
+            show: Callable[[str], None] | None = None) -> Ending:
+    """With `show`, which gets the newest line now and then, only minutes without output count towards the limit."""
     log, start = log_path(name, ".log"), time.monotonic()
     with log.open("wb") as output:
         # `timeout` also makes a process group, by which the nodes of a test that crashed are found.
-        child = subprocess.Popen(["timeout", "--kill-after=10", f"{minutes}m", *words], cwd=ROOT,
+        child = subprocess.Popen(["timeout", "--kill-after=10", "0" if show else f"{minutes}m", *words], cwd=ROOT,
                                  env={**os.environ, **env}, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
     _groups.add(child.pid)
-    status = child.wait()
+    status = wait_while_it_advances(child.wait, Progress(log, show), minutes) if show else child.wait()
     _kill(child.pid)
     return Ending(status, time.monotonic() - start, log)
 
 
-def command(name: str, *words: str | Path, minutes: int = 60) -> list[Result]:
+def wait_while_it_advances(wait: Callable[[float], int], progress: Progress, minutes: int) -> int:
+    while progress.silent_seconds < minutes * 60:
+        try:
+            return wait(SECONDS_BETWEEN_LOOKS)
+        except subprocess.TimeoutExpired:
+            progress.look()
+    return TIMED_OUT
+
+
+def command(name: str, *words: str | Path, show: Callable[[str], None] = print) -> list[Result]:
     """Runs a build or a script as one check."""
-    ending = execute(name, words, minutes)
+    ending = execute(name, words, minutes=60, show=show)
     if ending.status != 0:
         return [Result(name, "failed", ending.seconds, ending.explanation, is_test=False)]
     skips = [Result(name, "skipped", detail=reason, is_test=False) for reason in SKIP_LINE.findall(ending.output)]

@@ -35,7 +35,7 @@ class Run:
         return all(result.outcome != "failed" for result in results)
 
     def command(self, name: str, *words: str | Path) -> bool:
-        return self.step(name, lambda: command(name, *words))
+        return self.step(name, lambda: command(name, *words, show=lambda line: self._say(f"{name}: {line}")))
 
     def _say(self, text: str) -> None:
         minutes, seconds = divmod(int(time.monotonic() - self._start), 60)

@@ -26,6 +26,8 @@ class SwiftTest:
     # The form that `--filter` takes, such as `LockCoreTests.LockScriptTests/script(_:)`.
     name: str
     tags: frozenset[str]
+    # The name of its source file, without a folder.
+    file: str
 
     @property
     def module(self) -> str:
@@ -89,8 +91,9 @@ def listed(records: list[Any]) -> list[SwiftTest]:
             yield from tags.get(name, [])
             name = name.rpartition("/")[0]
 
-    names = sorted({name_of(record["id"]) for record in records if record["kind"] == "function"})
-    return [SwiftTest(name, frozenset(inherited(name))) for name in names]
+    files = {name_of(record["id"]): record["id"].rpartition("/")[2].partition(":")[0]
+             for record in records if record["kind"] == "function"}
+    return [SwiftTest(name, frozenset(inherited(name)), files[name]) for name in sorted(files)]
 
 
 def judged(label: str, names: list[str], records: list[Any], ending: Ending) -> list[Result]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the two tiers run, and in which order.
+"""What the three tiers run, and in which order.
 
 A build keeps only one core busy for much of its time, and tests of real processes mostly wait. So work without
 deadlines runs beside them, on whatever processor time they leave.
@@ -17,20 +17,23 @@ from .results import Result
 from .run import Run, beside
 from .swift_tests import Bundle, SwiftTest
 
-DEBUG, OPTIMISED = Bundle(ROOT / ".build-test/debug"), Bundle(ROOT / ".build-planted/release")
+DEBUG, OPTIMISED = Bundle(ROOT / ".build/debug"), Bundle(ROOT / ".build-planted/release")
 RELEASE = ROOT / ".build/release"
-# The modules with searches, which both builds have.
+# The modules with searches, which the optimised build has too.
 SEARCHING = {"RaftCoreTests", "LockCoreTests", "QueueCoreTests", "CacheCoreTests", "PlacementCoreTests", "ReplicaTests",
              "SimulationTests"}
 # The modules whose tests only compute.
 COMPUTING = SEARCHING | {"PrimitivesTests", "CChecksumTests", "AccessCoreTests", "ScriptCoreTests", "WireTests"}
-# Their syncs would hold up those of real nodes, so they never run beside a cluster. Both builds have them too.
+# Their syncs would hold up those of real nodes, so they never run beside a cluster.
 STORAGE = {"StorageTests"}
 CLUSTER = {"ClusterTests"}
 CLUSTERS_AT_A_TIME = 3
 CORES = os.cpu_count() or 1
-# The reason that the trait `.slow` gives.
+# The reasons that the traits `.slow` and `.deep` give.
 SLOW = "make test-slow runs it"
+DEEP = "make test-deep runs it"
+# The suites that only drive the simulator's program, whose release build the slow tier gives them.
+SEEDS = {"SimulationTests.ScenarioTests", "SimulationTests.ReplayTests"}
 
 
 def lint(run: Run) -> None:
@@ -62,16 +65,16 @@ def coverage(run: Run) -> None:
 
 
 def quick_tests(run: Run, bundle: Bundle) -> None:
-    timeless, env = COMPUTING | {"TidyTests"}, {"SYNCLINE_QUICK": "1", "SYNCLINE_SIM_SEEDS": "3"}
+    timeless = COMPUTING | {"TidyTests"}
 
     def cores() -> list[Result]:
-        return suites(bundle, timeless.__contains__, env)
+        return suites(bundle, "quick", lambda test: test.module in timeless)
 
     def server() -> list[Result]:
-        return suites(bundle, lambda module: module not in timeless | STORAGE | CLUSTER, env, at_a_time=3)
+        return suites(bundle, "quick", lambda test: test.module not in timeless | STORAGE | CLUSTER, at_a_time=3)
 
     computing = beside(lambda: run.step("unit tests and simulation", cores), is_idle=True)
-    run.step("tests of storage", lambda: suites(bundle, STORAGE.__contains__, env))
+    run.step("tests of storage", lambda: suites(bundle, "quick", lambda test: test.module in STORAGE))
     run.step("tests of the server and its clients", server)
     run.step("clusters of the debug program",
              lambda: clusters(bundle, bundle.folder, lambda test: "quick" in test.tags, at_a_time=1))
@@ -79,47 +82,64 @@ def quick_tests(run: Run, bundle: Bundle) -> None:
 
 
 def slow(run: Run) -> None:
-    def search() -> bool:
-        is_built = run.command("optimised build of the cores", "scripts/swift.sh", "planted", "build", "--build-tests")
-        if is_built:
-            run.step("searches and planted bugs", lambda: suites(OPTIMISED, SEARCHING.__contains__, {}))
-        return is_built
+    def slow_tests(name: str, wanted: Callable[[SwiftTest], bool]) -> None:
+        if has_debug:
+            run.step(name, lambda: suites(DEBUG, "slow", lambda test: wanted(test) and may_be_slow(test),
+                                          env={"SYNCLINE_SIM": f"{RELEASE}/syncline-sim"}))
 
-    def costs() -> None:
-        check = ("python3", "-B", "-m", "benchmarks.stages", "--check")
-        if run.command("build of stage-bench", "scripts/swift.sh", "release", "build", "--product", "stage-bench"):
-            run.command("costs by stage of the cores", *check, "--cores", RELEASE / "stage-bench")
-        if is_released:
-            run.command("costs by stage of whole nodes", *check, "--nodes", RELEASE / "syncline")
+    def simulate() -> None:
+        if build_release(run, "release build of the simulator", "--product", "syncline-sim"):
+            slow_tests("seeds of the simulator", lambda test: test.suite in SEEDS)
+
+    def count_costs() -> None:
+        run.command("costs by stage", "python3", "-B", "-m", "benchmarks.stages", "--check", "--nodes",
+                    RELEASE / "syncline")
 
     def set_up() -> None:
         run.command("set-up of the slow tier", "scripts/setup.sh", "test")
         if not os.environ.get("SYNCLINE_OLD_BINARY") and not os.environ.get("SYNCLINE_PREVIOUS_BINARY"):
             run.command("last release", "scripts/old-program.sh", *([] if os.environ.get("CI") else ["--no-build"]))
 
-    searched = beside(search, is_idle=True)
+    has_debug = build_debug(run)
+    run.command("declared imports", "scripts/swift.sh", "debug", "build",
+                "--explicit-target-dependency-import-check", "error")
+    slow_tests("slow tests of storage", lambda test: test.module in STORAGE)
+    others = [beside(lambda: slow_tests("searches", is_search), is_idle=True)]
     installed = beside(set_up, is_idle=False)
     # The cores use none of the system's headers, which a package may update meanwhile.
-    run.command("release build of the cores", "scripts/swift.sh", "release", "build", "--target",
-                "SynclineReplica")
+    build_release(run, "release build of the cores", "--target", "SynclineReplica")
     installed.result()
-    is_released = run.command("release build", "scripts/swift.sh", "release", "build", "--product", "syncline")
-    has_debug = build_debug(run)
-    counted = beside(costs, is_idle=True)
+    is_released = build_release(run, "release build", "--product", "syncline")
+    others.append(beside(simulate, is_idle=True))
     if is_released:
+        others.append(beside(count_costs, is_idle=True))
         real_processes(run, has_debug)
-    counted.result()
-    if searched.result():
-        run.step("optimised tests of storage", lambda: suites(OPTIMISED, STORAGE.__contains__, {}))
+    for work in others:
+        work.result()
 
 
-def imports(run: Run) -> None:
-    run.command("declared imports", "scripts/swift.sh", "test", "build",
-                "--explicit-target-dependency-import-check", "error")
+def deep(run: Run) -> None:
+    if run.command("optimised build with planted bugs", "scripts/swift.sh", "planted", "build", "--build-tests"):
+        run.step("whole searches and planted bugs", lambda: suites(OPTIMISED, "deep", is_search))
+        run.step("optimised tests of storage", lambda: suites(OPTIMISED, "deep", lambda test: test.module in STORAGE))
+
+
+def is_search(test: SwiftTest) -> bool:
+    return test.module in SEARCHING and test.suite not in SEEDS
+
+
+def may_be_slow(test: SwiftTest) -> bool:
+    """A list of tests does not show their conditions, so the slow tier takes each file that has the trait."""
+    sources = (ROOT / "Tests" / test.module).rglob(test.file)
+    return test.module in SEARCHING | STORAGE and any(".slow" in source.read_text() for source in sources)
 
 
 def build_debug(run: Run) -> bool:
-    return run.command("debug build", "scripts/swift.sh", "test", "build", "--build-tests")
+    return run.command("debug build", "scripts/swift.sh", "debug", "build", "--build-tests")
+
+
+def build_release(run: Run, name: str, *selection: str) -> bool:
+    return run.command(name, "scripts/swift.sh", "release", "build", *selection)
 
 
 def real_processes(run: Run, has_debug: bool) -> None:
@@ -137,23 +157,27 @@ def real_processes(run: Run, has_debug: bool) -> None:
                  lambda: clusters(DEBUG, RELEASE, lambda test: "alone" in test.tags, at_a_time=1))
 
 
-def suites(bundle: Bundle, wanted: Callable[[str], bool], env: Mapping[str, str],
+def suites(bundle: Bundle, tier: str, wanted: Callable[[SwiftTest], bool], env: Mapping[str, str] = {},
            at_a_time: int = CORES) -> list[Result]:
-    """Gives each suite of the wanted modules a process, so that a crash in one hides nothing of the others."""
+    """Gives the wanted tests of each suite a process, so that a crash in one hides nothing of the others."""
+    tests = {test.name: test for test in bundle.tests() if wanted(test)}
     groups = defaultdict(list)
     # The cache's small worlds and the simulations take longest, and this order starts them first.
-    for test in sorted(reversed(bundle.tests()), key=lambda test: test.suite != "CacheCoreTests.SmallWorldTests"):
-        if wanted(test.module):
-            groups[test.suite].append(test)
+    for test in sorted(reversed(tests.values()), key=lambda test: test.suite != "CacheCoreTests.SmallWorldTests"):
+        groups[test.suite].append(test)
+    results = bundle.run(groups, {**env, "SYNCLINE_TIER": tier}, at_a_time)
+    return [result for result in results
+            if result.outcome != "skipped" or not is_run_later(tests[result.name], tier, reason=result.detail)]
 
-    def is_left_to_slow_tier(result: Result) -> bool:
-        is_in_both_builds = bundle is not OPTIMISED and result.name.partition(".")[0] in SEARCHING | STORAGE
-        return is_in_both_builds and result.outcome == "skipped" and SLOW in result.detail
 
-    return [result for result in bundle.run(groups, env, at_a_time) if not is_left_to_slow_tier(result)]
+def is_run_later(test: SwiftTest, tier: str, reason: str) -> bool:
+    """A test that no later tier would pick counts as skipped, so that it cannot drop out unseen."""
+    if SLOW in reason:
+        return tier == "quick" and may_be_slow(test)
+    return DEEP in reason and tier != "deep" and is_search(test)
 
 
 def clusters(bundle: Bundle, programs: Path, wanted: Callable[[SwiftTest], bool], at_a_time: int) -> list[Result]:
     tests = [test for test in bundle.tests() if test.module in CLUSTER and wanted(test)]
     groups = {f"{test.name} on the {programs.name} program": [test] for test in tests}
-    return bundle.run(groups, {"SYNCLINE_BINARY": f"{programs}/syncline"}, at_a_time)
+    return bundle.run(groups, {"SYNCLINE_BINARY": f"{programs}/syncline", "SYNCLINE_TIER": "slow"}, at_a_time)

@@ -81,7 +81,7 @@ struct SettingsSources {
     private static let foreign = [
         "SYNCLINE_CONFIG", "SYNCLINE_ENDPOINTS", "SYNCLINE_HTTP", "SYNCLINE_TOKEN", "SYNCLINE_SESSION", "SYNCLINE_LOCK",
         "SYNCLINE_STRICT", "SYNCLINE_TESTING", "SYNCLINE_BINARY", "SYNCLINE_REWRITE", "SYNCLINE_EXHAUSTIVE",
-        "SYNCLINE_AUTH_TOKEN", "SYNCLINE_AUTH_TOKEN_FILE", "SYNCLINE_DB",
+        "SYNCLINE_AUTH_TOKEN", "SYNCLINE_AUTH_TOKEN_FILE", "SYNCLINE_DB", "SYNCLINE_TIER",
     ]
 
     private func unknownVariables(_ table: [SettingDefinition]) -> [SettingProblem] {

@@ -49,6 +49,7 @@ final class Certificates: Sendable {
     }
 
     private static func openssl(_ arguments: [String]) async throws {
+        try Tools.need("openssl")
         _ = try await onThread { try require(["openssl"] + arguments) }
     }
 }

@@ -36,6 +36,7 @@ struct RedisCluster {
     static func created(_ count: Int) async throws -> RedisCluster {
         let cluster = try await apart(count)
         let addresses = cluster.servers.map { "127.0.0.1:\($0.port)" }
+        try Tools.need("redis-cli")
         _ = try await onThread { try require(["redis-cli", "--cluster", "create"] + addresses + ["--cluster-yes"]) }
         for server in cluster.servers {
             try await eventually("the cluster forms:\n\(server.log)") {

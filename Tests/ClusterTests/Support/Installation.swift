@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
 import Glibc
+import SynclineTestSupport
 
 /// What these tests find on the machine, and what they cannot do without it.
 enum Installation {
@@ -24,22 +25,17 @@ enum Installation {
 
     static let isRoot = geteuid() == 0
 
-    static func find(_ tool: String) -> String? {
-        let path = (ProcessInfo.processInfo.environment["PATH"] ?? "") + ":/usr/sbin:/sbin"
-        return path.split(separator: ":").map { "\($0)/\(tool)" }.first(where: FileManager.default.isExecutableFile)
-    }
-
-    static let redisCLI = find("redis-cli")
+    static let redisCLI = Tools.find("redis-cli")
 
     /// Network namespaces, veth pairs, a bridge and packet filters, tried once.
     static let hasNamespaces: Bool = {
-        guard isRoot, find("ip") != nil, find("nft") != nil else { return false }
+        guard isRoot, Tools.find("ip") != nil, Tools.find("nft") != nil else { return false }
         return (try? NamespaceNetwork(nodes: 1)) != nil
     }()
 
     /// A file system in a file, mounted through a loop device, tried once.
     static let hasLoopMounts: Bool = {
-        guard isRoot, find("mkfs.ext4") != nil, find("mount") != nil else { return false }
+        guard isRoot, Tools.find("mkfs.ext4") != nil, Tools.find("mount") != nil else { return false }
         return (try? LoopFileSystem(mebibytes: 16)) != nil
     }()
 }

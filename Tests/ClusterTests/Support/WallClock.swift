@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
+import SynclineTestSupport
 
 /// Makes the wall clock of the processes that are started with its `environment` jump, and leaves their monotonic clock
 /// alone, as a jump of the machine's own would.
@@ -9,7 +10,7 @@ import Foundation
 final class WallClock: Sendable {
     private let directory: TemporaryDirectory
 
-    static let compiler = Installation.find("clang") ?? Installation.find("cc")
+    static let compiler = Tools.find("clang") ?? Tools.find("cc")
 
     init() throws {
         guard let compiler = Self.compiler else { throw TestFailure("no C compiler") }

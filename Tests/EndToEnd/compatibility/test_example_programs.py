@@ -38,7 +38,7 @@ def env(cluster):
 
 @pytest.fixture(scope="module")
 def invoices():
-    program = ROOT / ".build-test/debug/invoices"
+    program = ROOT / ".build/debug/SynclineInvoices"
     if not program.is_file():
         pytest.skip("The Swift example is not built. `make test` builds it.")
     return program

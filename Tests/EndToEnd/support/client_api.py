@@ -7,7 +7,7 @@ from pathlib import Path
 
 from harness import RELEASED, ROOT, run
 
-BUILD = ROOT / ".build-test"
+BUILD = ROOT / ".build"
 LIST = RELEASED / "client-api.txt"
 
 

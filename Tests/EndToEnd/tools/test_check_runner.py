@@ -2,6 +2,7 @@
 """scripts/checks must report every failure and every skip, or a green run would mean nothing."""
 
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -9,11 +10,12 @@ import pytest
 
 from harness import ROOT, old_program, program, run
 from scripts.checks import processes
-from scripts.checks.processes import Ending, command
+from scripts.checks.processes import TIMED_OUT, Ending, Progress, command, wait_while_it_advances
 from scripts.checks.python_tests import pytest as run_pytest
 from scripts.checks.results import Result, allowed_skips, forbid_skips
 from scripts.checks.run import Run
-from scripts.checks.swift_tests import judged, listed
+from scripts.checks.swift_tests import SwiftTest, judged, listed
+from scripts.checks.tiers import DEEP, SLOW, is_run_later
 
 
 @pytest.fixture(autouse=True)
@@ -61,6 +63,37 @@ def test_a_step_that_raises_or_finds_nothing_has_failed():
     assert outcomes(checks.results) == [("raises", "failed"), ("empty", "failed"), ("missing", "failed")]
 
 
+@pytest.mark.parametrize("silent_looks, status, lines", [(2, 0, 50), (3, TIMED_OUT, 1)], ids=["slow", "stuck"])
+def test_a_build_shows_its_progress_and_is_ended_only_by_silence(tmp_path, silent_looks, status, lines):
+    steps = [f"[{number}/50] Compiling" for number in range(50)]
+    output = [text for step in steps for text in [step + "\n", *[""] * silent_looks]]
+    shown = []
+
+    def wait(seconds):
+        if not output:
+            return 0
+        with (tmp_path / "log").open("a") as log:
+            log.write(output.pop(0))
+        raise subprocess.TimeoutExpired("build", seconds)
+
+    assert wait_while_it_advances(wait, Progress(tmp_path / "log", shown.append), minutes=1) == status
+    assert shown == steps[:lines]
+
+
+@pytest.mark.parametrize("suite, tier, reason, is_later", [
+    ("CacheCoreTests.SmallWorldTests", "quick", SLOW, True),
+    ("CacheCoreTests.SmallWorldTests", "slow", SLOW, False),
+    ("CacheCoreTests.SmallWorldTests", "slow", DEEP, True),
+    ("CacheCoreTests.SmallWorldTests", "deep", DEEP, False),
+    ("CacheCoreTests.SmallWorldTests", "quick", "No tool.", False),
+    ("RaftCoreTests.RaftLogTests", "quick", SLOW, False),
+    ("WireTests.HandshakeTests", "quick", DEEP, False),
+])
+def test_a_skip_is_excused_only_if_a_later_tier_runs_the_test(suite, tier, reason, is_later):
+    test = SwiftTest(f"{suite}/a()", frozenset(), suite.partition(".")[2] + ".swift")
+    assert is_run_later(test, tier, reason) == is_later
+
+
 def test_each_outcome_of_pytest_is_read(tmp_path):
     (tmp_path / "pytest.ini").touch()
     (tmp_path / "test_broken.py").write_text("import no_such_module\n")
@@ -95,7 +128,7 @@ def test_one_case_decides_for_its_swift_test(tmp_path, middle, outcome):
 def test_a_swift_test_has_the_tags_of_its_suites():
     [test] = listed([{"id": "M.Outer", "kind": "suite", "_tags": [".alone"]}, {"id": "M.Outer/S", "kind": "suite"},
                      {"id": "M.Outer/S/a()/File.swift:3:5", "kind": "function", "_tags": [".quick"]}])
-    assert (test.name, test.suite, test.tags) == ("M.Outer/S/a()", "M.Outer/S", {"alone", "quick"})
+    assert (test, test.suite) == (SwiftTest("M.Outer/S/a()", {"alone", "quick"}, "File.swift"), "M.Outer/S")
 
 
 @pytest.mark.parametrize("variable", ["SYNCLINE_OLD_BINARY", "SYNCLINE_PREVIOUS_BINARY"])

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks how `make bench-stages` reads profiles, divides them into stages, and judges the sums."""
 
+import json
+
 import pytest
 
-from benchmarks.compare.servers.base import compile_c
-from benchmarks.stages import __main__ as stages, cores, nodes, symbols
+from benchmarks.stages import __main__ as stages, nodes, symbols
 from benchmarks.stages.callgrind import Profile
-from benchmarks.stages.costs import Cost, Table
+from benchmarks.stages.costs import Cost, check, sums
 from harness import same
 
 # The front end and the turn allocate through the runtime, and only the turn retains.
@@ -43,19 +44,7 @@ fn=(6) epoll_wait
 0 7000
 totals: 8410
 """
-# It stands in for stage-bench, with one stage that takes some thousand instructions for each operation.
-STAGE_BENCH = r"""
-#include <stdio.h>
-#include <stdlib.h>
-__attribute__((noinline)) void work(void) { for (volatile int step = 0; step < 1000; step++) continue; }
-__attribute__((noinline)) void stage_begin(void) { work(); }
-int main(int count, char **words) {
-    for (int left = atoi(words[3]); left > 0; left--) stage_begin();
-    if (count > 4) printf("begin\t%d\t%s\tthe beginning\n", 3 * atoi(words[3]), words[3]);
-}
-"""
-TABLE = Table("Nodes", decimals=1, slack=0.5)
-PAGE = "Before\n\n| Nodes | At a time |\n|---|---|\n| SET | 1 | 10,000 | 100.0 | 0.1 |\n\n| Other |\n|---|\n| row |\n"
+BASELINE = {"SET, 1 at a time": {"instructions": 10_000, "retains": 100.0, "mallocs": 0.1}}
 
 
 def costs(*figures, together=1):
@@ -69,35 +58,24 @@ def test_a_profile_is_divided_into_stages():
          {"front end": (60, 0, 3), "turn": (20, 5, 1), symbols.RUNTIME: (225, 0, 0), symbols.LIBRARY: (400, 0, 0)})
 
 
-@pytest.mark.needs("c-compiler", "valgrind")
-def test_a_stage_of_the_cores_includes_what_it_calls(tmp_path):
-    (tmp_path / "main.c").write_text(STAGE_BENCH)
-    compile_c(tmp_path, tmp_path / "stage-bench")
-    instructions, *counts = cores.measure_cell(tmp_path / "stage-bench", "SET", 1)["the beginning"]
-    assert 3000 < instructions < 10_000, instructions
-    same(counts, [3, 1])
-
-
 @pytest.mark.parametrize("first, second, risen", [
     (costs(9200, 102, 0.5), None, []),
     (costs(5000, 50, 0), None, []),
-    (costs(9201, 100, 0.1), costs(9201, 100, 0.1), ["Nodes: SET, 1 at a time: 10,201 instructions instead of 10,000"]),
-    (costs(9000, 102.1, 0.1), costs(9000, 103, 0.1), ["Nodes: SET, 1 at a time: 102.1 retains instead of 100.0"]),
-    (costs(9000, 100, 1.1), costs(9000, 100, 1.1), ["Nodes: SET, 1 at a time: 1.1 mallocs instead of 0.1"]),
+    (costs(9201, 100, 0.1), costs(9201, 100, 0.1), ["SET, 1 at a time: 10,201 instructions instead of 10,000"]),
+    (costs(9000, 102.1, 0.1), costs(9000, 103, 0.1), ["SET, 1 at a time: 102.1 retains instead of 100.0"]),
+    (costs(9000, 100, 1.1), costs(9000, 100, 1.1), ["SET, 1 at a time: 1.1 mallocs instead of 0.1"]),
     (costs(9900, 100, 0.1), costs(9000, 200, 0.1), []),
     (costs(0, 0, 0, together=2), costs(0, 0, 0, together=2),
-     ["Nodes: SET, 2 at a time: 1,000 instructions instead of 0"]),
+     ["SET, 2 at a time: 1,000 instructions instead of 0"]),
 ], ids=["tolerated", "fallen", "instructions", "retains", "mallocs", "only-once", "unknown"])
 def test_a_rise_fails_if_it_is_seen_twice(first, second, risen):
-    same(TABLE.check(PAGE, first, lambda: second), risen)
+    same(check(BASELINE, first, lambda: second), risen)
 
 
-def test_writing_replaces_the_rows_of_one_table():
-    same(TABLE.write(PAGE, costs(234.4, 2, 0.26, together=16)),
-         PAGE.replace("| 1 | 10,000 | 100.0 | 0.1 |", "| 16 | 1,234 | 2.0 | 0.3 |"))
+def test_the_sums_are_rounded_for_the_baseline():
+    same(sums(costs(234.4, 2, 0.26, together=16)),
+         {"SET, 16 at a time": {"instructions": 1234, "retains": 2, "mallocs": 0.3}})
 
 
-def test_the_page_has_a_row_for_each_cell():
-    page = stages.PAGE.read_text()
-    same([table.find_rows(page)["rows"].count("\n") for table in (nodes.TABLE, cores.TABLE)],
-         [len(nodes.CELLS), len(cores.WORKLOADS) * len(cores.TOGETHER)])
+def test_the_baseline_has_each_cell():
+    same(len(json.loads(stages.BASELINE.read_text())["sums"]), len(nodes.CELLS))

@@ -22,6 +22,7 @@ package final class RedisProcess: Sendable {
 
     /// The options are those of the command line of `redis-server`.
     package static func start(options: [String] = []) throws -> RedisProcess {
+        try needTools()
         for _ in 0..<20 {
             let server = try RedisProcess(options: options)
             do { try server.launch(options: []) } catch is PortTaken { continue }
@@ -33,8 +34,11 @@ package final class RedisProcess: Sendable {
     package static func start(_ options: String...) async throws -> RedisProcess { try await start(options) }
 
     package static func start(_ options: [String]) async throws -> RedisProcess {
-        try await onThread { try start(options: options) }
+        try needTools()
+        return try await onThread { try start(options: options) }
     }
+
+    private static func needTools() throws { try Tools.need("redis-server", "setpriv") }
 
     package var url: String { "redis://127.0.0.1:\(port)" }
 
@@ -51,7 +55,7 @@ package final class RedisProcess: Sendable {
         try eventually("redis-server is ready", every: .milliseconds(2)) { !process.isRunning || log.contains(ready) }
         guard !process.isRunning else { return }
         if log.contains("Address already in use") { throw PortTaken() }
-        throw TestFailure("redis-server did not start (scripts/setup.sh test installs it):\n\(log)")
+        throw TestFailure("redis-server did not start:\n\(log)")
     }
 
     package func launch(_ extra: String..., ready: String = readyText) async throws {
