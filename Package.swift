@@ -240,7 +240,7 @@ let outer: [Target] = [
         "Sources/FrontEnds/HTTPFrontEnd",
         cores + [
             "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "HTTPServer", "Ports", "Services", "Catalogue",
-            "SQSFrontEnd", "CDashboard", nioCore, nioHTTP, logging,
+            "CDashboard", nioCore, nioHTTP, logging,
         ]
     ),
 

@@ -3,98 +3,68 @@ import Testing
 
 @Suite("Layers")
 struct LayerTests {
-    private static let cores = TidyTests.cores
-    private static let system = ["Glibc", "Musl", "Darwin", "Synchronization"]
-    private static let network = system + ["NIOCore", "NIOPosix"]
-    private static let process = network + ["Dispatch", "FoundationEssentials", "Logging"]
-    private static let common = ["Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "Logging"]
-    private static let diskAndPeers = ["Wire", "Storage", "Transport", "BackingStore"]
-    private static let frontEnd = network + cores + common + ["Ports", "Services"]
-    private static let commandLine = process + common + ["Primitives", "SynclineClient", "ArgumentParser"]
-
-    /// Each module may import what stands beside it and nothing else. The lowest layer comes first.
-    private static let layers: KeyValuePairs<String, [String]> = [
-        "Primitives": [],
-        "RaftCore": ["Primitives"],
-        "LockCore": ["Primitives"],
-        "QueueCore": ["Primitives"],
-        "CacheCore": ["Primitives"],
-        "AccessCore": ["Primitives"],
-        "PlacementCore": ["Primitives"],
-        "Replica": cores.filter { $0 != "Replica" },
-        // Lua's numbers are those of C: it takes `pow`, `strtod`, `vsnprintf` and their kin, which have no effects.
-        "ScriptCore": ["Glibc"],
-
-        "RESP": system + ["NIOCore"],
-        "SynclineClient": network + [
-            "RESP", "NIOSSL", "NIOTLS", "SwiftASN1", "Logging", "ServiceLifecycle", "Instrumentation",
-            "ServiceContextModule",
-        ],
-
-        "Formats": system + ["Primitives", "NIOCore"],
-        "LoopSupport": network,
-        "Secrets": system + ["Primitives", "FoundationEssentials", "CProcess", "Crypto"],
-        "Telemetry": system + ["Primitives", "QueueCore", "CacheCore", "Secrets", "Logging"],
-        "TLS": process + [
-            "Primitives", "Secrets", "Telemetry", "NIOSSL", "NIOTLS", "Crypto", "_CryptoExtras", "X509", "SwiftASN1",
-        ],
-        "HTTPServer": network + common + ["RESP", "NIOHTTP1"],
-
-        "Wire": cores + ["CChecksum"],
-        "Storage": system + ["Primitives", "RaftCore", "PlacementCore", "Wire", "CChecksum"],
-        "BackingStore": network + [
-            "Primitives", "CacheCore", "ScriptCore", "RESP", "Secrets", "TLS", "NIOSSL", "Logging",
-        ],
-        "Transport": network + [
-            "Primitives", "RaftCore", "PlacementCore", "Replica", "Wire", "Telemetry", "TLS", "Logging",
-        ],
-        "Ports": cores + ["Secrets", "NIOCore"],
-        "Settings": process + cores + common + diskAndPeers + ["Ports"],
-        "Encryption": network + cores + common + ["Ports"],
-        // Neither of these two knows the other, so they compile side by side.
-        "Engine": process + cores + common + diskAndPeers + ["Ports", "Settings"],
-        "Services": network + cores + common + ["Ports", "Encryption", "ScriptCore", "NIOHTTP1"],
-
-        "Catalogue": frontEnd + ["RESP"],
-        "RESPFrontEnd": frontEnd + ["Catalogue", "RESP", "ScriptCore"],
-        "SQSFrontEnd": frontEnd + ["HTTPServer", "NIOHTTP1"],
-        "HTTPFrontEnd": frontEnd + ["Catalogue", "SQSFrontEnd", "HTTPServer", "CDashboard", "NIOHTTP1"],
-
-        "Node": process + frontEnd + diskAndPeers + [
-            "Settings", "Engine", "Encryption", "HTTPServer", "RESPFrontEnd", "SQSFrontEnd", "HTTPFrontEnd",
-        ],
-        "CommandSupport": commandLine + ["CProcess", "Settings", "Storage", "NIOHTTP1"],
-        "ClientCommands": commandLine + frontEnd + ["CommandSupport", "Settings", "Storage", "Catalogue"],
-        "BenchCommands": commandLine + ["CommandSupport", "RESP", "Histogram"],
-        "NodeCommands": commandLine + [
-            "CommandSupport", "ClientCommands", "BenchCommands", "Ports", "Settings", "Engine", "Node",
-        ],
-        "syncline": ["NodeCommands"],
-
-        "Simulator": cores + ["Wire"],
-        "syncline-sim": system + ["Primitives", "Simulator", "ArgumentParser"],
+    /// The lowest layer comes first. The modules of one layer do not know each other.
+    private static let layers = [
+        ["Primitives", "ScriptCore", "CChecksum", "CProcess", "CDashboard"],
+        ["RaftCore", "LockCore", "QueueCore", "CacheCore", "AccessCore", "PlacementCore"],
+        ["Replica"],
+        ["RESP", "Formats", "LoopSupport", "Secrets", "Wire"],
+        ["Telemetry", "Storage", "Ports", "Simulator"],
+        ["TLS", "Encryption"],
+        ["HTTPServer", "Transport", "BackingStore"],
+        ["Settings"],
+        ["Engine", "Services"],
+        ["Catalogue"],
+        ["RESPFrontEnd", "SQSFrontEnd", "HTTPFrontEnd"],
+        ["Node", "SynclineClient"],
+        ["CommandSupport"],
+        ["ClientCommands", "BenchCommands"],
+        ["NodeCommands"],
+        ["syncline", "syncline-sim"],
     ]
+    private static let pure = TidyTests.cores + ["ScriptCore", "Wire", "Simulator"]
+    private static let foundationUsers = ["Secrets", "TLS", "Settings", "Engine"]
 
     private let sources = SourceTree.shared.swift.filter(\.isSource)
 
-    @Test("the table has every module, and lets none import a later one")
-    func order() {
-        let modules = Self.layers.map(\.key)
-        #expect(Set(modules) == Set(sources.map(\.module)))
-        for (index, (module, allowed)) in Self.layers.enumerated() {
-            #expect(Set(allowed).isDisjoint(with: modules[index...]), "\(module) may import a higher layer")
+    // The compiler checks that each import is declared in Package.swift.
+    @Test("every module imports only lower layers")
+    func order() throws {
+        for file in sources {
+            let layer = try #require(Self.layers.firstIndex { $0.contains(file.module) }, "\(file.module) has no layer")
+            let lower = Self.layers[..<layer].joined()
+            for name in file.code.compactMap(Self.imported) where name.hasPrefix("Syncline") {
+                #expect(lower.contains { name == $0 || name == "Syncline" + $0 }, "\(file.path) imports \(name)")
+            }
         }
     }
 
-    @Test("every module imports only what its layer allows")
-    func imports() {
+    @Test("the client knows nothing of the server, and services and front ends nothing of disks and peers")
+    func separation() {
+        let hidden = ["Wire", "Storage", "Transport", "BackingStore", "Settings", "Engine"].map { "Syncline" + $0 }
         for file in sources {
-            let allowed = Self.layers.first { $0.key == file.module }?.value ?? []
-            for name in file.code.compactMap(Self.imported) {
-                let folder = name == "SynclineClient" ? name : String(name.trimmingPrefix("Syncline"))
-                #expect(allowed.contains(folder), "\(file.path) imports \(name)")
+            let own = Set(file.code.compactMap(Self.imported).filter { $0.hasPrefix("Syncline") })
+            if file.path.hasPrefix("Sources/Client/") { #expect(own.isSubset(of: ["SynclineRESP"]), "\(file.path)") }
+            if file.path.hasPrefix("Sources/FrontEnds/") || file.module == "Services" {
+                #expect(own.isDisjoint(with: hidden), "\(file.path)")
             }
         }
+    }
+
+    @Test("pure modules import nothing of the system, and few others import Foundation or Dispatch")
+    func systemModules() {
+        for file in sources {
+            for name in file.code.compactMap(Self.imported) where !name.hasPrefix("Syncline") {
+                #expect(Self.mayImport(name, into: file), "\(file.path) imports \(name)")
+            }
+        }
+    }
+
+    private static func mayImport(_ name: String, into file: SourceFile) -> Bool {
+        // Lua's numbers are those of C: it takes `pow`, `strtod`, `vsnprintf` and their kin, which have no effects.
+        if pure.contains(file.module) { return file.module == "ScriptCore" && name == "Glibc" }
+        guard name == "FoundationEssentials" || name == "Dispatch" else { return !name.hasPrefix("Foundation") }
+        return foundationUsers.contains(file.module) || file.path.hasPrefix("Sources/Program/")
     }
 
     @Test("nothing calls a private function of NIO, which a patch release may remove")

@@ -7,6 +7,9 @@ package struct HTTPApplication: Sendable {
     private let services: HTTPServices
 
     var table: HTTPRouteTable { HTTPRouteTable(services: services) }
+    package var configuration: HTTPConfiguration { services.configuration }
+    /// The places for requests that wait, which all protocols of the port share.
+    package var longRequests: LongRequests { services.longRequests }
 
     /// `metrics` gives the Prometheus text.
     package init(

@@ -3,7 +3,6 @@ package import NIOCore
 import SynclineHTTPServer
 package import SynclineLoopSupport
 import SynclinePorts
-package import SynclineSQSFrontEnd
 package import SynclineServices
 
 /// The settings and bounds of the HTTP front end.
@@ -42,8 +41,6 @@ package struct HTTPConfiguration: HTTPServerConfiguration {
     package var nodeName = ""
     package var filter = ServiceFilter()
     package var slowLog = SlowLog.disabled
-    /// The settings of the SQS front end, which takes its bounds, filter and slow log from those above.
-    package var sqs = SQSConfiguration()
 
     package init(
         host: String = "127.0.0.1",

@@ -4,9 +4,8 @@ package import NIOCore
 import NIOHTTP1
 import Synchronization
 import SynclineCatalogue
-import SynclineHTTPServer
+package import SynclineHTTPServer
 import SynclinePorts
-import SynclineSQSFrontEnd
 package import SynclineServices
 package import SynclineTLS
 
@@ -22,8 +21,15 @@ package final class HTTPPort: Sendable {
     private let configuration: HTTPConfiguration
     private let logger: Logger
     private let listener: HTTPListener
+    private let interceptor: (any HTTPInterceptor)?
 
-    package init(configuration: HTTPConfiguration, observer: any FrontEndObserver, logger: Logger) {
+    package init(
+        configuration: HTTPConfiguration,
+        observer: any FrontEndObserver,
+        logger: Logger,
+        interceptor: (any HTTPInterceptor)? = nil
+    ) {
+        self.interceptor = interceptor
         self.configuration = configuration
         self.logger = logger
         listener = HTTPListener(configuration, delegate: HTTPConnectionEvents(observer: observer))
@@ -64,12 +70,11 @@ package final class HTTPPort: Sendable {
         let answersDirectly: Bool
 
         func accept(_ connection: AcceptedConnection) throws -> @Sendable (Stream) async -> Void {
-            let (admission, signal) = (
-                HTTPAdmission(connection.channel, httpPort.table?.services), connection.exchanges.signal
-            )
-            try connection.channel.pipeline.syncOperations.addHandler(
-                SQSHandler(connection, services: { httpPort.table?.services.sqs }, loggedIn: admission.loggedIn)
-            )
+            let admission = HTTPAdmission(connection.channel, httpPort.table?.services)
+            let signal = connection.exchanges.signal
+            if let handler = httpPort.interceptor?.handler(for: connection, loggedIn: admission.loggedIn) {
+                try connection.channel.pipeline.syncOperations.addHandler(handler)
+            }
             if connection.hasPlace, answersDirectly {
                 let handler = HTTPDirectHandler(connection.exchanges, connection.deadlines, admission) {
                     httpPort.table

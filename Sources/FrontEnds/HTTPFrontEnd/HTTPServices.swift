@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineLoopSupport
 import SynclinePorts
-import SynclineSQSFrontEnd
 import SynclineServices
 import SynclineTelemetry
 
@@ -17,7 +16,6 @@ final class HTTPServices: Sendable {
     let observer: any FrontEndObserver
     let metrics: @Sendable () -> String
     let longRequests: LongRequests
-    let sqs: SQSServices
 
     init(
         configuration: HTTPConfiguration,
@@ -38,16 +36,6 @@ final class HTTPServices: Sendable {
         self.observer = observer
         self.metrics = metrics
         self.longRequests = longRequests
-        var shared = configuration.sqs
-        (shared.bodyBytes, shared.budget) = (configuration.messagesBodyBytes, configuration.budget)
-        (shared.filter, shared.slowLog) = (configuration.filter, configuration.slowLog)
-        sqs = SQSServices(
-            shared,
-            requests: requests,
-            authenticator: authenticator,
-            observer: observer,
-            longRequests: longRequests
-        )
     }
 
     func call(_ name: String, by accessContext: AccessContext, trace: TraceContext? = nil) -> HTTPCall {

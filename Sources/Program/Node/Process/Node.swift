@@ -28,6 +28,7 @@ struct Node: Sendable {
     let authenticator: Authenticator
     let resp: RESPServer
     let http: HTTPApplication
+    let sqs: SQSServices
     /// The transport refers to it weakly.
     let relay: PeerRelay
     let redis: RedisBackingStore?
@@ -65,6 +66,7 @@ struct Node: Sendable {
         let relay = try await connect(settings, store.directory, store.registration, descriptors, context, tls)
         let administrator = NodeAdministrator(context, store.directory, context.addresses)
         let authenticator = Authenticator(settings, context)
+        let http = makeHTTP(settings, descriptors, services, administrator, authenticator)
         return Node(
             settings: settings,
             context: context,
@@ -72,7 +74,8 @@ struct Node: Sendable {
             administrator: administrator,
             authenticator: authenticator,
             resp: makeRESP(settings, descriptors, group, services, administrator, authenticator),
-            http: makeHTTP(settings, descriptors, services, administrator, authenticator),
+            http: http,
+            sqs: makeSQS(settings, beside: http, services: services, authenticator: authenticator),
             relay: relay,
             redis: redis,
             logger: logger
@@ -189,9 +192,6 @@ struct Node: Sendable {
         configuration.filter = ServiceFilter(served: settings.served) { administrator.members() }
         configuration.slowLog = services.slowLog
         configuration.budget = context.budget
-        configuration.sqs.url = settings.sqsURL
-        configuration.sqs.shardCount = settings.shards
-        configuration.sqs.messageBytes = settings.maxMessageBytes
         let capacity = CapacityMetrics(
             dataDirectory: settings.dataDirectory,
             memoryLimit: context.memoryGuard.limit,
@@ -205,6 +205,29 @@ struct Node: Sendable {
             observer: FrontEndMetricsObserver(metrics: context.metrics.frontEnds),
             authenticator: authenticator
         ) { [registry = MetricsRegistry((context.metrics, capacity))] in registry.prometheusText() }
+    }
+
+    private static func makeSQS(
+        _ settings: Settings,
+        beside http: HTTPApplication,
+        services: NodeServices,
+        authenticator: Authenticator
+    ) -> SQSServices {
+        var configuration = SQSConfiguration()
+        configuration.url = settings.sqsURL
+        configuration.shardCount = settings.shards
+        configuration.messageBytes = settings.maxMessageBytes
+        configuration.bodyBytes = http.configuration.messagesBodyBytes
+        configuration.budget = http.configuration.budget
+        configuration.filter = http.configuration.filter
+        configuration.slowLog = http.configuration.slowLog
+        return SQSServices(
+            configuration,
+            requests: services.requests,
+            authenticator: authenticator,
+            observer: FrontEndMetricsObserver(metrics: services.context.metrics.frontEnds),
+            longRequests: http.longRequests
+        )
     }
 
     /// Opens the ports for peers and clients.

@@ -7,6 +7,7 @@ import NIOPosix
 import SynclineEngine
 import SynclineHTTPFrontEnd
 import SynclinePrimitives
+import SynclineSQSFrontEnd
 import SynclineSecrets
 import SynclineServices
 package import SynclineSettings
@@ -50,10 +51,12 @@ package struct NodeProcess: Sendable {
         let metrics = SynclineMetrics()
         let tls = try settings.makeTLSIdentity(metrics: metrics.tls, logger: logger)
         let descriptors = DescriptorPlan(settings: settings, logger: logger)
+        let sqs = SQSInterceptor()
         let httpPort = HTTPPort(
             configuration: HTTPConfiguration(settings, descriptors),
             observer: FrontEndMetricsObserver(metrics: metrics.frontEnds),
-            logger: logger
+            logger: logger,
+            interceptor: sqs
         )
         let httpGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         try await NodeStartError.naming("http-port", settings.host, settings.httpPort) {
@@ -84,6 +87,7 @@ package struct NodeProcess: Sendable {
             }
             node = built
             try await built.start(tls: tls)
+            sqs.open(built.sqs)
             httpPort.open(built.http)
             let search = MemberSearch.start(built.context, built.store, tls: tls)
             let refilling = Refilling.watch(built.context, built.store.directory)
