@@ -191,7 +191,7 @@ extension SmallWorld {
         var effects = RequestorEffects()
         body(&box.requestor, now(node), &effects)
         noteRequests(node)
-        if plan.sharesEntries { effects.adapt(toPeerVersion: RuleSet.newest.peerVersion) }
+        if plan.sharesEntries { effects.adapt(toPeerVersion: PeerFeature.rules(.newest).version) }
         for request in effects.send {
             guard let home = box.requestor.home, let member = box.requestor.member else {
                 fail("node \(node) asks a home that it does not know")

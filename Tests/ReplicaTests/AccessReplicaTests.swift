@@ -53,13 +53,13 @@ struct AccessReplicaTests {
     @Test("only the first command waits until every replica knows tokens")
     func mixedVersions() throws {
         var pair = try ReplicaPair()
-        pair.connect(version: AccessState.peerVersion - 1)
+        pair.connect(version: PeerFeature.principals.version - 1)
         let elected = pair.elect()
         let leader = try #require(elected)
         #expect(try pair.answer(leader, create) == .access(.refused(.olderNode)))
-        pair.connect(version: AccessState.peerVersion)
+        pair.connect(version: PeerFeature.principals.version)
         #expect(try pair.answer(leader, create) == .access(.changed(version: 1)))
-        pair.connect(version: AccessState.peerVersion - 1)
+        pair.connect(version: PeerFeature.principals.version - 1)
         #expect(try pair.answer(leader, revoke) == .access(.changed(version: 2)))
     }
 

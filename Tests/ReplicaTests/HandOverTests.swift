@@ -17,7 +17,7 @@ struct HandOverTests {
         trio = try Trio()
         leader = try trio.leader
         for (one, other) in [(0, 1), (0, 2), (1, 0), (1, 2), (2, 0), (2, 1)] {
-            trio.step(one, .peerConnected(NodeID(UInt64(other + 1)), version: RuleSet.third.peerVersion))
+            trio.step(one, .peerConnected(NodeID(UInt64(other + 1)), version: PeerFeature.rules(.third).version))
         }
         try trio.ask(.lock(.openSession(OpenSession(id: SessionID("s"), ttlMilliseconds: 2_000))))
     }
@@ -63,7 +63,7 @@ struct HandOverTests {
         var trio = try Trio()
         let old = try trio.leader
         for place in 0..<3 where place != old {
-            trio.step(place, .peerConnected(NodeID(UInt64(old + 1)), version: Pulse.peerVersion))
+            trio.step(place, .peerConnected(NodeID(UInt64(old + 1)), version: PeerFeature.pulses.version))
             trio.step(place, .cache(.membership(CacheView(), own: nil, leaseEnd: .zero)))
         }
         trio.pass(200)

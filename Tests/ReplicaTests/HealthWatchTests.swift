@@ -9,7 +9,7 @@ struct HealthWatchTests {
     private func hindrances(links: [(Int, Int)], delays: [UInt64] = [0, 0, 0]) -> [HealthWatch.Hindrance?] {
         var watches = (0..<3).map { HealthWatch(node: NodeID($0)) }
         for (one, other) in links + links.map({ ($1, $0) }) {
-            watches[one].connected(NodeID(UInt64(other)), version: RuleSet.third.peerVersion)
+            watches[one].connected(NodeID(UInt64(other)), version: PeerFeature.healthReports.version)
         }
         for step in 0..<100 as Range<UInt64> {
             for node in watches.indices {

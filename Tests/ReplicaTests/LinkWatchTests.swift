@@ -16,7 +16,7 @@ struct LinkWatchTests {
         let ids = (0..<3).map { NodeID($0) }
         var watches = ids.map { own in
             var watch = LinkWatch()
-            for peer in ids where peer != own { watch.connected(peer, version: Pulse.peerVersion) }
+            for peer in ids where peer != own { watch.connected(peer, version: PeerFeature.pulses.version) }
             return watch
         }
         var found: [HealthWatch.Hindrance?] = [nil, nil, nil]
@@ -63,8 +63,8 @@ struct LinkWatchTests {
     @Test("an older program is sent no pulse")
     func older() {
         var watch = LinkWatch()
-        watch.connected(NodeID(1), version: Pulse.peerVersion - 1)
-        watch.connected(NodeID(2), version: Pulse.peerVersion)
+        watch.connected(NodeID(1), version: PeerFeature.pulses.version - 1)
+        watch.connected(NodeID(2), version: PeerFeature.pulses.version)
         let peers = watch.tick(PulseState(), now: .zero).map(\.peer)
         #expect(peers == [NodeID(2)])
     }

@@ -51,7 +51,10 @@ struct ReplayTests {
         trio.pass(100)
         for session in meanwhile { try open(session) }
         trio.cutOff = nil
-        trio.step(try trio.leader, .peerConnected(NodeID(UInt64(follower + 1)), version: RuleSet.third.peerVersion))
+        trio.step(
+            try trio.leader,
+            .peerConnected(NodeID(UInt64(follower + 1)), version: PeerFeature.rules(.third).version)
+        )
         trio.pass(500)
         try open("new")
         expect(opened: meanwhile + ["new"], at: follower)

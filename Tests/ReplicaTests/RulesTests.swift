@@ -12,23 +12,23 @@ struct RulesTests {
     @Test("a leader raises them before anything else once it has met every replica in a version that knows them")
     func raised() throws {
         var pair = try ReplicaPair()
-        pair.connect(version: RuleSet.first.peerVersion)
+        pair.connect(version: PeerFeature.rules(.first).version)
         let elected = pair.elect()
         let leader = try #require(elected)
         #expect(pair.replicas[leader].state.rules == .first)
         guard case .refused(.emptyBody) = try pair.ask(leader, Self.empty) else { throw ReplicaPair.Unexpected() }
         let snapshot = pair.replicas[leader].state.encoded()
-        pair.connect(version: RuleSet.third.peerVersion - 1)
+        pair.connect(version: PeerFeature.rules(.third).version - 1)
         // In the same turn: the change stands before it in the log.
         guard case .published = try pair.ask(leader, Self.empty) else { throw ReplicaPair.Unexpected() }
         #expect(pair.replicas[leader].state.rules == .second)
-        pair.connect(version: RuleSet.fourth.peerVersion - 1)
+        pair.connect(version: PeerFeature.rules(.fourth).version - 1)
         for _ in 0..<20 { pair.pass(milliseconds: 50) }
         for replica in pair.replicas { #expect(replica.state.rules == .third) }
-        pair.connect(version: RuleSet.fifth.peerVersion - 1)
+        pair.connect(version: PeerFeature.rules(.fifth).version - 1)
         for _ in 0..<20 { pair.pass(milliseconds: 50) }
         for replica in pair.replicas { #expect(replica.state.rules == .fourth) }
-        pair.connect(version: RuleSet.newest.peerVersion)
+        pair.connect(version: PeerFeature.rules(.newest).version)
         for _ in 0..<20 { pair.pass(milliseconds: 50) }
         for replica in pair.replicas { #expect(replica.state.rules == .newest && replica.halted == nil) }
         #expect(pair.replicas[0].state.digest == pair.replicas[1].state.digest)

@@ -47,6 +47,10 @@ struct AccessFormatTests {
 
     @Test("a later rule set does not take the peer version that brought tokens or questions")
     func version() {
-        #expect(![AccessState.peerVersion, PeerMessage.questionVersion].contains(RuleSet.newest.peerVersion))
+        #expect(
+            ![PeerFeature.principals.version, PeerFeature.questions.version].contains(
+                PeerFeature.rules(.newest).version
+            )
+        )
     }
 }

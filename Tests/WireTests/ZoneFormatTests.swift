@@ -38,7 +38,7 @@ struct ZoneFormatTests {
     func level() throws {
         var (policy, hello, lower) = (HandshakePolicy(own: Samples.hello, knownNodes: []), Samples.hello, map)
         policy.follow(map)
-        (hello.maxVersion, lower.level) = (ClusterMap.transactionPeerVersion, ClusterMap.transactionLevel)
+        (hello.maxVersion, lower.level) = (PeerFeature.transactions.version, ClusterMap.transactionLevel)
         #expect(throws: HandshakeRefusal.wrongVersion(min: 8, max: HandshakePolicy.maxVersion)) {
             try policy.check(hello)
         }

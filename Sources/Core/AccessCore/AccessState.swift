@@ -6,8 +6,6 @@ package struct AccessState: Sendable, Equatable {
     package static let maxPrincipals: Int = 4_096
     /// The encoded principals take at most this many bytes, because the whole table travels in one peer frame.
     package static let maxBytes: Int = 4 << 20
-    /// Nodes read access commands and tables from this version of the peer protocol on.
-    package static let peerVersion: UInt16 = 3
 
     package private(set) var table = AccessTable()
     /// The sum of the principals' hashes, so a change need not read the whole table.

@@ -21,16 +21,5 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
 
     package static let newest: RuleSet = .sixth
 
-    /// The first version of the peer protocol whose nodes know these rules.
-    package var peerVersion: UInt16 {
-        switch self {
-        case .first, .second: UInt16(rawValue)
-        case .third: 7
-        case .fourth: 9
-        case .fifth: 10
-        case .sixth: 11
-        }
-    }
-
     package static func < (one: RuleSet, other: RuleSet) -> Bool { one.rawValue < other.rawValue }
 }

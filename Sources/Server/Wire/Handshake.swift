@@ -143,7 +143,7 @@ extension Hello {
         writer.u32(shardCount)
         writer.u8(served)
         writer.put(peerAddress, mapVersion, target)
-        if maxVersion >= RuleSet.third.peerVersion { writer.put(lineage) }
+        if maxVersion >= PeerFeature.lineage.version { writer.put(lineage) }
     }
 
     fileprivate init(decoding reader: inout ByteReader) throws(DecodingError) {
@@ -162,12 +162,12 @@ extension Hello {
         httpAddress = try reader.text(limit: Handshake.maxNameBytes, "http address")
         shardCount = try reader.u32()
         served = (try? reader.u8()) ?? .max
-        if maxVersion >= ClusterMap.peerVersion {
+        if maxVersion >= PeerFeature.growth.version {
             peerAddress = try reader.text(limit: Registration.maxAddressBytes, "peer address")
             mapVersion = try reader.position("map version")
             target = try reader.read()
         }
-        if maxVersion >= RuleSet.third.peerVersion { lineage = try reader.read() }
+        if maxVersion >= PeerFeature.lineage.version { lineage = try reader.read() }
         // Only the map knows which other ids belong to a name.
         guard mapVersion > 0 || node == NodeID(name: nodeName) else { throw .invalidValue(what: "node id") }
     }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePlacementCore
 package import SynclinePrimitives
-import SynclineReplica
 
 /// Decides from a peer's hello whether to talk to it. Both sides check: the one that accepted before its reply,
 /// the one that dialled when the reply comes.
 package struct HandshakePolicy: Sendable {
     /// Peer protocol versions that this build speaks, both inclusive.
     package static let minVersion: UInt16 = 1
-    package static let maxVersion: UInt16 = max(RuleSet.newest.peerVersion, Pulse.peerVersion)
+    package static let maxVersion: UInt16 = PeerFeature.newestVersion
 
     package var own: Hello
     /// The nodes of the cluster, this one included or not.
@@ -30,7 +29,7 @@ package struct HandshakePolicy: Sendable {
         self.map = map
         knownNodes = map.nodes.map(\.id)
         memory.met.removeAll { map.removed.contains($0.node) }
-        own.minVersion = map.minPeerVersion
+        own.minVersion = map.requiredFeature.version
         own.mapVersion = map.version
     }
 

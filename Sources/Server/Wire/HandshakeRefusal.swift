@@ -127,7 +127,7 @@ extension HandshakeRefusal {
 extension HandshakeRefusal {
     /// Returns the nearest refusal that a peer of this version can read.
     package func known(to version: UInt16) -> HandshakeRefusal {
-        guard version < RuleSet.third.peerVersion else { return self }
+        guard version < PeerFeature.lineage.version else { return self }
         return switch self {
         case .copy(let name): .sameNode(name: name)
         case .rival(let cluster, _): .wrongCluster(own: cluster)

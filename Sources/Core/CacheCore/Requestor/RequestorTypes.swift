@@ -69,8 +69,8 @@ package struct RequestorEffects: Sendable {
 
     /// Puts the requests into the best form that a home of this peer version understands.
     package mutating func adapt(toPeerVersion version: UInt16) {
-        if version >= RuleSet.fourth.peerVersion { joinSets() }
-        guard version < RuleSet.fifth.peerVersion else { return }
+        if version >= PeerFeature.sharedSets.version { joinSets() }
+        guard version < PeerFeature.rules(.fifth).version else { return }
         send = send.compactMap {
             switch $0 {
             case .uses, .subscribe: nil

@@ -16,25 +16,17 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     /// The feature level from which on the cache has databases.
     package static let databaseLevel: UInt64 = 5
     package static let newestLevel: UInt64 = databaseLevel
-    /// The first version of the peer protocol whose nodes understand feature level 2.
-    package static let peerVersion: UInt16 = 5
-    /// The first version whose nodes understand feature level 3.
-    package static let transactionPeerVersion: UInt16 = 6
-    /// The first version whose nodes understand feature level 4.
-    package static let zonePeerVersion: UInt16 = 8
-    /// The first version whose nodes understand feature level 5.
-    package static let databasePeerVersion: UInt16 = 10
 
     /// Returns the highest feature level that a node understands if its links have this version.
     package static func level(ofPeerVersion version: UInt16) -> UInt64 {
-        1 + UInt64([peerVersion, transactionPeerVersion, zonePeerVersion, databasePeerVersion].count { $0 <= version })
+        1 + UInt64([PeerFeature.growth, .transactions, .zones, .databases].count { $0.version <= version })
     }
 
-    /// The first version of the peer protocol whose nodes can read this map and understand its feature level.
-    package var minPeerVersion: UInt16 {
-        if level >= Self.databaseLevel { return Self.databasePeerVersion }
-        if level >= Self.zoneLevel { return Self.zonePeerVersion }
-        return level >= Self.transactionLevel ? Self.transactionPeerVersion : Self.peerVersion
+    /// What a node must support to read this map and to understand its feature level.
+    package var requiredFeature: PeerFeature {
+        if level >= Self.databaseLevel { return .databases }
+        if level >= Self.zoneLevel { return .zones }
+        return level >= Self.transactionLevel ? .transactions : .growth
     }
 
     /// A number that rises with each change.

@@ -69,7 +69,8 @@ package struct HealthWatch: Sendable {
     package init(node: NodeID) { self.node = node }
 
     package mutating func connected(_ peer: NodeID, version: UInt16) {
-        (peers[peer], isChanged) = ((version >= RuleSet.third.peerVersion, false), true)
+        peers[peer] = (version >= PeerFeature.healthReports.version, false)
+        isChanged = true
     }
 
     package mutating func disconnected(_ peer: NodeID) { (peers[peer], reports[peer], isChanged) = (nil, nil, true) }

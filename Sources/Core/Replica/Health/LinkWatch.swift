@@ -4,8 +4,6 @@ package import SynclinePrimitives
 /// What two nodes tell each other twice a second.
 package struct Pulse: FieldList, Sendable, Equatable {
     package static let vacant = Pulse()
-    /// The first version of the peer protocol that has pulses, and reasons for a replica's reluctance.
-    package static let peerVersion: UInt16 = 12
 
     /// A reading of the sender's clock, which the receiver returns at once as `pong`.
     var ping: UInt64?
@@ -78,7 +76,7 @@ package struct LinkWatch: Sendable {
     package func roundTrip(to peer: NodeID) -> Interval? { links[peer]?.lasting }
 
     package mutating func connected(_ peer: NodeID, version: UInt16) {
-        links[peer] = version >= Pulse.peerVersion ? Link() : nil
+        links[peer] = version >= PeerFeature.pulses.version ? Link() : nil
     }
 
     package mutating func disconnected(_ peer: NodeID) { links[peer] = nil }

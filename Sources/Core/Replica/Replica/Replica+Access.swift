@@ -15,7 +15,7 @@ extension Replica {
         guard state.access.isUnused else { return nil }
         var trial = AccessState()
         if case .refused(let refusal) = trial.apply(command) { return refusal }
-        return allSpeak(AccessState.peerVersion) ? nil : .olderNode
+        return allSupport(.principals) ? nil : .olderNode
     }
 }
 
@@ -25,7 +25,7 @@ extension Request {
     package func replyInPlaceOfPeer(version: UInt16?, isLeader: @autoclosure () -> Bool) -> RoutedReply? {
         // Without a link the request would be lost, and its caller would wait a second for it to be sent again.
         guard let version else { return .notLeader(hint: nil) }
-        guard version < peerVersion else { return nil }
+        guard version < requiredFeature.version else { return nil }
         let answer: AccessResponse
         switch self {
         case .access: answer = .refused(.olderNode)

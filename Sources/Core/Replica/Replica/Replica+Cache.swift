@@ -121,8 +121,8 @@ extension Replica {
         }
         for (member, notice) in leadership.homeEffects.send {
             // The node may have come back as an older program since it asked.
-            if case .setsDone = notice, peerVersions[member.node] ?? .max < RuleSet.fourth.peerVersion { continue }
-            if case .changes = notice, peerVersions[member.node] ?? .max < RuleSet.fifth.peerVersion { continue }
+            if case .setsDone = notice, !peerVersions.maySupport(.sharedSets, at: member.node) { continue }
+            if case .changes = notice, !peerVersions.maySupport(.changeFeeds, at: member.node) { continue }
             effects.cacheNotices.append(CacheNoticeEnvelope(to: member, epoch: leadership.home.epoch, notice: notice))
         }
         for member in leadership.homeEffects.suspects { effects.suspects.append(member) }

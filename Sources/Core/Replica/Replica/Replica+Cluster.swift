@@ -85,7 +85,7 @@ extension Replica {
     /// - Parameter version: nil when the link is gone.
     mutating func noteLink(to node: NodeID, version: UInt16?, _ now: Instant) {
         guard shard == .system else { return }
-        placementState.upgradedSince[node] = version ?? 0 >= ClusterMap.peerVersion ? now : nil
+        placementState.upgradedSince[node] = version ?? 0 >= PeerFeature.growth.version ? now : nil
         #if PLANTED_BUGS
             if configuration.limits.plantedBug == .earlyLevel, version != nil {
                 placementState.upgradedSince[node] = now

@@ -42,8 +42,8 @@ extension Replica {
 
     /// An older program would close the link on a reason that it does not know.
     mutating func hideReluctanceFromOlderPeers() {
-        func hide(in envelopes: inout [Envelope], versions: LookupTable<NodeID, UInt16>) {
-            for place in envelopes.indices where versions[envelopes[place].to] ?? 0 < Pulse.peerVersion {
+        func hide(in envelopes: inout [Envelope], versions: PeerVersions) {
+            for place in envelopes.indices where !versions.supports(.reluctanceReasons, at: envelopes[place].to) {
                 guard case .heartbeatReply(var reply) = envelopes[place].message else { continue }
                 reply.reluctance = min(reply.reluctance, .asked)
                 envelopes[place].message = .heartbeatReply(reply)

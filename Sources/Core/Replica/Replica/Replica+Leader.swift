@@ -68,25 +68,21 @@ extension Replica {
     mutating func raiseRules(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard time.isSettled, nextRules < configuration.newestRules,
             let rules = [RuleSet.sixth, .fifth, .fourth, .third, .second].first(where: {
-                $0 <= configuration.newestRules && allSpeak($0.peerVersion)
+                $0 <= configuration.newestRules && allSupport(.rules($0))
             }),
             rules > nextRules, proposeInternal(.rules(rules), now, &effects)
         else { return }
         leadership.proposedRules = rules
     }
 
-    /// Whether every replica's node knows this version of the peer protocol. At feature level 2 even those do that are
-    /// away.
-    func allSpeak(_ version: UInt16) -> Bool {
-        (placementState.goal != nil && version <= ClusterMap.peerVersion)
-            || raft.membership.members.allSatisfy {
-                $0.node == configuration.raft.id || peerVersions[$0.node] ?? 0 >= version
-            }
+    /// Whether every replica's node supports the feature. At feature level 2, even those that are away support growth.
+    func allSupport(_ feature: PeerFeature) -> Bool {
+        (placementState.goal != nil && feature.version <= PeerFeature.growth.version)
+            || raft.membership.members.allSatisfy { supports(feature, at: $0.node) }
     }
 
-    /// Whether the node knows these rules, and all that came with them.
-    func speaks(_ node: NodeID, _ rules: RuleSet) -> Bool {
-        node == configuration.raft.id || peerVersions[node] ?? 0 >= rules.peerVersion
+    func supports(_ feature: PeerFeature, at node: NodeID) -> Bool {
+        node == configuration.raft.id || peerVersions.supports(feature, at: node)
     }
 
     /// Once in each leadership, until one is applied: a second one changes nothing.

@@ -21,8 +21,10 @@ extension Replica {
         case .queue(let response):
             var found = withBodies(response)
             if let first = response.firstStamp {
-                if speaks(node, .second) { found.answer.calendar = state.calendar.part(from: first) }
-                if !speaks(node, .sixth) { found.answer.response = found.answer.response.withoutHistories }
+                if supports(.rules(.second), at: node) { found.answer.calendar = state.calendar.part(from: first) }
+                if !supports(.rules(.sixth), at: node) {
+                    found.answer.response = found.answer.response.withoutHistories
+                }
             }
             reply(found, id, to: node, &effects)
         case .access(let response): reply(.answer(.access(response)), id, to: node, &effects)

@@ -24,7 +24,7 @@ package struct Replica: Sendable {
     var time = TermTime()
 
     /// The newest peer protocol version of each node that this one has met since its start.
-    var peerVersions = LookupTable<NodeID, UInt16>()
+    var peerVersions = PeerVersions()
     var clock = ClusterClock()
     var placementState = PlacementState()
     var lastTick = Instant.zero

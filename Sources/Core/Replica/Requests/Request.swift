@@ -56,20 +56,20 @@ package enum Request: Sendable, Equatable {
         }
     }
 
-    /// A node must speak this version of the peer protocol to read the request.
-    var peerVersion: UInt16 {
+    /// What a node must support to read the request.
+    var requiredFeature: PeerFeature {
         switch self {
-        case .access(let command) where command.needsDatabases: ClusterMap.databasePeerVersion
-        case .access, .accessTable: AccessState.peerVersion
+        case .access(let command) where command.needsDatabases: .databases
+        case .access, .accessTable: .principals
         // An older leader would call the upgrade finished, although it is among the nodes that lack it.
-        case .cluster(.finishUpgrade): ClusterMap.databasePeerVersion
-        case .cache(let query) where query.needsDatabases: ClusterMap.databasePeerVersion
-        case .cluster: ClusterMap.peerVersion
-        case .commit: ClusterMap.transactionPeerVersion
-        case .queue(let command): command.rules.peerVersion
-        case .queueQuery(let query, _): query.rules.peerVersion
-        case .cache(.leave): RuleSet.second.peerVersion
-        default: RuleSet.first.peerVersion
+        case .cluster(.finishUpgrade): .databases
+        case .cache(let query) where query.needsDatabases: .databases
+        case .cluster: .growth
+        case .commit: .transactions
+        case .queue(let command): .rules(command.rules)
+        case .queueQuery(let query, _): .rules(query.rules)
+        case .cache(.leave): .cacheLeave
+        default: .rules(.first)
         }
     }
 
@@ -289,14 +289,11 @@ package enum PeerMessage: Sendable, Equatable {
     case member(ShardID, from: ReplicaNumber, to: ReplicaNumber, RaftMessage)
     indirect case map(ClusterMap)
     indirect case report(MemberReport)
-    /// Nodes tell each other of scripts. Only the server knows what the bytes mean. It needs `transactionPeerVersion`.
+    /// Nodes tell each other of scripts. Only the server knows what the bytes mean. It needs `.transactions`.
     case scripts([UInt8])
     /// A note between replicas. It and the next two need the peer version of rule set 3.
     indirect case note(ShardID, ReplicaNote)
     indirect case health(HealthReport)
     case sealing([EncryptionClaim])
     indirect case pulse(Pulse)
-
-    /// The first version of the peer protocol that has questions.
-    package static let questionVersion: UInt16 = 4
 }

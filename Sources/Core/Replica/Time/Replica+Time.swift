@@ -150,7 +150,7 @@ extension Replica {
     }
 
     func send(_ note: ReplicaNote, to node: NodeID, _ effects: inout ReplicaEffects) {
-        if node != configuration.raft.id, speaks(node, .third) { effects.notes.append((node, note)) }
+        if node != configuration.raft.id, supports(.rules(.third), at: node) { effects.notes.append((node, note)) }
     }
 
     mutating func receive(_ note: ReplicaNote, from node: NodeID, _ now: Instant, _ effects: inout ReplicaEffects) {

@@ -102,7 +102,7 @@ extension Simulation {
                 continue
             }
             if map.removed.contains(peer.id) { end(peer) }
-            guard peer.isUp, peer.version >= ClusterMap.peerVersion else { return false }
+            guard peer.isUp, peer.version >= PeerFeature.growth.version else { return false }
             isFound = isFound || map.node(peer.id)?.registration.peerAddress == peer.address
         }
         // Whoever finds nobody where its map says asks the seeds, which takes longer.

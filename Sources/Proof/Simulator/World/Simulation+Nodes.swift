@@ -130,7 +130,7 @@ extension Simulation {
                 transactions.holdTime, transactions.outcomeDelay
             )
         }
-        if let growth = swarm.growth, node.version >= ClusterMap.peerVersion {
+        if let growth = swarm.growth, node.version >= PeerFeature.growth.version {
             configuration.firstMap = growth.origin == .seeds ? firstMap?.begun() : firstMap
             (configuration.upgradeDelay, configuration.driver) = (growth.upgradeDelay, growth.timing)
         }

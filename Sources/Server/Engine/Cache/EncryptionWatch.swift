@@ -66,7 +66,7 @@ extension ShardLoop {
     /// The message is ahead of the lease without which the peer serves no key.
     func tellSeals(to peer: NodeID) {
         let claims = context.seals.own
-        guard !claims.isEmpty, peerVersions[peer] ?? 0 >= RuleSet.third.peerVersion else { return }
+        guard !claims.isEmpty, peerVersions.supports(.encryptedPrefixes, at: peer) else { return }
         enqueue(.sealing(claims), to: peer)
         scheduleTurn()
     }

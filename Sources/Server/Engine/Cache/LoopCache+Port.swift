@@ -211,7 +211,7 @@ extension LoopCache: CachePort {
         guard loop.map.level < ClusterMap.databaseLevel else { return true }
         return (loop.map.canGrow || loop.context.replicas.isNewCluster)
             && loop.map.nodes.allSatisfy {
-                $0.id == loop.context.node || loop.peerVersions[$0.id] ?? 0 >= ClusterMap.databasePeerVersion
+                $0.id == loop.context.node || loop.peerVersions.supports(.databases, at: $0.id)
             }
     }
 

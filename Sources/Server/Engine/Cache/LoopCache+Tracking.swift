@@ -45,7 +45,7 @@ extension LoopCache {
     func answerSubscribers() {
         let isReady = cache.stripes.allSatisfy { stripe in
             let (isConfirmed, home) = stripe.requestor.withLock { ($0.subscriber.isConfirmed, $0.home) }
-            return isConfirmed || home.flatMap { loop.peerVersions[$0] } ?? .max < RuleSet.fifth.peerVersion
+            return isConfirmed || home.map { loop.peerVersions.maySupport(.changeFeeds, at: $0) } == false
         }
         if isReady { for waiter in exchange(&subscribing, with: []) { waiter.ready() } }
     }

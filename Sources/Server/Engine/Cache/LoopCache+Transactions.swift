@@ -134,7 +134,7 @@ extension LoopCache {
         guard loop.map.canGrow || loop.context.replicas.isNewCluster else { return .oneKey }
         let isKnown = loop.map.nodes.allSatisfy {
             $0.id == loop.context.node || $0.state == .down
-                || loop.peerVersions[$0.id] ?? 0 >= ClusterMap.transactionPeerVersion
+                || loop.peerVersions.supports(.transactions, at: $0.id)
         }
         return isKnown ? .starting : .oneKey
     }

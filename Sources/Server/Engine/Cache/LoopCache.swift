@@ -79,7 +79,7 @@ package final class LoopCache {
         }
         if let from, let home, !effects.send.isEmpty {
             effects.adapt(toPeerVersion: home == loop.context.node ? .max : loop.peerVersions[home] ?? 0)
-            for request in effects.send { send(request, stripe.shard, from, epoch, to: home) }
+            for request in effects.send { send(request, shard: stripe.shard, from: from, epoch: epoch, to: home) }
         }
         if cache.trackers.load(ordering: .relaxed) > 0 { tellTrackers(effects, of: stripe) }
         if !effects.journal.isEmpty { journal(effects.journal, of: stripe) }
@@ -97,9 +97,9 @@ package final class LoopCache {
 
     private func send(
         _ request: HomeRequest,
-        _ shard: ShardID,
-        _ from: CacheMember,
-        _ epoch: CacheEpoch,
+        shard: ShardID,
+        from: CacheMember,
+        epoch: CacheEpoch,
         to home: NodeID
     ) {
         if home == loop.context.node {

@@ -22,7 +22,7 @@ package struct ScriptRelay: ScriptPeers {
         context.loops[0].post(
             .perform { loop in
                 // An older node would close the link on a message that it does not know.
-                guard loop.peerVersions[node] ?? 0 >= ClusterMap.transactionPeerVersion else { return }
+                guard loop.peerVersions.supports(.transactions, at: node) else { return }
                 loop.enqueue(.scripts(message), to: node)
                 loop.scheduleTurn()
             }

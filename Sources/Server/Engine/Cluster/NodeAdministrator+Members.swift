@@ -34,7 +34,7 @@ extension NodeAdministrator {
                 guard let leader = first.router.leader(of: shard), let version = first.peerVersions[leader] else {
                     return nil
                 }
-                return version < ClusterMap.peerVersion ? ShardLead(shard: shard, leader: leader) : nil
+                return version < PeerFeature.growth.version ? ShardLead(shard: shard, leader: leader) : nil
             }
         }.get()
         let leads = (answers.values.joined() + (guessed ?? [])).map { ($0.shard, $0) }

@@ -26,12 +26,12 @@ enum PeerQuestion: Sendable, ByteCodable {
         }
     }
 
-    /// A peer understands the question from this version of the protocol on.
-    var peerVersion: UInt16 {
+    /// What a peer must support to understand the question.
+    var requiredFeature: PeerFeature {
         switch self {
-        case .report, .findLocks, .drain, .assignLeader: PeerMessage.questionVersion
-        case .leads: ClusterMap.peerVersion
-        case .bodies: RuleSet.third.peerVersion
+        case .report, .findLocks, .drain, .assignLeader: .questions
+        case .leads: .growth
+        case .bodies: .bodyRepair
         }
     }
 

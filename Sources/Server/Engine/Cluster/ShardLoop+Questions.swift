@@ -19,12 +19,12 @@ struct OpenQuestions {
 extension ShardLoop {
     /// An older node would close the link on a message that it does not know.
     func canAsk(_ node: NodeID) -> Bool {
-        node == context.node || peerVersions[node] ?? 0 >= PeerMessage.questionVersion
+        node == context.node || peerVersions.supports(.questions, at: node)
     }
 
     /// The answer is empty if the peer is gone, too old or too slow.
     func ask(_ node: NodeID, _ question: PeerQuestion) -> EventLoopFuture<[UInt8]> {
-        guard peerVersions[node] ?? 0 >= question.peerVersion else { return loop.makeSucceededFuture([]) }
+        guard peerVersions.supports(question.requiredFeature, at: node) else { return loop.makeSucceededFuture([]) }
         questions.ticket += 1
         let (ticket, promise) = (questions.ticket, loop.makePromise(of: [UInt8].self))
         questions.waiting[ticket] = promise

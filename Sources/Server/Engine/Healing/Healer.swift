@@ -141,6 +141,6 @@ extension ShardLoop {
     /// Returns the other voters that are linked and can be asked for bodies.
     func peersWithBodies(of shard: ShardID) -> [NodeID] {
         let voters = hosted[Int(shard.rawValue)]?.replica.raft.membership.voters.map(\.node) ?? []
-        return voters.filter { peerVersions[$0] ?? 0 >= RuleSet.third.peerVersion }
+        return voters.filter { peerVersions.supports(.bodyRepair, at: $0) }
     }
 }

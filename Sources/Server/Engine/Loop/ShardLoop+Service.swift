@@ -28,7 +28,7 @@ extension ShardLoop {
 
     /// An older program does not tell what it serves, so it is trusted with all that it might lead.
     private var shardsOfOlderPeers: [ShardID] {
-        peerVersions.filter { $0.value < Pulse.peerVersion }.keys.flatMap { peer in
+        peerVersions.keys.filter { !peerVersions.supports(.pulses, at: $0) }.flatMap { peer in
             map.shardIDs.filter { map[$0].lists(peer) }
         }
     }

@@ -43,8 +43,7 @@ package final class ShardLoop: @unchecked Sendable {
     var router: Router
     var routerEffects = RouterEffects()
     var callers = SlotTable<(Response) -> Void>()
-    /// The newest version of the peer protocol that this node and a peer both speak.
-    var peerVersions: [NodeID: UInt16] = [:]
+    var peerVersions = PeerVersions()
     /// For cancellation: where a caller's request went.
     var routes: [RequestHandle: WaitRoute] = [:]
     var watches = WatchTable()

@@ -145,7 +145,7 @@ package final class MembershipKeeper {
 
     /// An older node would close the link on a message that it does not know.
     private func send(_ message: PeerMessage, to node: NodeID) {
-        guard loop.peerVersions[node] ?? 0 >= loop.map.minPeerVersion else { return }
+        guard loop.peerVersions.supports(loop.map.requiredFeature, at: node) else { return }
         loop.enqueue(message, to: node)
         loop.scheduleTurn()
     }
@@ -159,7 +159,7 @@ package final class MembershipKeeper {
             }
             if system.isLeader, broadcast.version < loop.map.version, now >= broadcast.next {
                 broadcast = (loop.map.version, now + Self.broadcastInterval)
-                sendMap(to: Array(loop.peerVersions.keys))
+                sendMap(to: loop.peerVersions.keys)
             }
         }
         guard loop.map.canGrow else { return }
@@ -179,10 +179,11 @@ package final class MembershipKeeper {
         var report = MemberReport()
         (report.mapVersion, report.registration, report.zone) = (loop.map.version, registration, context.zone)
         (report.hasRoom, report.isDone, report.moves) = (hasRoom, isDone, moves)
-        (reportedMoves, nextReport) = (moves, now + MemberReport.interval)
+        reportedMoves = moves
+        nextReport = now + MemberReport.interval
         loop.step(.system, .cluster(.report(from: context.node, report)))
         for node in loop.map[.system].holders + loop.map[.system].leaving {
-            report.zone = loop.peerVersions[node] ?? 0 >= ClusterMap.zonePeerVersion ? context.zone : nil
+            report.zone = loop.peerVersions.supports(.zones, at: node) ? context.zone : nil
             send(.report(report), to: node)
         }
     }
