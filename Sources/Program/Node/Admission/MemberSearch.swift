@@ -77,7 +77,12 @@ struct MemberSearch: Sendable {
         context.loops[0].post(
             .perform { loop in
                 let map = card.map ?? loop.map
-                loop.membership?.found(card.node, incarnation: card.incarnation, address: card.peerAddress, map: map)
+                loop.upkeep?.membership?.found(
+                    card.node,
+                    incarnation: card.incarnation,
+                    address: card.peerAddress,
+                    map: map
+                )
             }
         )
     }

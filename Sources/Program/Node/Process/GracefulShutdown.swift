@@ -140,7 +140,7 @@ struct GracefulShutdown {
         while !isFlushed, departure.signals == 0 { isFlushed = await flushLines(within: .milliseconds(1_500)) }
         guard isFlushed else { return }
         await context.leaveCache(within: .milliseconds(1_000))
-        context.loops[0].post(.perform { $0.membership?.isDone = true })
+        context.loops[0].post(.perform { $0.upkeep?.membership?.isDone = true })
         await poll(within: Self.removalLimit) { departure.isRemoved }
         if departure.signals == 0 { await departure.wait { $0.isRemoved || $0.signals > 0 } }
         guard departure.isRemoved else { return }

@@ -140,7 +140,7 @@ struct Node: Sendable {
                 registration: registration,
                 peers: settings.peers
             )
-            first.membership = keeper
+            first.upkeep?.membership = keeper
             keeper.start()
         }.get()
         return relay

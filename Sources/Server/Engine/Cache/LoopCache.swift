@@ -192,7 +192,7 @@ package final class LoopCache {
     private func tickLease(_ now: Instant) {
         guard var keeper else { return }
         let before = (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses)
-        let roundTrip = loop.router.leader(of: .system).flatMap { loop.links.roundTrip(to: $0) }
+        let roundTrip = loop.router.leader(of: .system).flatMap { loop.upkeep?.links.roundTrip(to: $0) }
         let request = keeper.tick(now: now, roundTrip: roundTrip ?? .zero)
         self.keeper = keeper
         if before != (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses) { announceLease(now) }

@@ -26,7 +26,7 @@ package final class NodeAdministrator: NodeAdministration {
         self.directory = directory
         self.addresses = addresses
         backups = BackupService(context, directory.identity)
-        context.loops[0].post(.perform { $0.questions.administrator = self })
+        context.loops[0].post(.perform { $0.upkeep?.questions.administrator = self })
     }
 
     package func backup(_ id: String, _ step: BackupStep) async throws(BackupRefusal) -> BackupProgress {
@@ -53,7 +53,7 @@ package final class NodeAdministrator: NodeAdministration {
             checks: Self.checks(shards, map, node: context.node, hasLeft: context.hasLeft.load(ordering: .relaxed))
         )
         let first = context.loops[0]
-        if let (service, links) = try? await first.loop.submit({ (first.service, first.links) }).get() {
+        if let (service, links) = try? await first.loop.submit({ first.upkeep.map { ($0.service, $0.links) } }).get() {
             status.checks = Self.checks(status.checks, with: service, map, now: NodeClock.now())
             for (place, member) in members.enumerated() {
                 status.members[place].roundTripMilliseconds = links.roundTrip(to: member.id)?.milliseconds

@@ -36,7 +36,6 @@ package struct NodeStore {
     /// The index is the shard number. An entry is nil if the shard has no record yet or its replica has taken it.
     var recovered: [RecoveredShard?]
 
-    var advertised: String { address.text }
     var isNewCluster: Bool { directory.isNewCluster }
 
     /// What the node says about itself in this incarnation.

@@ -30,7 +30,7 @@ package final class PeerRelay: PeerTransportDelegate, Sendable {
             version: info.version
         )
         loops[0].peerConnected(peer, version: info.version)
-        loops[0].membership?.connected(peer, mapVersion: info.mapVersion)
+        loops[0].upkeep?.membership?.connected(peer, mapVersion: info.mapVersion)
         for loop in loops.dropFirst() { loop.post(.peerConnected(peer, version: info.version)) }
     }
 

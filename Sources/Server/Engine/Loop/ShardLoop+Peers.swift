@@ -27,12 +27,12 @@ extension ShardLoop {
         case .raft(let shard, let message): receive(message, of: shard, from: ReplicaID(node), to: .zero)
         case .member(let shard, let from, let to, let message):
             receive(message, of: shard, from: ReplicaID(node, from), to: to)
-        case .map(let map): membership?.offer(map)
+        case .map(let map): upkeep?.membership?.offer(map)
         case .report(let report): step(.system, .cluster(.report(from: node, report)))
         case .digest(let shard, let index, let hash): step(shard, .digest(from: node, index: index, hash: hash))
         case .note(let shard, let note): step(shard, .note(from: node, note))
-        case .health(let report): health.heard(report, from: node)
-        case .pulse(let pulse): receive(pulse, from: node)
+        case .health(let report): upkeep?.health.heard(report, from: node)
+        case .pulse(let pulse): upkeep?.receive(pulse, from: node)
         case .sealing(let claims): context.noteSeals(claims, of: node)
         case .request(let request): accept(request, from: node)
         case .reply(let shard, let id, let reply):
@@ -68,8 +68,8 @@ extension ShardLoop {
         case .lineInspected(let ticket, let inspection): cache?.inspections.note(inspection, ticket, from: node)?.end()
         case .flushLines(let ticket, let milliseconds): flushLines(ticket, milliseconds, for: node)
         case .linesFlushed(let ticket, let report): cache?.flushes.note(report, ticket, from: node)?.end()
-        case .question(let ticket, let payload): answerQuestion(ticket, payload, from: node)
-        case .answer(let ticket, let payload): questions.finish(ticket, with: payload)
+        case .question(let ticket, let payload): upkeep?.answerQuestion(payload, ticket: ticket, from: node)
+        case .answer(let ticket, let payload): upkeep?.questions.finish(ticket, with: payload)
         case .scripts(let message): context.onScripts(message, node)
         case .watch(let shard, let isOn): subscribe(node, to: shard, isOn)
         case .events(let shard, let events):

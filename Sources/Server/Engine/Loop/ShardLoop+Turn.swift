@@ -137,7 +137,7 @@ extension ShardLoop {
             hosted.electedAt = nil
             context.metrics.cache.epochTime.observe(now.since(elected))
         }
-        if !hosted.effects.uninformed.isEmpty { membership?.sendMap(to: hosted.effects.uninformed) }
+        if !hosted.effects.uninformed.isEmpty { upkeep?.membership?.sendMap(to: hosted.effects.uninformed) }
         if !hosted.effects.discarded.isEmpty { context.discard(&hosted.effects.discarded) }
         if let job = hosted.effects.snapshotJob { takeSnapshot(job, shard) }
         for read in hosted.effects.snapshotReads { readSnapshot(read, shard) }

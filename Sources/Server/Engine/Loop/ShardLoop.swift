@@ -33,13 +33,8 @@ package final class ShardLoop: @unchecked Sendable {
     var dirty: [HostedReplica] = []
     package var map: ClusterMap
     var copies = ReplicaTable()
-    /// Only the first loop has one.
-    package var membership: MembershipKeeper?
-    /// Of these four, only the first loop's are used.
-    var health: HealthWatch
-    var links = LinkWatch()
-    var service: ServiceWatch
-    var hindrance: HealthWatch.Hindrance?
+    /// The whole node's work, which only the first loop has.
+    package private(set) var upkeep: NodeUpkeep?
     var router: Router
     var routerEffects = RouterEffects()
     var callers = SlotTable<(Response) -> Void>()
@@ -47,7 +42,6 @@ package final class ShardLoop: @unchecked Sendable {
     /// For cancellation: where a caller's request went.
     var routes: [RequestHandle: WaitRoute] = [:]
     var watches = WatchTable()
-    var questions = OpenQuestions()
     var outboxes = Outboxes()
     /// What is carried out changes places with these, so that a turn allocates nothing and may add more meanwhile.
     var spare = (outboxes: Outboxes(), routerEffects: RouterEffects(), dirty: [HostedReplica](), batch: LogBatch())
@@ -63,12 +57,7 @@ package final class ShardLoop: @unchecked Sendable {
     /// The next turn waits for the batch in flight.
     var isGathering = false
     var shortage: Shortage?
-    /// When the first loop looks after memory again, and when it asks the allocator for some.
-    var nextRelief = Instant.zero
-    var nextTrim = Instant.zero
     private var nextLook = Instant.zero
-    /// Only then is memory looked at on every tick, which is a sixth of what an idle node does.
-    var isMemoryNear = false
     /// The time for all steps of the messages that have just been read together.
     var arrival: Instant?
     private var pauses = PauseWatch(NodeClock.reading)
@@ -86,14 +75,13 @@ package final class ShardLoop: @unchecked Sendable {
         self.index = index
         self.context = context
         self.router = router
-        health = HealthWatch(node: context.node)
-        service = ServiceWatch(shards: router.shardCount, patience: router.configuration.requestTimeout)
         pace = TurnPace(interval: context.tickInterval)
         var log = context.log
         log[metadataKey: "loop"] = "\(index)"
         self.log = log
         map = context.map
         hosted = Array(repeating: nil, count: map.shards.count)
+        if index == 0 { upkeep = NodeUpkeep(on: self) }
     }
 
     package var eventLoop: any EventLoop { loop }
@@ -174,15 +162,13 @@ package final class ShardLoop: @unchecked Sendable {
         router.tick(now: NodeClock.now(), into: &routerEffects)
         watches.tick(self)
         if !copies.moving.isEmpty { shareMoves() }
-        membership?.tick(NodeClock.now())
+        upkeep?.membership?.tick(NodeClock.now())
         cache?.tick(NodeClock.now())
         backingStore?.tick(NodeClock.now())
-        if index == 0 {
-            context.releaseIdleReaders(now: NodeClock.now())
-            watchMemory(NodeClock.now())
-        }
+        upkeep?.watchMemory(NodeClock.now())
         watchShortage()
-        watchHealth(now)
+        reportProgress(now)
+        upkeep?.watchHealth(now)
         if now >= nextLook { lookAtLeaders(now) }
         gauges.publish(self)
         isGathering = false
@@ -196,6 +182,7 @@ package final class ShardLoop: @unchecked Sendable {
         let leaders = hosted.compactMap { $0?.isLeader == true ? $0 : nil }
         shareCatchUpWindow(among: leaders)
         watchService(of: leaders, now)
+        upkeep?.sendPulses(now)
     }
 
     /// A full disk or memory, and shards whose old entries keep the log long.
@@ -248,9 +235,7 @@ package final class ShardLoop: @unchecked Sendable {
 
     func peerConnected(_ node: NodeID, version: UInt16) {
         peerVersions[node] = version
-        health.connected(node, version: version)
-        links.connected(node, version: version)
-        if index == 0 { tellSeals(to: node) }
+        upkeep?.peerConnected(node, version: version)
         for case .some(let replica) in hosted { step(replica.shard, .peerConnected(node, version: version)) }
         WatchTable.review(on: self)
         scheduleTurn()
@@ -259,9 +244,7 @@ package final class ShardLoop: @unchecked Sendable {
     func peerDisconnected(_ node: NodeID) {
         // The node may come back in another version.
         peerVersions[node] = nil
-        health.disconnected(node)
-        links.disconnected(node)
-        if index == 0 { context.noteSeals(nil, of: node) }
+        upkeep?.peerDisconnected(node)
         for case .some(let replica) in hosted { step(replica.shard, .peerDisconnected(node)) }
         router.peerDisconnected(node, now: NodeClock.now(), into: &routerEffects)
         WatchTable.review(on: self)

@@ -73,7 +73,7 @@ package final class MembershipKeeper {
         disk.async { [directory, loop] in
             var failure: StorageError?
             do throws(StorageError) { try directory.store(map) } catch { failure = error }
-            loop.post(.perform { [failure] in $0.membership?.stored(map, failure) })
+            loop.post(.perform { [failure] in $0.upkeep?.membership?.stored(map, failure) })
         }
     }
 

@@ -47,15 +47,11 @@ final class Vitals: Sendable {
     func takeLongestDelay() -> Interval { state.withLock { exchange(&$0.longestDelay, with: .zero) } }
 }
 
-extension ShardLoop {
+extension NodeUpkeep {
     /// Runs on each tick.
     func watchHealth(_ now: Instant) {
-        // A write that waits for room is no sign of a broken disk, and a restart would not help it.
-        let oldest = shortage == .space ? nil : inFlight.first?.value.began
-        context.vitals.note(loop: index, doneUpTo: min(now, oldest ?? now), now: now)
-        guard index == 0 else { return }
         for peer in health.tick(delay: context.vitals.takeLongestDelay(), now: now) {
-            enqueue(.health(health.report), to: peer)
+            loop.enqueue(.health(health.report), to: peer)
         }
         let gravest = links.hindrance == .cutOffFromRedis ? links.hindrance : health.hindrance ?? links.hindrance
         // Only a node that is stopping is unable as a whole, and it stays so.
@@ -70,7 +66,7 @@ extension ShardLoop {
         case .cutOff(let peer):
             log.warning(
                 "this node hands over its shards, because it lacks a link to a peer that others reach",
-                metadata: ["peer": "\(map.name(of: peer) ?? "unknown")"]
+                metadata: ["peer": "\(loop.map.name(of: peer) ?? "unknown")"]
             )
         case .slow(let milliseconds):
             log.warning(

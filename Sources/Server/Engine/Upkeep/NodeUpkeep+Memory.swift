@@ -3,16 +3,16 @@ import Synchronization
 import SynclineCacheCore
 import SynclinePrimitives
 
-/// What the first loop does about the process' memory.
-extension ShardLoop {
+extension NodeUpkeep {
     /// On each tick.
     func watchMemory(_ now: Instant) {
+        context.releaseIdleReaders(now: now)
         let memory = context.memoryGuard
         if isMemoryNear || now >= nextRelief { isMemoryNear = memory.look() }
         guard now >= nextRelief else { return }
         nextRelief = now + .milliseconds(100)
         let isPressed = memory.pressure != .none
-        cache?.fitLines(isPressed: isPressed)
+        loop.cache?.fitLines(isPressed: isPressed)
         guard isPressed, now >= nextTrim else { return }
         nextTrim = now + .milliseconds(2_000)
         context.background { memory.trim() }

@@ -24,31 +24,40 @@ extension ShardLoop {
 
     /// The answer is empty if the peer is gone, too old or too slow.
     func ask(_ node: NodeID, _ question: PeerQuestion) -> EventLoopFuture<[UInt8]> {
-        guard peerVersions.supports(question.requiredFeature, at: node) else { return loop.makeSucceededFuture([]) }
+        guard let upkeep, peerVersions.supports(question.requiredFeature, at: node) else {
+            return loop.makeSucceededFuture([])
+        }
+        return upkeep.send(question, to: node)
+    }
+}
+
+extension NodeUpkeep {
+    fileprivate func send(_ question: PeerQuestion, to node: NodeID) -> EventLoopFuture<[UInt8]> {
         questions.ticket += 1
-        let (ticket, promise) = (questions.ticket, loop.makePromise(of: [UInt8].self))
+        let ticket = questions.ticket
+        let promise = loop.eventLoop.makePromise(of: [UInt8].self)
         questions.waiting[ticket] = promise
-        loop.scheduleTask(in: .nanoseconds(Int64(question.timeout.nanoseconds))) {}
-            .futureResult.whenComplete { _ in self.questions.finish(ticket, with: []) }
-        enqueue(.question(ticket: ticket, question.payload), to: node)
-        scheduleTurn()
+        loop.eventLoop.scheduleTask(in: .nanoseconds(Int64(question.timeout.nanoseconds))) {}
+            .futureResult.whenComplete { [loop] _ in loop.upkeep?.questions.finish(ticket, with: []) }
+        loop.enqueue(.question(ticket: ticket, question.payload), to: node)
+        loop.scheduleTurn()
         return promise.futureResult
     }
 
-    func answerQuestion(_ ticket: UInt64, _ payload: [UInt8], from node: NodeID) {
+    func answerQuestion(_ payload: [UInt8], ticket: UInt64, from node: NodeID) {
         guard let administrator = questions.administrator, let question = PeerQuestion(payload: payload) else {
-            return sendAnswer(ticket, [], to: node)
+            return sendAnswer([], ticket: ticket, to: node)
         }
-        Task {
+        Task { [loop] in
             let answer = await administrator.answer(question)
-            post(.perform { $0.sendAnswer(ticket, answer, to: node) })
+            loop.post(.perform { $0.upkeep?.sendAnswer(answer, ticket: ticket, to: node) })
         }
     }
 
-    private func sendAnswer(_ ticket: UInt64, _ payload: [UInt8], to node: NodeID) {
-        guard canAsk(node) else { return }
-        enqueue(.answer(ticket: ticket, payload), to: node)
-        scheduleTurn()
+    private func sendAnswer(_ payload: [UInt8], ticket: UInt64, to node: NodeID) {
+        guard loop.canAsk(node) else { return }
+        loop.enqueue(.answer(ticket: ticket, payload), to: node)
+        loop.scheduleTurn()
     }
 }
 

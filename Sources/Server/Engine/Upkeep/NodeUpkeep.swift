@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+import Logging
+import SynclineCacheCore
+import SynclinePlacementCore
+import SynclinePrimitives
+import SynclineReplica
+
+/// The work that a node does once, however many loops it has: health, memory, membership and questions to peers.
+///
+/// It is confined to the first loop, where the links and the system shard live.
+package final class NodeUpkeep {
+    unowned let loop: ShardLoop
+    /// The keeper of the map, once the links exist.
+    package var membership: MembershipKeeper?
+    var questions = OpenQuestions()
+    var health: HealthWatch
+    var hindrance: HealthWatch.Hindrance?
+    private(set) var links = LinkWatch()
+    private(set) var service: ServiceWatch
+    /// The times of the next look after memory, and of the next request to the allocator to give some back.
+    var nextRelief = Instant.zero
+    var nextTrim = Instant.zero
+    /// Whether memory needs a look on every tick, which is a sixth of what an idle node does.
+    var isMemoryNear = false
+
+    var context: NodeContext { loop.context }
+    var log: Logger { loop.log }
+
+    init(on loop: ShardLoop) {
+        self.loop = loop
+        health = HealthWatch(node: loop.context.node)
+        service = ServiceWatch(shards: loop.router.shardCount, patience: loop.router.configuration.requestTimeout)
+    }
+
+    func peerConnected(_ node: NodeID, version: UInt16) {
+        health.connected(node, version: version)
+        links.connected(node, version: version)
+        loop.tellSeals(to: node)
+    }
+
+    func peerDisconnected(_ node: NodeID) {
+        health.disconnected(node)
+        links.disconnected(node)
+        context.noteSeals(nil, of: node)
+    }
+
+    /// Nodes tell each other which shards they serve, and time their links by those messages.
+    func sendPulses(_ now: Instant) {
+        var state = PulseState()
+        state.served = context.vitals.served(now: now)
+        let needsProof = links.hasPeer(whoseRedisIs: .unreachable)
+        state.redis = loop.backingStore?.access(needsProof: needsProof, now: now) ?? .untried
+        for (peer, pulse) in links.tick(state, now: now) { loop.enqueue(.pulse(pulse), to: peer) }
+        let hasLease = loop.cache?.keeper?.own(now: now) != nil
+        service.note(served: links.served + shardsOfOlderPeers, hasLease: hasLease, now: now)
+    }
+
+    func receive(_ pulse: Pulse, from node: NodeID) {
+        guard let answer = links.heard(pulse, from: node, now: NodeClock.now()) else { return }
+        loop.enqueue(.pulse(answer), to: node)
+        loop.scheduleTurn()
+    }
+
+    /// An older program does not tell what it serves, so it is trusted with all that it might lead.
+    private var shardsOfOlderPeers: [ShardID] {
+        loop.peerVersions.keys.filter { !loop.peerVersions.supports(.pulses, at: $0) }.flatMap { peer in
+            loop.map.shardIDs.filter { loop.map[$0].lists(peer) }
+        }
+    }
+}
