@@ -221,12 +221,14 @@ struct QueueCodecTests {
 
     @Test("counts that promise more than there is are refused before memory is taken")
     func hugeCounts() {
-        for tag: UInt8 in 1...23 {
+        // The commands 16 and 17 have only numbers. The last prefix ends before a consumer's list of receipts.
+        let prefixes: [[UInt8]] = (1...23).filter { $0 != 16 && $0 != 17 }.map { [$0] } + [[9, 1, 99]]
+        for prefix in prefixes {
             var writer = ByteWriter()
-            writer.u8(tag)
+            writer.raw(prefix)
             for _ in 0..<8 { writer.varint(.max) }
             var reader = ByteReader(writer.bytes)
-            _ = try? QueueCommand(decoding: &reader)
+            #expect(throws: SynclinePrimitives.DecodingError.self, "\(prefix)") { try QueueCommand(decoding: &reader) }
         }
     }
 
