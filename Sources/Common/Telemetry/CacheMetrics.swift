@@ -5,7 +5,7 @@ package import SynclineCacheCore
 package struct CacheMetrics: Sendable {
     package let figures = lines + states + coherence + journal + backingStore
     package let fillTime = Histogram("cache_fill_seconds", "The time taken to answer a miss.")
-    package let writeTime = Histogram("cache_write_seconds", "The duration of a write through the key's home.")
+    package let writeTime = Histogram("cache_write_seconds", "The duration of a write through the shard leader.")
     package let journalSyncTime =
         Histogram("cache_journal_sync_seconds", "The duration of a journal write and its sync.")
     package let storeTime =
@@ -32,27 +32,34 @@ package struct CacheMetrics: Sendable {
 
     private static var lines: [Figure<CacheStatistics>] {
         [
-            Figure("cache_hits_total", "The number of reads that this node answered from its own lines.") { $0.hits },
-            Figure("cache_misses_total", "The number of reads that went to the key's home.") { $0.misses },
+            Figure("cache_hits_total", "The number of reads that this node answered from its cached copies.") {
+                $0.hits
+            },
+            Figure("cache_misses_total", "The number of reads that went to the shard leader.") { $0.misses },
             Figure("cache_writes_total", "The number of writes by this node's clients.") { $0.writes },
-            Figure("cache_owned_writes_total", "The number of writes that went to an owned line, not the log.") {
+            Figure(
+                "cache_owned_writes_total",
+                "The number of writes that went to this node's cached copy, not the log."
+            ) {
                 $0.ownedWrites
             },
             Figure("cache_stale_reads_total", "The number of reads that got an old copy, marked as stale.") {
                 $0.staleReads
             },
-            Figure("cache_evictions_total", "The number of lines evicted to make room.") { $0.evictions },
+            Figure("cache_evictions_total", "The number of cached copies evicted to make room.") { $0.evictions },
             Figure("cache_expirations_total", "The number of keys removed because they expired.") { $0.expirations },
             Figure("cache_evicted_keys_total", "The number of keys evicted from the store.") { $0.evictedKeys },
             Figure("cache_policy_conflicts", "The number of led shards whose nodes differ in `cache-store-policy`.") {
                 $0.disputedShards
             },
-            Figure("cache_fills_total", "The number of lines filled after a miss.") { $0.fills },
+            Figure("cache_fills_total", "The number of cached copies filled after a miss.") { $0.fills },
             Figure("cache_write_backs_total", "The number of values written back to the log.") { $0.writeBacks },
-            Figure("cache_bytes", "The memory that the lines take, including their overhead.") { $0.bytes },
-            Figure("cache_limit_bytes", "The memory that the lines may take.") { $0.limitBytes },
-            Figure("cache_dirty_lines", "The number of lines with values not yet in the log.") { $0.dirtyLines },
-            Figure("cache_dirty_bytes", "The memory of the lines that wait for write-back.") { $0.dirtyBytes },
+            Figure("cache_bytes", "The memory that the cached copies take, including their overhead.") { $0.bytes },
+            Figure("cache_limit_bytes", "The memory that the cached copies may take.") { $0.limitBytes },
+            Figure("cache_dirty_lines", "The number of cached copies with values not yet in the log.") {
+                $0.dirtyLines
+            },
+            Figure("cache_dirty_bytes", "The memory of the cached copies that wait for write-back.") { $0.dirtyBytes },
             Figure("cache_dirty_age_seconds", "The age of the oldest value not yet in the log.") {
                 $0.dirtyAge / 1_000
             },
@@ -63,11 +70,13 @@ package struct CacheMetrics: Sendable {
         let names = ["I", "S", "E", "M"]
         let held = names.indices.map { state -> Figure<CacheStatistics> in
             let labels = [MetricLabel("state", names[state])]
-            return Figure("cache_lines", "The number of lines in each state.", labels: labels) { $0.lines[state] }
+            return Figure("cache_lines", "The number of cached copies in each state.", labels: labels) {
+                $0.lines[state]
+            }
         }
         let changes = (0..<16).map { index -> Figure<CacheStatistics> in
             let labels = [MetricLabel("from", names[index / 4]), MetricLabel("to", names[index % 4])]
-            let help = "The number of times that lines changed from one state to another."
+            let help = "The number of times that cached copies changed from one state to another."
             return Figure("cache_transitions_total", help, labels: labels) { $0.transitions[index] }
         }
         return held + changes
@@ -75,17 +84,22 @@ package struct CacheMetrics: Sendable {
 
     private static var coherence: [Figure<CacheStatistics>] {
         [
-            Figure("cache_recalls_total", "The number of times that homes here asked an owner for its line.") {
+            Figure(
+                "cache_recalls_total",
+                "The number of times that shard leaders here asked an owner for its cached copy."
+            ) {
                 $0.recalls
             },
-            Figure("cache_invalidations_sent_total", "The number of invalidations that homes here sent.") {
+            Figure("cache_invalidations_sent_total", "The number of invalidations that shard leaders here sent.") {
                 $0.invalidationsSent
             },
             Figure("cache_invalidations_received_total", "The number of invalidations that this node received.") {
                 $0.invalidationsReceived
             },
-            Figure("cache_invalidations_acknowledged_total", "The number of acknowledgements that homes here received.")
-            {
+            Figure(
+                "cache_invalidations_acknowledged_total",
+                "The number of acknowledgements that shard leaders here received."
+            ) {
                 $0.invalidationsAcknowledged
             },
             Figure("cache_invalidations_expired_total", "The number of acknowledgements replaced by an expired lease.")
@@ -96,10 +110,16 @@ package struct CacheMetrics: Sendable {
                 "cache_stale_messages_total",
                 "The number of messages that were overtaken or from an old epoch or incarnation."
             ) { $0.staleMessages },
-            Figure("cache_synchronisations_total", "The number of new home epochs that this node saw.") {
+            Figure(
+                "cache_synchronisations_total",
+                "The number of times that this node synchronised with a shard leader."
+            ) {
                 $0.synchronisations
             },
-            Figure("cache_lease_losses_total", "The number of times that this node lost its lease and all lines.") {
+            Figure(
+                "cache_lease_losses_total",
+                "The number of times that this node lost its lease and all cached copies."
+            ) {
                 $0.leaseLosses
             },
         ]

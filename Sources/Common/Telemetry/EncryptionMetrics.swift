@@ -6,7 +6,7 @@ package struct EncryptionMetrics: Sendable {
     package let opened = Counter("cache_seal_opened_total", "The number of values that this node decrypted.")
     package let plain = Counter(
         "cache_seal_plain_total",
-        "The number of values that a `plain` line let pass unencrypted."
+        "The number of unencrypted values that a `plain` line in `cache-keys` allowed."
     )
     package let failures = Counter(
         "cache_seal_failures_total",

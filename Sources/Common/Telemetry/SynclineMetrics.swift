@@ -93,8 +93,8 @@ package struct WriteAheadLogMetrics: Sendable {
 /// Damage in snapshots and message bodies, and its repair.
 package struct DamageMetrics: Sendable {
     package let found = Counter("damage_found_total", "The damaged blocks and files that this node has found.")
-    package let repairs = Counter("damage_repairs_total", "The replicas that were mended or replaced.")
-    package let shards = Gauge("damaged_shards", "The shards whose damage is not mended yet.")
+    package let repairs = Counter("damage_repairs_total", "The replicas that were repaired or replaced.")
+    package let shards = Gauge("damaged_shards", "The shards whose damage is not repaired yet.")
     package let scrubBytes = Counter("scrub_read_bytes_total", "The bytes that the scrub has checked.")
     package let scrubPasses = Counter("scrub_passes_total", "The complete passes of the scrub.")
 }

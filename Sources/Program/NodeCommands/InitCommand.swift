@@ -11,8 +11,9 @@ struct InitCommand: ParsableCommand {
         commandName: "init",
         abstract: "Write the certificates, secrets and settings of a cluster with TLS and tokens.",
         discussion: """
-            Each node gets a folder that holds all it needs and can be copied to its machine. A node serves Redis \
-            clients two ports below its peer port, and HTTP one port below.
+            Each node gets a folder that holds all it needs and can be copied to its machine. Start the node with \
+            syncline node --config and the node.conf in that folder. Nodes connect to each other's peer ports, and the \
+            other two ports lie just below: a node with peer port 7702 serves Redis clients on 7700 and HTTP on 7701.
             """
     )
 
@@ -21,12 +22,13 @@ struct InitCommand: ParsableCommand {
     )
     var folder: String
 
-    @Option(help: ArgumentHelp("The names and peer addresses of the nodes.", valueName: "name=host:port,…"))
+    @Option(help: ArgumentHelp("The name, host and peer port of each node.", valueName: "name=host:port,…"))
     var peers = "node-0=127.0.0.1:7702,node-1=127.0.0.1:7712,node-2=127.0.0.1:7722"
 
     @Option(
         help: ArgumentHelp(
-            "The nodes whose folders to add. They will join the cluster that the folder describes.",
+            "The new nodes to add to a cluster that init has already written to <dir>. Each gets a folder, "
+                + "and joins the cluster when you start it.",
             valueName: "name=host:port,…"
         )
     )

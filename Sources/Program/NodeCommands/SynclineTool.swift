@@ -59,7 +59,7 @@ package struct SynclineTool: AsyncParsableCommand {
 struct VersionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "version",
-        abstract: "Print the version, and the newest level, rule set and peer version that it knows."
+        abstract: "Print the version, and the newest data formats and protocol that it supports."
     )
 
     func run() { Console.out("\(SynclineVersion.text)\n\(ProgramFormats.current)") }

@@ -15,15 +15,23 @@ extension SettingDefinition {
             ),
         Self("peers", .peers)
             .common(
-                "The peer address of every node of the first start, including this one. Without it and without "
-                    + "`seeds`, a new node starts a cluster of its own."
+                "The name, host and peer port of every node that the cluster starts with, including this one. "
+                    + "Without it and without `seeds`, a new node starts a cluster of its own."
             ),
         Self("wait-for-peers", .boolean, default: "false")
-            .advanced("Whether an empty node waits for all `peers` before it bootstraps, since one may have data."),
+            .advanced(
+                "Whether a node without data waits for all `peers` to answer before it creates a cluster. This "
+                    + "keeps nodes that lost their disks from creating a second one."
+            ),
         Self("cluster-id", .hexadecimal(bytes: 16))
-            .advanced("The id that nodes compare when they connect. By default it is drawn once and kept on disk."),
+            .advanced(
+                "The id by which nodes recognise their own cluster. By default it is chosen at random and kept on disk."
+            ),
         Self("shards", .integer(1...1024), default: "16")
-            .common("The number of Raft groups that the cluster runs.")
+            .common(
+                "The number of shards over which locks, queues and keys are spread. Each shard is a Raft group "
+                    + "with its own leader."
+            )
             .fixedAtFirstStart,
         Self("replicas", .integer(1...9), default: "\(Settings.defaultReplicas)")
             .common(
@@ -31,26 +39,29 @@ extension SettingDefinition {
                     + "cluster set` changes the number."
             ),
         Self("virtual-nodes", .integer(1...10_000), default: "150")
-            .advanced("The number of points that each node has on the consistent-hash ring.")
+            .advanced(
+                "The number of points that each node has on the consistent-hash ring, which assigns shards to nodes."
+            )
             .fixedAtFirstStart,
     ]
 
     private static let membership: [SettingDefinition] = [
         Self("seeds", .addresses)
             .common(
-                "The peer addresses at which the node finds its cluster. It asks every address that a name resolves "
-                    + "to. The port defaults to `peer-port`."
+                "The addresses of nodes to ask for the cluster, as an alternative to `peers`. The node asks "
+                    + "every address that a name resolves to. The port defaults to `peer-port`."
             ),
         Self("bootstrap-expect", .integer(0...64), default: "0")
             .common(
-                "The number of nodes that bootstrap a cluster if all `seeds` are empty. It must be more than half of "
-                    + "the nodes that have this setting. With 0 the node only joins."
+                "The number of nodes needed to create a cluster if none of the `seeds` belongs to one. It must "
+                    + "be more than half of the nodes that have this setting, or two clusters could form. With 0 the "
+                    + "node only joins an existing cluster."
             ),
         Self("advertise", .address)
             .common(
-                "The address at which peers reach the node. Clients use its host. It defaults to the node's entry in "
-                    + "`peers`, or to `host`, or, if that is `0.0.0.0` or `::`, to the local address towards the "
-                    + "seeds."
+                "The address at which other nodes reach this one. Clients are given the same host. It defaults "
+                    + "to the node's entry in `peers`, or else to `host`. If `host` is `0.0.0.0` or `::`, the node "
+                    + "uses the local address from which it reaches the seeds."
             ),
         Self("weight", .thousandths(NodeWeight.range), default: "1")
             .common("The node's weight. It holds replicas of shards in proportion to this number."),
@@ -72,7 +83,10 @@ extension SettingDefinition {
 
     private static let network: [SettingDefinition] = [
         Self("host", .text(maximumBytes: 255), default: "127.0.0.1")
-            .common("The address on which all three ports listen."),
+            .common(
+                "The address on which the client, HTTP and peer ports listen. Any address but loopback needs "
+                    + "`tls` and `auth` set to `required`, or else `insecure`."
+            ),
         Self("client-port", .integer(1...65535), default: "7700")
             .common("The port for clients of the Redis protocol."),
         Self("http-port", .integer(1...65535), default: "7701")
@@ -80,9 +94,14 @@ extension SettingDefinition {
         Self("peer-port", .integer(1...65535), default: "7702")
             .common("The port to which other nodes connect. It defaults to the port of this node's entry in `peers`."),
         Self("serve", .choices(ServiceSet.all.names), default: "locks,queues,cache")
-            .common("The services whose requests the node's ports take. The node still stores the data of all three."),
+            .common(
+                "The services that clients can use through this node. The node still stores the data of all three."
+            ),
         Self("insecure", .boolean, default: "false")
-            .common("Permission to listen beyond loopback without `tls` and `auth` required. It turns neither off."),
+            .common(
+                "Permission to listen beyond loopback although `tls` or `auth` is not set to `required`. It "
+                    + "turns neither of them off."
+            ),
         Self("loops", .integer(0...64), default: "1")
             .advanced(
                 "The number of event loops, or 0 for one for each core. A single loop avoids hops between threads and "
@@ -94,7 +113,10 @@ extension SettingDefinition {
 
     private static let security: [SettingDefinition] = [
         Self("tls", .choice(["off", "optional", "required"]), default: "off")
-            .common("The use of TLS on all three ports. With a certificate the default is `required`."),
+            .common(
+                "The use of TLS on all three ports. `optional` also accepts plain connections, so it keeps "
+                    + "nobody out. With a certificate the default is `required`."
+            ),
         Self("tls-cert", .text(maximumBytes: 4096))
             .common("The PEM file with the node's certificate chain, for its peers and by default for its clients."),
         Self("tls-key", .text(maximumBytes: 4096))
@@ -102,13 +124,16 @@ extension SettingDefinition {
         Self("tls-ca", .text(maximumBytes: 4096))
             .common("The PEM file with the authorities that sign the certificates of nodes."),
         Self("tls-server-cert", .text(maximumBytes: 4096))
-            .common("The PEM file with the chain that clients get instead, such as one from a public authority."),
+            .common(
+                "The PEM file with a certificate chain to show to clients instead of `tls-cert`, such as one "
+                    + "from a public authority."
+            ),
         Self("tls-server-key", .text(maximumBytes: 4096))
             .common("The PEM file with the private key for `tls-server-cert`."),
         Self("tls-peer-names", .choice(["exact", "host", "any"]), default: "exact")
             .advanced(
-                "The way in which a certificate must name a node: by its `node-id`, also by a wildcard or the "
-                    + "connection's IP address, or not at all."
+                "The check of the names in a node's certificate. `exact` requires its `node-id`, `host` also "
+                    + "accepts a wildcard or the connection's IP address, and `any` checks no name."
             ),
         Self("trusted-proxies", .networks)
             .common("The addresses of proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed."),
@@ -117,24 +142,34 @@ extension SettingDefinition {
                 "The scheme, host and port in the URLs of SQS queues. Without it, they are those of the request."
             ),
         Self("auth", .choice(["off", "optional", "required"]), default: "off")
-            .common("Whether clients need a token. With `admin-token` the default is `required`."),
+            .common(
+                "Whether clients must log in with a token. `optional` checks tokens, but also serves clients "
+                    + "without one. With `admin-token` the default is `required`."
+            ),
         Self("admin-token", .text(maximumBytes: 4096), secret: true).onlyFromFile
-            .common("The token whose holder may do everything. Its file may have two, one on each line."),
+            .common(
+                "The token whose holder may do everything. While you replace it, its file may hold two tokens, "
+                    + "one on each line."
+            ),
         Self("sqs-key", .text(maximumBytes: 4096), secret: true).onlyFromFile
             .common(
-                "The key from which tokens get their SQS credentials. Its file may have two, and the first issues."
+                "The key from which each token's SQS credentials are derived. All nodes need the same one. While "
+                    + "you replace it, its file may hold two keys, and new credentials come from the first."
             ),
         Self("rate-ops", .integer(0...1_000_000_000), default: "0")
             .common(
-                "The number of operations a second that each principal, or each address without one, may ask of this "
-                    + "node. With 0 there is no limit."
+                "The number of operations a second that this node allows each principal, which is the owner of a "
+                    + "token. Clients without a token are counted by address. With 0 there is no limit."
             ),
         Self("rate-bytes", .bytes(0...(1 << 40)), default: "0")
             .common("The limit on the bytes of requests and answers in a second. It applies like `rate-ops`."),
         Self("cache-sealed", .text(maximumBytes: 4096))
             .common("The prefixes of the keys whose values the node encrypts, as in `card:,user:`, or `*` for all."),
         Self("cache-keys", .text(maximumBytes: 4096), secret: true).onlyFromFile
-            .common("The keys that decrypt values, one on each line. The first one also encrypts."),
+            .common(
+                "The encryption keys for the values that `cache-sealed` selects, one on each line. The first key "
+                    + "encrypts new values, and all of them can decrypt."
+            ),
         Self("reload-ms", .integer(50...3_600_000), default: "10000")
             .advanced("The interval at which the node reads the files of its certificates and secrets again."),
     ]
@@ -143,13 +178,20 @@ extension SettingDefinition {
         Self("heartbeat-ms", .integer(5...10_000), default: "50")
             .advanced("The interval between a leader's heartbeats."),
         Self("election-min-ms", .integer(20...60_000), default: "150")
-            .advanced("The shortest election timeout. It must be at least twice `heartbeat-ms`."),
+            .advanced(
+                "The shortest election timeout, which is how long a follower waits to hear from its shard leader "
+                    + "before it calls an election. It must be at least twice `heartbeat-ms`."
+            ),
         Self("election-max-ms", .integer(25...120_000), default: "300")
-            .advanced("The longest election timeout. A silent but connected node gets up to eight of them."),
+            .advanced(
+                "The longest election timeout. A node that is silent but still connected is probably busy, so "
+                    + "the others wait up to eight timeouts for it."
+            ),
         Self("lease-reads", .boolean, default: "false")
             .advanced(
-                "Whether a leader answers reads under its lease, without asking a quorum. This relies on clocks that "
-                    + "drift by less than 10 %."
+                "Whether a shard leader that has recently heard from a majority answers reads without asking it "
+                    + "again. This saves a round trip, but slows failover and relies on clocks that drift by less than "
+                    + "10 %."
             ),
     ]
 
@@ -158,22 +200,31 @@ extension SettingDefinition {
             .common("The directory of the node's log and snapshots."),
         Self("data-pool", .text(maximumBytes: 4096))
             .advanced(
-                "A shared folder in which each node takes a free directory `node-1`, `node-2`, … and its name. This "
-                    + "replaces `data-dir` and `node-id`."
+                "A folder that several nodes share. Each takes a free data directory in it (`node-1`, `node-2`, "
+                    + "…) and is named after that directory. This replaces `data-dir` and `node-id`."
             ),
         Self("accept-data-loss", .boolean, default: "false")
-            .advanced("Whether peers admit a node that lost its newest data as it is. Set it for one start."),
+            .advanced(
+                "Permission for a node that has lost data to return as the same member. Confirmed writes that no "
+                    + "other node has are then lost. Set it for one start only."
+            ),
         Self("wal-segment-bytes", .bytes((1 << 20)...(1 << 30)), default: "64MiB")
             .advanced("The size of the segments in which the log is preallocated."),
         Self("snapshot-log-bytes", .bytes((64 << 10)...(16 << 30)), default: "16MiB")
             .advanced("The amount of log after which a shard takes a snapshot and drops the entries that it covers."),
         Self("scrub-ms", .integer(0...31_536_000_000), default: "21600000")
-            .advanced("The pause between two checks of the log, snapshots and bodies for damage, or 0 for none."),
+            .advanced(
+                "The pause between two checks of the log, snapshots and message bodies for damage. With 0 these "
+                    + "checks are off."
+            ),
     ]
 
     private static let limits: [SettingDefinition] = [
         Self("session-ttl-ms", .integer(1_000...3_600_000), default: "10000")
-            .common("The time to live of a session, unless its client asks for another."),
+            .common(
+                "The time after which a session that is not renewed expires and loses its locks. A client may "
+                    + "ask for another time."
+            ),
         Self("max-clients", .integer(1...1_000_000), default: "10000")
             .common(
                 "The number of client connections beyond which the node refuses more. If the limit of open files "
@@ -187,7 +238,10 @@ extension SettingDefinition {
         Self("pipeline-depth", .integer(1...1_000_000), default: "1024")
             .advanced("The number of unanswered requests beyond which the node stops reading from a connection."),
         Self("pipeline-order", .choice(["relaxed", "strict"]), default: "relaxed")
-            .advanced("The order of a connection's commands: side by side unless they share a key, or one at a time."),
+            .advanced(
+                "The order of a connection's pipelined commands. With `relaxed`, commands on different keys may "
+                    + "take effect out of order. With `strict`, they run one at a time as in Redis, which is slower."
+            ),
         Self("idle-timeout-ms", .integer(0...86_400_000), default: "0")
             .advanced(
                 "The time after which the node closes a silent client connection with nothing pending. With 0 it "
@@ -209,12 +263,21 @@ extension SettingDefinition {
 
     private static let cache: [SettingDefinition] = [
         Self("cache-bytes", .bytes((1 << 20)...(1 << 40)), default: "256MiB")
-            .common("The memory that this node's cache lines may take. Above it, the node evicts lines."),
+            .common(
+                "The memory for this node's cached copies. Above it, the node evicts copies, but their keys stay "
+                    + "in the backing store. See `cache-store-bytes` for the limit on stored keys."
+            ),
         Self("cache-eviction", .choice(["lru", "s3-fifo"]), default: "lru")
-            .advanced("The eviction policy: the least recently used lines, or those that S3-FIFO chooses."),
+            .advanced(
+                "The policy that chooses the cached copies to evict when `cache-bytes` is reached: least "
+                    + "recently used, or S3-FIFO."
+            ),
         Self("cache-durability", .choice(["replicated", "through", "local", "volatile"]), default: "replicated")
             .common(
-                "The mode that decides when a write is acknowledged, unless its namespace or writer names another."
+                "The point at which a write is acknowledged: on a majority's disks (`replicated`), also in the "
+                    + "backing Redis (`through`), on one node's disk (`local`) or in its memory (`volatile`). The last "
+                    + "two can lose writes if that node fails. `cache-namespaces` or the write itself may name another "
+                    + "mode."
             ),
         Self("cache-namespaces", .text(maximumBytes: 4096))
             .advanced(
@@ -222,16 +285,20 @@ extension SettingDefinition {
                     + "prefix applies."
             ),
         Self("cache-flush-ms", .integer(100...3_600_000), default: "1000")
-            .advanced("The age at which a value that was written in mode `local` or `volatile` is written back."),
+            .advanced(
+                "The time after which a write in mode `local` or `volatile` is replicated. Until then only one "
+                    + "node has it."
+            ),
         Self("cache-store-bytes", .bytes((1 << 20)...(1 << 40)), default: "1GiB")
             .common(
-                "The amount that the shards may hold as the cache's backing store. Each has an equal share. "
-                    + "With `--memory redis` it limits what they keep beside Redis."
+                "The limit on the keys and values that the cluster stores, like Redis' `maxmemory`. Each shard "
+                    + "has an equal share. With `--memory redis` it limits what the shards keep beside Redis."
             ),
         Self("cache-store-policy", .text(maximumBytes: 4096), default: "noeviction")
             .common(
-                "The keys that a full store evicts: `noeviction`, `volatile-lru`, `allkeys-lru` or `volatile-ttl`, "
-                    + "also by prefix, as in `allkeys-lru,lock:=noeviction`. All nodes need the same."
+                "The policy for a full store, like Redis' `maxmemory-policy`: `noeviction`, `volatile-lru`, "
+                    + "`allkeys-lru` or `volatile-ttl`. A key prefix may have its own, as in "
+                    + "`allkeys-lru,lock:=noeviction`. All nodes need the same value."
             ),
     ]
 

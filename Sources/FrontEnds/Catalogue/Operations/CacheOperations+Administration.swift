@@ -35,7 +35,7 @@ extension CacheOperations {
             .command(.cacheStats, "CACHE.STATS", "readonly fast").route(.get, "/v1/cache")
             .takes([]) { _ in .statistics }
             .answers(CacheStatistics.view) { if case .statistics(let statistics) = $0 { statistics } else { nil } },
-        CacheDefinition("flushCache", "Writes back this node's modified lines and returns how many there were.")
+        CacheDefinition("flushCache", "Writes back this node's modified cached copies and returns their number.")
             .command(.cacheFlush, "CACHE.FLUSH", "write admin").route(.post, "/v1/cache/flush")
             .takes([everywhere]) { try .flush(everywhere: $0[everywhere]) }
             .answers(.single(.named("lines", Int.view))) { if case .flushed(let lines) = $0 { lines } else { nil } },
@@ -51,8 +51,8 @@ extension CacheOperations {
             .takesKeys([key]) { try .inspect($0[key]) }
             .answersRESP(line) { if case .line(let report) = $0 { (nil, report) } else { nil } }
             .answersHTTP(line) { if case .line(let report) = $0 { (try $1[key], report) } else { nil } },
-        CacheDefinition("evictLine", "Drops this node's copy of a key and tells whether it had one.")
-            .note("The key stays: writes under way finish first, and a modified line is written back.")
+        CacheDefinition("evictLine", "Drops this node's cached copy of a key and tells whether it had one.")
+            .note("The key stays: writes under way finish first, and a modified cached copy is written back.")
             .command(.cacheEvict, "CACHE.EVICT", "write admin").route(.post, "/v1/cache/{key}/evict")
             .takesKeys([key]) { try .evict($0[key]) }
             .answers(.single(.flag("evicted"))) { if case .evicted(let wasHeld) = $0 { wasHeld } else { nil } },
@@ -62,8 +62,8 @@ extension CacheOperations {
     private static let lineMembers: [Member<(CacheKey?, LineReport)>] = [
         Member("key", ifAny: \.0).inRESP(nil),
         Member("shard", \.1.shard),
-        Member("home", \.1.home, "The node that keeps the key's directory."),
-        Member("epoch", \.1.epoch, "The home's Raft term."),
+        Member("home", \.1.home, "The key's shard leader, which tracks its cached copies."),
+        Member("epoch", \.1.epoch, "The shard leader's Raft term."),
         Member("nodes", \.1.nodes),
     ]
 }
@@ -75,7 +75,7 @@ extension NodeLine: ReplyFormatted {
         Member("reachable", \.isReachable),
         Member("state", \.state),
         Member("version", \.version),
-        Member("lease_ms", \.leaseRemaining, "The time for which the node may answer from its lines."),
+        Member("lease_ms", \.leaseRemaining, "The time for which the node may answer from its cached copies."),
     ]
 }
 
@@ -85,7 +85,7 @@ extension CacheStatistics: ReplyFormatted {
         Member<Self>(figure.name, { $0.figures[index].value })
     }
     private static let groups: [Member<Self>] = [
-        .named("lines", counts.of(\.linesByState), "The number of the node's lines in each state."),
+        .named("lines", counts.of(\.linesByState), "The number of the node's cached copies in each state."),
         .named("transitions", counts.of(\.moves), "The number of changes of state, such as `IS` for I to S."),
     ]
     private static let counts = ReplyFormat<[(name: String, value: UInt64)]>(schema: .map(.integer())) { counts in

@@ -40,7 +40,7 @@ enum CacheOperations {
             .answersRaw("application/octet-stream", present)
             .answerHeaders([
                 "ETag": "The value's version.",
-                "Syncline-State": "The state in which this node holds the line: M, E, S or I.",
+                "Syncline-State": "The state of this node's cached copy: M, E, S or I.",
                 "Syncline-TTL-Ms": "The milliseconds left to a key that expires.",
             ])
             .status(304, "The value still has the version in If-None-Match.").status(404, "The key does not exist.")

@@ -6,7 +6,7 @@ import SynclineCommandSupport
 struct CacheTool: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cache",
-        abstract: "Read and write keys of the coherent cache, and see where their copies are.",
+        abstract: "Read and write keys, and see which nodes have cached copies of them.",
         subcommands: [
             CacheGet.self, CacheSet.self, CacheDelete.self, CacheIncrement.self, CacheCommitCommand.self,
             CacheScan.self, CacheLineCommand.self, CacheStatistics.self, CacheFlush.self, CacheReseal.self,

@@ -23,12 +23,12 @@ struct DemoCacheChapter {
 
     private func states() async throws {
         narrator.title("A cache whose copies agree")
-        narrator.say("Every node answers reads from its own copies. A Modified or Exclusive copy is the only one,")
+        narrator.say("Every node answers reads from its cached copies. A Modified or Exclusive copy is the only one,")
         narrator.say("a Shared copy is one of several, and Invalid means that the node has none. Watch one key:")
         try await set(0, "10", "a majority has logged the write; no node has a copy", expecting: ["I", "I", "I"])
         try await get(0, "10", "the first reader has the only copy", expecting: ["E", "I", "I"])
         try await set(0, "11", "that node may therefore change it alone", .volatile, expecting: ["M", "I", "I"])
-        try await get(1, "11", "the owner supplied the value and wrote it back", expecting: ["S", "S", "I"])
+        try await get(1, "11", "node-0 supplied the value and wrote it back", expecting: ["S", "S", "I"])
         try await get(2, "11", "all three nodes now answer from their own copies", expecting: ["S", "S", "S"])
         try await set(2, "12", "every copy was gone before the write was confirmed", expecting: ["I", "I", "I"])
         try await get(1, "12", "nobody can read the old value", expecting: ["I", "E", "I"])
@@ -88,7 +88,7 @@ struct DemoCacheChapter {
     // MARK: An owner dies
 
     private func crash() async throws {
-        narrator.title("kill -9 of a cache line's owner")
+        narrator.title("kill -9 of the node with the only cached copy")
         let victim = cluster.nodes[2]
         let survivor = caches[0]
         narrator.say("\(victim.name) owns two keys. One gets a replicated write. The other gets a volatile write,")

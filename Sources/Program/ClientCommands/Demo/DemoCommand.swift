@@ -26,8 +26,8 @@ struct DemoCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The first port. The nodes use three each from it, from 10 higher and from 20 higher. By default free "
-                + "ones are chosen.",
+            "The first node's client port. With 7700, the nodes use 7700-7702, 7710-7712 and 7720-7722. By "
+                + "default free ports are chosen.",
             valueName: "port"
         )
     )

@@ -10,13 +10,15 @@ struct LockCommand: AsyncParsableCommand {
         abstract: "Run a command while holding a lock.",
         usage: "syncline lock <name> [options] -- <command> …",
         discussion: """
-            The command gets SYNCLINE_LOCK, SYNCLINE_TOKEN (the fencing token) and SYNCLINE_SESSION in its \
-            environment, and inherits standard input and output. It runs in its own process group, to which SIGINT, \
-            SIGTERM and SIGHUP are forwarded.
+            The command gets SYNCLINE_LOCK, SYNCLINE_TOKEN and SYNCLINE_SESSION in its environment, and inherits \
+            standard input and output. SYNCLINE_TOKEN is the fencing token, a number that rises with each grant. Send \
+            it with your writes, so that their receiver can refuse those of an earlier holder. The command runs in its \
+            own process group, to which SIGINT, SIGTERM and SIGHUP are forwarded.
 
-            If the cluster cannot be reached for half the time to live, the group gets SIGTERM. If the outage \
-            continues, it gets SIGKILL before the cluster can grant the lock to anyone else. The lock is released when \
-            the command exits. If syncline lock itself is killed with SIGKILL, the group dies with it.
+            The lock is renewed while the command runs. If the cluster cannot be reached for half of --ttl, the \
+            process group gets SIGTERM. If the outage continues, it gets SIGKILL before the cluster can grant the lock \
+            to anyone else. The lock is released when the command exits. If syncline lock itself is killed with \
+            SIGKILL, the group dies with it.
 
             The exit status is the command's own, or 128 + n if signal n ended it. It is 121 if the lock was not \
             acquired, 122 if it was lost, 123 if no node can be reached, 126 if the command cannot be run and 127 if \
@@ -27,22 +29,22 @@ struct LockCommand: AsyncParsableCommand {
     @Argument(help: "The lock's name.")
     var name: String
 
-    @Option(help: "The mode in which to acquire the lock.")
+    @Option(help: "The lock's mode: exclusive admits one holder, shared many, and update one beside shared holders.")
     var mode: LockMode = .exclusive
 
     @Option(help: .time("The time to wait for the lock, such as 0s, 500ms, 30s, 5m or forever."))
     var wait = TimeSpan(.seconds(30))
 
-    @Option(help: .time("The session's time to live, from 1s to 1h."))
+    @Option(help: .time("The time for which the lock outlives its last renewal, from 1s to 1h."))
     var ttl = TimeSpan(.seconds(10))
 
-    @Option(help: "The lock's namespace.")
+    @Option(help: "The lock's namespace. Locks of the same name in different namespaces are independent.")
     var namespace = "default"
 
     @Option(help: "The text that others see as the holder. The default is the command, host and process id.")
     var label: String?
 
-    @Option(help: .number("The request's priority. In a deadlock, the lowest is the victim."))
+    @Option(help: .number("The priority in a deadlock, where the request with the lowest is refused."))
     var priority: Int64 = 0
 
     @OptionGroup var connection: ConnectionOptions

@@ -6,7 +6,7 @@ import SynclineCommandSupport
 struct QueueStatistics: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "stats",
-        abstract: "Show a queue's depth, totals, dwell times and settings."
+        abstract: "Show a queue's message counts, totals, waiting times and settings."
     )
 
     @OptionGroup var target: QueueArguments
@@ -20,7 +20,7 @@ struct QueueStatistics: QueueSubcommand {
 }
 
 struct QueueList: ClientSubcommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "List queues with their depths.")
+    static let configuration = CommandConfiguration(commandName: "list", abstract: "List queues with their lengths.")
 
     @Option(help: "The prefix of the names to list.")
     var prefix = ""
@@ -101,7 +101,7 @@ struct QueueDelete: QueueSubcommand {
 struct QueueRedrive: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "redrive",
-        abstract: "Move the dead letters that a queue holds back to the queues they came from."
+        abstract: "Send a queue's dead letters (failed messages) back to the queues they came from."
     )
 
     enum Cause: String, ExpressibleByArgument, CaseIterable {

@@ -8,7 +8,7 @@ import SynclineTelemetry
 struct QueueConsume: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "consume",
-        abstract: "Run a command for each message, and settle the message by the command's exit status.",
+        abstract: "Run a command for each message, and acknowledge the message if the command succeeds.",
         usage: "syncline queue consume <name> [options] -- <command> …",
         discussion: """
             The command reads the message's body from standard input. Its environment has SYNCLINE_QUEUE, \
@@ -16,11 +16,12 @@ struct QueueConsume: QueueSubcommand {
             headers. For example, the header content-type becomes SYNCLINE_HEADER_CONTENT_TYPE. A message's trace \
             context becomes TRACEPARENT and TRACESTATE.
 
-            If the command exits with 0, the message is acknowledged. If it exits with 65 (EX_DATAERR), the message \
-            becomes a dead letter immediately. Any other status or a signal is recorded as the reason of a failed \
-            attempt, and the message is redelivered after --retry-delay until its attempts are used up. The lease is \
-            extended while the command runs. Messages are also redelivered if syncline or its machine dies, so a \
-            command may see a message more than once.
+            If the command exits with 0, the message is acknowledged, which removes it. If it exits with 65 \
+            (EX_DATAERR), the message becomes a dead letter, which is not retried. Any other status or a signal is \
+            recorded as the reason of a failed attempt, and the message is redelivered after --retry-delay until its \
+            attempts are used up. The message's lease, which hides it from other consumers, is extended while the \
+            command runs. Messages are also redelivered if syncline or its machine dies, so a command may see a \
+            message more than once.
 
             On SIGTERM, SIGINT or SIGHUP, syncline stops receiving, returns the messages it has not started, and waits \
             for running commands. A second signal sends them SIGTERM and a third SIGKILL. The messages of commands \
@@ -41,7 +42,12 @@ struct QueueConsume: QueueSubcommand {
     @Option(help: .number("The number of messages after which to exit."))
     var max: Int?
 
-    @Option(help: .time("The lease time of each message. By default the queue's setting applies."))
+    @Option(
+        help: .time(
+            "The time for which a message stays hidden from other consumers unless its lease is extended. By "
+                + "default the queue's setting applies."
+        )
+    )
     var lease: TimeSpan?
 
     @Option(help: .time("The delay before a failed message is redelivered. It doubles with each attempt."))

@@ -7,7 +7,7 @@ import SynclineCommandSupport
 struct QueueReceive: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "receive",
-        abstract: "Lease messages and print them with their receipts.",
+        abstract: "Take messages for a limited time, and print each with the receipt that ack needs.",
         discussion: """
             Unless you give --ack, settle each message by its receipt (ack, nack, return, reject) before its lease \
             expires, or it is redelivered. The exit status is 124 if no message arrived in time.

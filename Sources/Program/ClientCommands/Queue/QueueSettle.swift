@@ -74,7 +74,7 @@ struct QueueReturn: AsyncParsableCommand {
 struct QueueReject: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "reject",
-        abstract: "Turn messages into dead letters immediately."
+        abstract: "Give up on messages, which makes them dead letters without another attempt."
     )
 
     @Option(help: "The reason to keep with the dead letters.")
@@ -90,7 +90,7 @@ struct QueueReject: AsyncParsableCommand {
 struct QueueExtend: QueueSubcommand {
     static let configuration = CommandConfiguration(
         commandName: "extend",
-        abstract: "Restart the lease of a delivery.",
+        abstract: "Get more time to handle a received message before it is redelivered.",
         usage: "syncline queue extend <name> <receipt> --lease <time> [options]"
     )
 

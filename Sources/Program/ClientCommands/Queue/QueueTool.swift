@@ -6,7 +6,7 @@ import SynclineCommandSupport
 struct QueueTool: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "queue",
-        abstract: "Publish, receive and settle messages, and manage queues.",
+        abstract: "Publish, receive and acknowledge messages, and manage queues.",
         subcommands: [
             QueuePublish.self, QueueReceive.self, QueueConsume.self, QueueAck.self, QueueNack.self, QueueReturn.self,
             QueueReject.self, QueueExtend.self, QueuePeek.self, QueueGet.self, QueueStatistics.self, QueueList.self,
