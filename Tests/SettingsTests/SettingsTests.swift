@@ -411,4 +411,12 @@ struct SettingsTests {
         #expect(Suggestion.distance([], Array("abc".utf8)) == 3)
         #expect(Suggestion.nearest(to: "zzzzzz", in: ["shards", "host"]) == nil)
     }
+
+    @Test("the help breaks long descriptions, and loses no word of them")
+    func helpWidth() {
+        let lines = SettingsReport.help().split(separator: "\n")
+        #expect(lines.filter { $0.hasPrefix("  ") && $0.count > 100 } == [])
+        let words = lines.flatMap { $0.split(separator: " ") }.joined(separator: " ")
+        for row in SettingDefinition.all { #expect(words.contains(row.summary)) }
+    }
 }

@@ -85,13 +85,28 @@ package enum SettingsReport {
         let indent = String(repeating: " ", count: width + 2)
         for row in rows {
             let defaultText = row.defaultText.map { "; default: \($0)" } ?? ""
-            text += "  \(row.flag.padded(to: width))\(row.summary)\n\(indent)(\(row.kind.summary)\(defaultText))\n"
+            text += "  \(row.flag.padded(to: width))\(wrapped(row.summary, indent: indent))\n"
+            text += "\(indent)\(wrapped("(\(row.kind.summary)\(defaultText))", indent: indent))\n"
         }
         text += "\nSECRETS (a variable or a key of the settings file names the file that holds each):\n"
         for row in SettingDefinition.all where row.isFileOnly {
-            text += "  \(row.environmentName)_FILE, \(row.fileKey).file\n\(indent)\(row.summary)\n"
+            text += "  \(row.environmentName)_FILE, \(row.fileKey).file\n"
+            text += "\(indent)\(wrapped(row.summary, indent: indent))\n"
         }
         return text
+    }
+
+    /// Breaks a text that begins behind `indent` into lines of at most 100 columns.
+    private static func wrapped(_ text: String, indent: String) -> String {
+        var lines: [Substring] = []
+        for word in text.split(separator: " ") {
+            if let last = lines.last, indent.count + last.count + word.count < 100 {
+                lines[lines.count - 1] += " \(word)"
+            } else {
+                lines.append(word)
+            }
+        }
+        return lines.joined(separator: "\n" + indent)
     }
 
     /// Returns what `syncline config print` prints: key, value and origin in columns, secrets hidden.
