@@ -7,7 +7,6 @@ import Synchronization
 /// confirmed, so in the end every number is confirmed, and stored once.
 final class QueueReferee: Sendable {
     private struct Message {
-        var isConfirmed = false
         var deliveries = 0
         /// When its ack was confirmed, in ticks of `clock`.
         var acked: Int?
@@ -17,6 +16,8 @@ final class QueueReferee: Sendable {
     private struct State {
         var clock = 0
         var messages: [String: Message] = [:]
+        /// Kept apart, because a search through all messages would keep the consumers from this lock.
+        var missing: Set<String> = []
         /// Of each key, the number of the latest message that was acked.
         var ackedPlaces: [String: Int] = [:]
         var confirmed = 0
@@ -40,7 +41,7 @@ final class QueueReferee: Sendable {
 
     func confirmed(_ body: String) {
         state.withLock { state in
-            state.messages[body, default: Message()].isConfirmed = true
+            if state.messages[body]?.acked == nil { state.missing.insert(body) }
             state.confirmed += 1
         }
     }
@@ -78,6 +79,7 @@ final class QueueReferee: Sendable {
             state.clock += 1
             guard state.messages[body]?.acked == nil else { return }
             state.messages[body]?.acked = state.clock
+            state.missing.remove(body)
             state.acked += 1
             if !key.isEmpty { state.ackedPlaces[key] = max(place, state.ackedPlaces[key] ?? 0) }
         }
@@ -90,9 +92,7 @@ final class QueueReferee: Sendable {
     var violations: [String] { state.withLock { $0.violations } }
 
     /// Confirmed messages without a confirmed ack.
-    var missing: [String] {
-        state.withLock { state in state.messages.filter { $0.value.isConfirmed && $0.value.acked == nil }.map(\.key) }
-    }
+    var missing: [String] { state.withLock { Array($0.missing) } }
 
     var summary: String {
         state.withLock { state in
