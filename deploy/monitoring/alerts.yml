@@ -195,7 +195,7 @@ groups:
         expr: increase(syncline_cache_lease_losses_total[15m]) > 3
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} keeps losing its cached lines."
+          summary: "{{ $labels.instance }} keeps losing its cached copies."
 
       - alert: SynclineCacheFlushBehind
         expr: syncline_cache_dirty_age_seconds > 60

@@ -88,7 +88,7 @@ def test_a_reader_at_a_damaged_leader_gets_every_message():
         is_mended(leader)
         same(shard(leader)["role"], "leader")
         report = run(leader.binary, "doctor", "--http", f"127.0.0.1:{leader.http_port}", status=None).stdout
-        assert f"{leader.name} has found damage in 1 place, and all is mended" in report
+        assert f"{leader.name} has found damage in 1 place, and all is repaired" in report
 
 
 @pytest.mark.needs("chromium")
@@ -100,7 +100,7 @@ def test_the_dashboard_tells_damage_that_is_mended_from_damage_that_is_not(tmp_p
             assert "damage" not in page.text("main")
             flip(files(node, "snap")[0], 200)
             is_mended(node)
-            page.shows("damage mended", "main")
+            page.shows("damage repaired", "main")
             # A lone node has no peer that could give it the body.
             spoil_body(node, 10)
             page.shows("damaged", "main")

@@ -67,7 +67,7 @@ tests:
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning, job: syncline, instance: a }
-            exp_annotations: { summary: "a keeps losing its cached lines." }
+            exp_annotations: { summary: "a keeps losing its cached copies." }
   - interval: 1m
     input_series:
       - { series: 'syncline_cache_lease_losses_total{job="syncline",instance="a"}', values: '0x9 2x30' }

@@ -11,7 +11,7 @@ function nodeState({ connected, report }) {
   return [
     report.drained ? badge("warn", "drained") : problem ? badge("bad", "not ready") : badge("good", "ready"),
     report.damage_found_total > 0
-      && (report.damaged_shards > 0 ? badge("bad", "damaged") : badge("warn", "damage mended")),
+      && (report.damaged_shards > 0 ? badge("bad", "damaged") : badge("warn", "damage repaired")),
     problem && hint(sentence(problem + (others.length ? ` (and ${others.length} more)` : ""))),
   ];
 }

@@ -16,9 +16,9 @@ package struct QueueSetting: AnyField {
         Self("DEADLETTER queue", "dead_letter", \.deadLetter, .queue(mayBeEmpty: true))
             .means("The queue to which dead letters move; empty keeps them."),
         Self("MAXLEN n", "max_length", \.maxLength, .number(0...QueueLimits.length))
-            .means("The maximum number of messages in the queue; 0 sets no limit."),
+            .means("The maximum number of messages in each lane of the queue; 0 sets no limit."),
         Self("MAXBYTES n", "max_bytes", \.maxBytes, .number())
-            .means("The maximum number of bytes in the queue; 0 sets no limit."),
+            .means("The maximum number of bytes in each lane of the queue; 0 sets no limit."),
         Self("OVERFLOW", "overflow", \.overflow, .word(Overflow.self))
             .means("The policy of a full queue, which either refuses a publish or drops its oldest ready messages."),
         Self("TTL ms", "ttl_ms", \.ttlMilliseconds, .number(0...QueueLimits.delayMilliseconds))

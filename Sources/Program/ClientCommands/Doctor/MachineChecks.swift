@@ -116,10 +116,10 @@ struct MachineChecks {
         } problem: { name, damage in
             guard damage.found > 0 else { return nil }
             let found = "Since its start, \(name) has found damage in \(counted(damage.found, "place"))"
-            guard damage.open > 0 else { return (.warning, "\(found), and all is mended.", "Check its disk.") }
+            guard damage.open > 0 else { return (.warning, "\(found), and all is repaired.", "Check its disk.") }
             return (
                 .failure,
-                "\(found), and the damage of \(counted(damage.open, "shard")) is not mended yet.",
+                "\(found), and the damage of \(counted(damage.open, "shard")) is not repaired yet.",
                 "Keep the other replicas running, and check this disk. If no replica has the data, restore a backup."
             )
         } summary: { _ in
