@@ -53,24 +53,22 @@ extension CertificatePath {
     }
 
     /// The library has no rule for subjects. It also excludes no DNS name that it finds invalid, although a node may be
-    /// called `1` or `a-`, and none that only a wildcard covers.
+    /// called `1` or `a-`, none that only a wildcard covers, and no address by a mask with gaps.
     private var keepsOtherConstraints: Bool {
         certificates.indices.dropFirst().allSatisfy { depth in
             guard let constraints = try? certificates[depth].x509.extensions.nameConstraints else { return true }
             let permitted = constraints.permittedSubtrees.compactMap(\.subject)
             let excluded = constraints.excludedSubtrees.compactMap(\.subject)
-            let subjects = certificates[..<depth].map(\.x509.subject.folded).filter { !$0.isEmpty }
+            let names = certificates[..<depth].flatMap { $0.alternativeNames + [.directoryName($0.x509.subject)] }
+            let subjects = names.compactMap(\.subject).filter { !$0.isEmpty }
             let keepsSubjects = subjects.allSatisfy { subject in
                 (permitted.isEmpty || permitted.contains { subject.starts(with: $0) })
                     && !excluded.contains { subject.starts(with: $0) }
             }
-            return keepsSubjects
-                && !constraints.excludedDNSDomains.map { $0.lowercased() }.contains { domain in
-                    certificates[0].dnsNames.map { $0.lowercased() }.contains { name in
-                        domain.isEmpty || name.covers(domain)
-                            || name.hasSuffix(domain.first == "." ? domain : ".\(domain)")
-                    }
-                }
+            let hasExcludedHost = constraints.excludedSubtrees.contains { subtree in
+                names.contains { $0.namesHost(in: subtree) }
+            }
+            return keepsSubjects && !hasExcludedHost
         }
     }
 }
@@ -81,6 +79,22 @@ extension GeneralName {
         switch self {
         case .dnsName, .ipAddress, .uniformResourceIdentifier: true
         default: false
+        }
+    }
+
+    fileprivate func namesHost(in subtree: GeneralName) -> Bool {
+        switch (self, subtree) {
+        case (.dnsName(let listed), .dnsName(let base)):
+            let (name, domain) = (listed.lowercased(), base.lowercased())
+            return domain.isEmpty || name.covers(domain) || name.hasSuffix(domain.first == "." ? domain : ".\(domain)")
+        case (.ipAddress(let listed), .ipAddress(let range)) where range.bytes.count == 2 * listed.bytes.count:
+            let (address, base) = (Array(listed.bytes), Array(range.bytes))
+            return address.indices.allSatisfy { index in
+                let mask: UInt8 = base[address.count + index]
+                return address[index] & mask == base[index] & mask
+            }
+        default:
+            return false
         }
     }
 

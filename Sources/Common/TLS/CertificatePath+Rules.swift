@@ -30,6 +30,9 @@ extension CertificatePath {
         let now = Date()
         if now > certificate.notValidAfter { return "has expired" }
         if now < certificate.notValidBefore { return "is not valid yet" }
+        if let malformed = certificate.extensions.first(where: { !$0.isWellFormed }) {
+            return "has a malformed extension \(malformed.oid)"
+        }
         // The operator has chosen the anchor, so it is not asked what it is meant for.
         if depth > 0, depth == length - 1 {
             let isUnmarkedRoot =
@@ -60,6 +63,28 @@ extension CertificatePath {
         guard isDemanded else { return true }
         let lists = issued.map { content($0[oid: Self.policies]).compactMap(\.oid) }
         return lists.joined().contains { one in lists.allSatisfy { $0.contains(one) || $0.contains([2, 5, 29, 32, 0]) }
+        }
+    }
+}
+
+extension X509.Certificate.Extension {
+    /// Whether an extension that the rules read has the shape of its type. The library's readers cannot tell, because
+    /// they also refuse what authorities do write, such as a path length in a leaf.
+    fileprivate var isWellFormed: Bool {
+        let node = try? DER.parse(value)
+        func isSequence(of isElement: (ASN1Node) -> Bool) -> Bool {
+            guard let node, node.identifier == .sequence else { return false }
+            return node.children.allSatisfy(isElement)
+        }
+        if oid == .X509ExtensionID.keyUsage { return node?.identifier == ASN1Identifier.bitString }
+        if oid == .X509ExtensionID.extendedKeyUsage { return isSequence { $0.identifier == .objectIdentifier } }
+        if oid == .X509ExtensionID.subjectAlternativeName {
+            return isSequence { $0.identifier.tagClass == .contextSpecific }
+        }
+        guard oid == .X509ExtensionID.basicConstraints else { return true }
+        return isSequence { field in
+            guard let pathLength = try? Int(derEncoded: field) else { return field.identifier == .boolean }
+            return pathLength >= 0
         }
     }
 }
