@@ -60,8 +60,8 @@ class Folder:
     def join(self, target, *parts):
         (self.path / target).write_text("".join((self.path / part).read_text() for part in parts))
 
-    def refusal(self, name="n", authorities="ca.pem", binary=None):
+    def refusal(self, name="n", authorities="ca.pem", binary=None, more=()):
         done = run(binary or program(), "config", "check", "--node-id", "n.example", "--tls-cert", f"{name}.pem",
-                   "--tls-key", f"{name}.key", "--tls-ca", authorities, "--seeds", "127.0.0.1:1",
+                   "--tls-key", f"{name}.key", "--tls-ca", authorities, "--seeds", "127.0.0.1:1", *more,
                    cwd=self.path, status=None)
         return done.stderr if done.returncode else None
