@@ -16,7 +16,7 @@ struct HealthCommand: AsyncParsableCommand {
             """
     )
 
-    @Flag(help: "Whether to check readiness, which means that the node has caught up and its shards have leaders.")
+    @Flag(help: "Whether to check readiness, which means that the node can take requests for every shard.")
     var ready = false
 
     @Flag(help: "Whether to leave out the node's answer.")

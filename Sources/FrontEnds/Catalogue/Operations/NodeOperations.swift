@@ -60,7 +60,7 @@ package enum NodeOperations {
                 let checks = stall < .milliseconds(10_000) ? [] : [stalled(for: stall)]
                 return try given[isVerbose] == nil && checks.isEmpty ? plain("ok\n") : verbose("livez", checks)
             },
-        NodeDefinition("readyz", "Tells whether the node has caught up and every shard serves.")
+        NodeDefinition("readyz", "Tells whether the node can take requests for every shard.")
             .note("A node that is joining or has left is not ready. Replicas that arrive or leave do not count.")
             .route(.get, "/readyz").takes([isVerbose]).open.free.status(503, "The node is not ready.")
             .servesRaw("text/plain") { given, call in
