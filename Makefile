@@ -27,8 +27,8 @@ BUILT := $(if $(PROGRAM),,build)
 BINARY := $(or $(PROGRAM),.build/release/syncline)
 CHECKS := scripts/setup.sh checks && exec python3 -B -m scripts.checks
 ON_HARNESS := SYNCLINE_BINARY="$(BINARY)" PYTHONPATH=Tests/EndToEnd
-RUN := $(ON_HARNESS) .build-venv/bin/python -B -m benchmarks.runs
-LIBRARY_RUN := $(ON_HARNESS) .build-libraries/bin/python -B -m benchmarks.runs
+RUN := $(ON_HARNESS) .build-tools/venv/bin/python -B -m benchmarks.runs
+LIBRARY_RUN := $(ON_HARNESS) .build-tools/libraries/bin/python -B -m benchmarks.runs
 SOME_TESTS := SYNCLINE_TIER=$${SYNCLINE_TIER:-slow} scripts/swift.sh debug test --skip-build --filter
 CLUSTER_TEST := SYNCLINE_BINARY="$$(realpath "$(BINARY)")" $(SOME_TESTS)
 DAILY := build|run|cluster|test|test-slow|test-deep|check|test-one|core|format|docs|help-all
@@ -85,8 +85,8 @@ test-one: test-build ## Run the Swift tests whose names match, in the debug buil
 test-end-to-end: $(BUILT) ## Run the pytest cases of Tests/EndToEnd, or some of them (ARGS="-k revoked").
 	@scripts/setup.sh test
 	@scripts/old-program.sh --no-build
-	@SYNCLINE_BINARY="$(BINARY)" PYTHONPYCACHEPREFIX="$(CURDIR)/.build-venv/byte-code" PYTHONDONTWRITEBYTECODE= \
-		.build-venv/bin/python -m pytest Tests/EndToEnd $(ARGS)
+	@SYNCLINE_BINARY="$(BINARY)" PYTHONPYCACHEPREFIX="$(CURDIR)/.build-tools/venv/byte-code" PYTHONDONTWRITEBYTECODE= \
+		.build-tools/venv/bin/python -m pytest Tests/EndToEnd $(ARGS)
 
 core: tools ## Build and test the cores, storage and the simulator alone, in debug (ARGS="--filter LockScript").
 	@scripts/core.sh $(ARGS)
@@ -197,7 +197,7 @@ library-run: $(BUILT) ## Try libraries of Python, Ruby, PHP, Node and Go (ARGS=l
 
 sqs-run: $(BUILT) ## Try real clients of SQS on moto and on three nodes, or some of them (ARGS="celery tofu").
 	@scripts/setup.sh sqs
-	@$(ON_HARNESS) .build-sqs/bin/python -B -m benchmarks.runs.sqs_run $(ARGS)
+	@$(ON_HARNESS) .build-tools/sqs/bin/python -B -m benchmarks.runs.sqs_run $(ARGS)
 
 valkey-run: $(BUILT) ## Run Valkey's tests of MULTI and scripts from a checkout of 8.0.1 (VALKEY=path).
 	@scripts/setup.sh valkey

@@ -6,7 +6,7 @@
 # This runs one linter over the whole tree, or with `format` rewrites the Swift files. `make lint` runs all linters.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-PATH=$PWD/.build-venv/bin:$PATH
+PATH=$PWD/.build-tools/venv/bin:$PATH
 
 need() { command -v "$1" >/dev/null || { echo "skipped: $1 is not installed."; exit; }; }
 
@@ -19,13 +19,14 @@ case ${1:-} in
     ruff) need ruff; ruff check --quiet ;;
     mypy)
         need mypy
-        mypy --strict --cache-dir .build-venv/mypy-cache "${typed[@]}"
-        mypy --strict --cache-dir .build-venv/mypy-cache clients/python/src examples/*/*.py
+        export MYPY_CACHE_DIR=.build-tools/venv/mypy-cache
+        mypy --strict "${typed[@]}"
+        mypy --strict clients/python/src examples/*/*.py
         # These use the tests' harness, which has no annotations.
-        mypy --strict --cache-dir .build-venv/mypy-cache --ignore-missing-imports \
+        mypy --strict --ignore-missing-imports \
             benchmarks/runs/{soak_run,stall_run,cache_figures,frameworks,sqs_run,sqs_figures,lock_figures,languages}.py \
             benchmarks/runs/sqs_clients/*.py
-        mypy --strict --cache-dir .build-venv/mypy-cache --follow-imports=silent --package benchmarks.stages
+        mypy --strict --follow-imports=silent --package benchmarks.stages
         ;;
     shellcheck)
         need shellcheck

@@ -52,7 +52,7 @@ install() {
 
 python_packages() {
     # Tests/requirements.txt may include the lists of other folders.
-    packages_into .build-venv Tests/requirements.txt "$(cat ./*/requirements.txt)"
+    packages_into .build-tools/venv Tests/requirements.txt "$(cat ./*/requirements.txt)"
 }
 
 # packages_into FOLDER LIST WANTED: installs the list, unless the text WANTED is what it was the last time.
@@ -80,14 +80,14 @@ from_conda_forge() {
     micromamba create -qy -p "$folder" --override-channels -c conda-forge "$@" >/dev/null
 }
 
-helm_program() { command -v helm >/dev/null || from_conda_forge .build-helm kubernetes-helm; }
+helm_program() { command -v helm >/dev/null || from_conda_forge .build-tools/helm kubernetes-helm; }
 
 # Debian's package is only unpacked, because installing it would start a server.
 prometheus_programs() (
     command -v prometheus >/dev/null && command -v promtool >/dev/null && return
-    mkdir -p .build-prometheus && cd .build-prometheus || return
+    mkdir -p .build-tools/prometheus && cd .build-tools/prometheus || return
     [ -x usr/bin/promtool ] && return
-    say "unpacking prometheus into .build-prometheus"
+    say "unpacking prometheus into .build-tools/prometheus"
     { apt-get download prometheus || { apt-get update && apt-get download prometheus; }; } >/dev/null 2>&1 || return
     dpkg-deb --extract prometheus_*.deb . && rm prometheus_*.deb
 )
@@ -126,15 +126,15 @@ case ${1:-build} in
     libraries)
         ensure python3:python3 setpriv:util-linux redis-server:redis-server redis-benchmark:redis-tools
         list=benchmarks/runs/compatibility/requirements.txt
-        packages_into .build-libraries "$list" "$(cat "$list")"
+        packages_into .build-tools/libraries "$list" "$(cat "$list")"
         ;;
     sqs)
         ensure python3:python3 setpriv:util-linux haproxy:haproxy go:golang-go
         ensure_packages php-cli php-symfony-amazon-sqs-messenger golang-github-aws-aws-sdk-go{,-v2}-dev ruby-aws-sdk \
             libamazon-sqs-simple-perl
         list=benchmarks/runs/sqs_clients/requirements.txt
-        packages_into .build-sqs "$list" "$(cat "$list" ./*/requirements.txt)"
-        from_conda_forge .build-tofu opentofu terraform-provider-aws \
+        packages_into .build-tools/sqs "$list" "$(cat "$list" ./*/requirements.txt)"
+        from_conda_forge .build-tools/tofu opentofu terraform-provider-aws \
             || skipped "OpenTofu and its provider for AWS could not be installed with micromamba."
         ;;
     wrk)
@@ -167,7 +167,7 @@ case ${1:-build} in
     chart-test)
         ensure python3:python3 ip:iproute2 openssl:openssl
         python_packages
-        helm_program && from_conda_forge .build-kubernetes kubernetes-server kubernetes-client etcd \
+        helm_program && from_conda_forge .build-tools/kubernetes kubernetes-server kubernetes-client etcd \
             || fail "helm and Kubernetes could not be installed, which needs micromamba"
         ;;
     *)

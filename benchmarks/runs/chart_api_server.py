@@ -248,7 +248,7 @@ def check_zones(name):
 
 def main():
     isolate()
-    programs = [*map(os.path.abspath, sys.argv[1:]), f"{ROOT}/.build-kubernetes/bin", os.environ["PATH"]]
+    programs = [*map(os.path.abspath, sys.argv[1:]), f"{ROOT}/.build-tools/kubernetes/bin", os.environ["PATH"]]
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         os.chdir(folder)
         os.environ.update(HOME=folder, NO_PROXY="*", PATH=os.pathsep.join(programs))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The runs of transactions count with django-redis itself, which only `.build-libraries` has."""
+"""The runs of transactions count with django-redis itself, which only `.build-tools/libraries` has."""
 
 from collections.abc import Callable
 

@@ -18,7 +18,7 @@ from support.proxies import front_of, running
 from support.sqs import ACCOUNT, Endpoint, Queue, endpoint, nodes
 from support.sqs_celery import finish_tasks, kill_leader
 
-FOLDER, TOFU = Path(__file__).resolve().parent / "sqs_clients", ROOT / ".build-tofu"
+FOLDER, TOFU = Path(__file__).resolve().parent / "sqs_clients", ROOT / ".build-tools/tofu"
 # The first run of a Go program compiles its SDK.
 CLIENT_SECONDS = 300
 BODY = "<a b='\"'>&amp;]]> +%20=\n\tüß 😀."
@@ -76,7 +76,7 @@ def every_action(way: str, server: Server, folder: Path) -> None:
 def round_trip(words: list[object], server: Server, folder: Path) -> None:
     """The program makes a queue, and sends, receives and deletes the body."""
     execute(server, folder, *words, folder.name, BODY, LC_ALL="C.UTF-8", GO111MODULE="off", GOPATH="/usr/share/gocode",
-            GOPROXY="off", GOTOOLCHAIN="local", CGO_ENABLED=0, GOCACHE=ROOT / ".build-sqs/go-cache")
+            GOPROXY="off", GOTOOLCHAIN="local", CGO_ENABLED=0, GOCACHE=ROOT / ".build-tools/sqs/go-cache")
     same(Queue(server.at.client(), folder.name).counts(), [0, 0, 0])
 
 

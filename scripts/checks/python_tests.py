@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 from .processes import ROOT, execute, log_path
 from .results import Result
 
-VENV = ROOT / ".build-venv/bin"
+VENV = ROOT / ".build-tools/venv/bin"
 # Each of the tests' many Python processes would otherwise compile its libraries again.
 BYTE_CODE = {"PYTHONPYCACHEPREFIX": str(VENV.parent / "byte-code"), "PYTHONDONTWRITEBYTECODE": ""}
 

@@ -11,7 +11,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 RELEASED = ROOT / "Tests/EndToEnd/Released"
 # scripts/setup.sh puts programs into these folders if the machine lacks them.
-TOOL_FOLDERS = ["/usr/sbin", "/sbin", str(ROOT / ".build-helm/bin"), str(ROOT / ".build-prometheus/usr/bin")]
+TOOL_FOLDERS = ["/usr/sbin", "/sbin",
+                str(ROOT / ".build-tools/helm/bin"), str(ROOT / ".build-tools/prometheus/usr/bin")]
 
 
 def program():

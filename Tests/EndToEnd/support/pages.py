@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the examples of a page against real nodes and compares what they print with what the page shows.
 
-    .build-venv/bin/python -m pytest Tests/EndToEnd/compatibility/test_page_examples.py -k README
+    .build-tools/venv/bin/python -m pytest Tests/EndToEnd/compatibility/test_page_examples.py -k README
 
 The blocks of a page run in order, in one shell and an empty folder. A block's language says what happens to it:
 

@@ -10,7 +10,7 @@ from support.pages import BLOCK
 
 COMMANDS = {"rb": ["ruby"], "php": ["php"], "js": ["node"], "go": ["go", "run"]}
 DEBIAN = {"NODE_PATH": "/usr/share/nodejs:/usr/lib/nodejs", "GO111MODULE": "off", "GOPATH": "/usr/share/gocode",
-          "GOPROXY": "off", "GOTOOLCHAIN": "local", "CGO_ENABLED": 0, "GOCACHE": ROOT / ".build-venv/go-cache"}
+          "GOPROXY": "off", "GOTOOLCHAIN": "local", "CGO_ENABLED": 0, "GOCACHE": ROOT / ".build-tools/venv/go-cache"}
 
 
 def check_recipe(node, language):
