@@ -38,6 +38,16 @@ package struct NodeProcess: Sendable {
         throw NodeStartError(description: "the node could not start itself again. Start it to let it join its cluster.")
     }
 
+    /// Starts the tasks that run beside the loops, and returns what cancels them.
+    private func startChores(of node: Node, tls: TLSIdentity?) -> () -> Void {
+        let search = MemberSearch.start(node.context, node.store, tls: tls)
+        let refilling = Refilling.watch(node.context, node.store.directory)
+        let healing = Healer(context: node.context).start(node.store.damaged)
+        let scrubber = Scrubber(context: node.context, directory: node.store.directory, pause: settings.scrubPause)
+        let scrubbing = scrubber.start()
+        return { for task in [search, refilling, healing, scrubbing] { task?.cancel() } }
+    }
+
     /// Returns whether the node is to start again.
     private func serve() async throws -> Bool {
         // Until `GracefulShutdown` takes them over. A container's first process has no default action for them.
@@ -89,15 +99,8 @@ package struct NodeProcess: Sendable {
             try await built.start(tls: tls)
             sqs.open(built.sqs)
             httpPort.open(built.http)
-            let search = MemberSearch.start(built.context, built.store, tls: tls)
-            let refilling = Refilling.watch(built.context, built.store.directory)
-            let healing = Healer(context: built.context).start(built.store.damaged)
-            let scrubbing = Scrubber(
-                context: built.context,
-                directory: built.store.directory,
-                pause: settings.scrubPause
-            ).start()
-            defer { for task in [search, refilling, healing, scrubbing] { task?.cancel() } }
+            let stopChores = startChores(of: built, tls: tls)
+            defer { stopChores() }
             try await built.handOver.run(httpPort: httpPort)
         } catch {
             await httpPort.stop()
