@@ -64,7 +64,10 @@ class Progress:
             return
         self.size = len(output)
         self.silent_seconds = 0
-        self.show(output.splitlines()[-1].decode(errors="replace")[:100])
+        lines = output.decode(errors="replace").splitlines()
+        # A build's numbered steps tell more than the compiler's remarks between them.
+        steps = [line for line in lines if line.startswith("[")]
+        self.show((steps or lines)[-1][:100])
 
 
 def execute(name: str, words: Sequence[str | Path], minutes: int, env: Mapping[str, str] = {},

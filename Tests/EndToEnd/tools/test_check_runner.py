@@ -66,7 +66,7 @@ def test_a_step_that_raises_or_finds_nothing_has_failed():
 @pytest.mark.parametrize("silent_looks, status, lines", [(2, 0, 50), (3, TIMED_OUT, 1)], ids=["slow", "stuck"])
 def test_a_build_shows_its_progress_and_is_ended_only_by_silence(tmp_path, silent_looks, status, lines):
     steps = [f"[{number}/50] Compiling" for number in range(50)]
-    output = [text for step in steps for text in [step + "\n", *[""] * silent_looks]]
+    output = [text for step in steps for text in [step + "\nremark\n", *[""] * silent_looks]]
     shown = []
 
     def wait(seconds):
