@@ -142,7 +142,7 @@ struct LinearizabilityRandomTests {
         #expect(planted > 10)
     }
 
-    @Test("a long history of many clients is searched in one go", .timeLimit(.minutes(1)))
+    @Test("a long history of many clients is searched in one go", .deep, .timeLimit(.minutes(1)))
     func long() {
         var shape = RandomHistory(clients: 10, keys: 20, operations: 10_000)
         expectPasses(shape.make(seed: 1), 1)
