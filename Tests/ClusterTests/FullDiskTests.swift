@@ -121,6 +121,8 @@ extension RealProcesses {
             let disk = try LoopFileSystem(mebibytes: 48)
             try withCluster(settings: ["--wal-segment-bytes", "1MiB"]) { cluster in
                 let held = try HeldLocks(cluster.nodes[0], count: 10, ttlMilliseconds: 120_000)
+                // A preferred leader that has lost the first election would not stay a follower.
+                try cluster.waitForPreferredLeaders()
                 let victim = try #require(cluster.others(than: cluster.leader()).last)
                 let others = cluster.others(than: victim)
                 try move(victim, to: disk, in: cluster)
