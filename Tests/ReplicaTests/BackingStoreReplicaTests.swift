@@ -153,6 +153,23 @@ struct BackingStoreReplicaTests {
         #expect(shard.write(.add(1)).cacheFills.count == 1)
     }
 
+    @Test("a scan names a key that only Redis had, although it is written again before the scan gets there")
+    func scanOfRewrittenKey() throws {
+        var shard = try BackingStoreShard()
+        _ = shard.set("5")
+        let version = CacheKeyVersion(BackingStoreShard.key, try #require(shard.version))
+        shard.backingStore(.stored([version]))
+        shard.backingStore(.released([version]))
+        let held = shard.solo.ask(.cache(.scan(cursor: 0, count: 10))).answers
+        #expect(held == [.answer(.cache(.page([], next: CacheQuery.backingStoreCursor)))])
+        _ = shard.set("6")
+        let walk = try #require(
+            shard.solo.ask(.cache(.scan(cursor: CacheQuery.backingStoreCursor, count: 10))).backingStoreWalks.first
+        )
+        let found = shard.backingStore(.walked(walk, .page([BackingStoreShard.key], next: 0))).answers
+        #expect(found == [.answer(.cache(.page([BackingStoreShard.key], next: 0)))])
+    }
+
     @Test("when Redis lost data all lines are taken back, and everything that is held is dirty again")
     func lost() throws {
         var shard = try BackingStoreShard()

@@ -37,7 +37,7 @@ extension Replica {
             case .count(let count):
                 response = .cache(.count(UInt64(state.cache.store.figures(of: walk.database).count) &+ count))
             case .page(let keys, let next):
-                let fresh = keys.filter { !state.cache.holds($0) }
+                let fresh = state.cache.keysToName(among: keys)
                 response = .cache(.page(fresh, next: next == 0 ? 0 : CacheQuery.backingStoreCursor + next))
             case .failed(let reason): response = .unavailable(.notDone, reason: reason)
             }
