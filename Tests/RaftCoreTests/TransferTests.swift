@@ -30,6 +30,23 @@ struct TransferTests {
         #expect(solo.propose().proposal == .appended(LogIndex(3), Term(1)))
     }
 
+    @Test("A transfer outlasts its deadline only while the target commits a backlog", arguments: [UInt64(2), 3])
+    func backlog(quickFollower: UInt64) {
+        var solo = Solo()
+        solo.lead()
+        for peer in [NodeID(2), NodeID(3)] { _ = solo.step(.peerConnected(peer)) }
+        for _ in 0..<5 { _ = solo.propose() }
+        _ = solo.persist()
+        _ = solo.step(.transferLeadership(to: NodeID(2)))
+        _ = solo.acknowledge(quickFollower, 3)
+        solo.advance(300)
+        _ = solo.step(.tick)
+        #expect(solo.raft.isTransferring == (quickFollower == 2))
+        solo.advance(300)
+        _ = solo.step(.tick)
+        #expect(solo.raft.role == .leader && !solo.raft.isTransferring)
+    }
+
     @Test("The target starts an election at once, without PreVote, and its votes say that the leader wants it")
     func timeoutNow() {
         var solo = Solo()

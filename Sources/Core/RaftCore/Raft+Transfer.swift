@@ -7,6 +7,8 @@ struct Handover: Sendable {
         var target: NodeID
         /// Given up then, and proposals are accepted again.
         var deadline: Instant
+        /// The commit index when the deadline was set.
+        var commit: LogIndex
         var asked = false
     }
 
@@ -40,8 +42,8 @@ struct Handover: Sendable {
         preferredFitSince = nil
     }
 
-    mutating func start(_ target: NodeID, deadline: Instant) {
-        transfer = Transfer(target: target, deadline: deadline)
+    mutating func start(_ target: NodeID, deadline: Instant, commit: LogIndex) {
+        transfer = Transfer(target: target, deadline: deadline, commit: commit)
     }
 
     mutating func asked() {
@@ -89,8 +91,19 @@ extension Raft {
     /// it the election.
     mutating func startTransfer(to target: Progress, _ now: Instant, _ effects: inout RaftEffects) {
         let allowance = min(target.latency * 4, RaftConfiguration.longestAllowance)
-        handover.start(target.id, deadline: now + configuration.electionMax + allowance)
+        handover.start(target.id, deadline: now + configuration.electionMax + allowance, commit: commitIndex)
         continueTransfer(&effects)
+    }
+
+    /// A target that keeps up with the commits of a backlog gets more time, or an overloaded leader could never leave.
+    /// New proposals would only wait behind that backlog.
+    private mutating func expireTransfer(_ now: Instant, _ effects: inout RaftEffects) {
+        guard let transfer = handover.transfer, now >= transfer.deadline else { return }
+        handover.ended()
+        guard !transfer.asked, transfer.commit < commitIndex, commitIndex < log.lastIndex,
+            let position = followerPosition(transfer.target), followers[position].match > transfer.commit
+        else { return }
+        startTransfer(to: followers[position], now, &effects)
     }
 
     /// Returns the node that this leader has asked to take over, if the message shows that a newer term has begun.
@@ -136,7 +149,7 @@ extension Raft {
     mutating func tickLeader(_ now: Instant, _ effects: inout RaftEffects) {
         checkQuorum(now, &effects)
         guard role == .leader else { return }
-        if let transfer = handover.transfer, now >= transfer.deadline { handover.ended() }
+        expireTransfer(now, &effects)
         if now >= handover.heldUntil { handover.wantedSince = nil }
         if let target = handover.deferred.take() { transferLeadership(to: target, now, &effects) }
         guard now >= heartbeatDue else { return }
