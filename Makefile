@@ -65,7 +65,7 @@ clean: ## Remove everything that was built.
 	@rm -rf .build .build-{core,planted,coverage,logs,tools,docker,package,old}
 
 ##@ Test
-.PHONY: test test-slow test-deep check test-one test-end-to-end core lint coverage old-program
+.PHONY: test test-slow test-deep check test-one test-end-to-end core lint coverage sim-coverage old-program
 
 test: ## Run the linters, the unit tests, a few simulations and some real clusters, on one debug build.
 	@$(CHECKS) quick $(ARGS)
@@ -88,7 +88,7 @@ test-end-to-end: $(BUILT) ## Run the pytest cases of Tests/EndToEnd, or some of 
 	@SYNCLINE_BINARY="$(BINARY)" PYTHONPYCACHEPREFIX="$(CURDIR)/.build-tools/venv/byte-code" PYTHONDONTWRITEBYTECODE= \
 		.build-tools/venv/bin/python -m pytest Tests/EndToEnd $(ARGS)
 
-core: tools ## Build and test the cores, storage and the simulator alone, in debug (ARGS="--filter LockScript").
+core: tools ## Build and test the cores and storage alone, in debug (ARGS="--filter LockScript").
 	@scripts/core.sh $(ARGS)
 
 lint: ## Check Swift with swift-format, Python with ruff and mypy, and shell scripts with shellcheck.
@@ -96,6 +96,9 @@ lint: ## Check Swift with swift-format, Python with ruff and mypy, and shell scr
 
 coverage: ## Print the share of each module's lines that `make test` reaches, and write an HTML report.
 	@$(CHECKS) coverage
+
+sim-coverage: tools ## Print the share of the lines of the engine, storage and the services that seeds alone reach.
+	@$(CHECKS) sim-coverage
 
 old-program: tools ## Build the releases that the tests of mixed versions need.
 	@scripts/old-program.sh

@@ -40,13 +40,14 @@ let staticRuntime: [LinkerSetting] = [
 // MARK: Packages
 
 // An application that adds the client inherits these ranges, so none may be narrower than it has to be.
-let argumentParser = Package.Dependency.package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2")
-let packages: [Package.Dependency] = [
-    argumentParser,
+let simulatorPackages: [Package.Dependency] = [
+    .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
     .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-    .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.6"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
     .package(url: "https://github.com/apple/swift-crypto", "3.12.3"..<"5.0.0"),
+]
+let otherPackages: [Package.Dependency] = [
+    .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.6"),
     .package(url: "https://github.com/apple/swift-certificates", from: "1.21.1"),
     .package(url: "https://github.com/apple/swift-asn1", from: "1.7.4"),
     .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
@@ -138,8 +139,12 @@ let inner: [Target] = [
     module("Sources/Core/Replica", machines + ["PlacementCore"], server + planted),
     cModule("Sources/Server/CChecksum", [.unsafeFlags(["-O2"])]),
     module("Sources/Server/Wire", cores + ["CChecksum"]),
-    module("Sources/Server/Storage", ["Primitives", "RaftCore", "PlacementCore", "Wire", "CChecksum"]),
-    module("Sources/Proof/Simulator", cores + ["Wire"], server + planted),
+    module(
+        "Sources/Server/Storage",
+        ["Primitives", "RaftCore", "PlacementCore", "Wire", "CChecksum"],
+        server + planted
+    ),
+    module("Sources/Proof/SimFiles", ["Primitives", "Storage"]),
 
     cModule("Tests/Support/CSerialTests"),
     module("Tests/Support/TestSupport", ["CSerialTests"], common),
@@ -155,11 +160,45 @@ let inner: [Target] = [
     tests("ReplicaTests", cores, light + planted),
     tests("CChecksumTests", ["CChecksum"]),
     tests("WireTests", cores + ["Wire", "ScriptTesting"]),
-    tests("StorageTests", ["Storage", "Wire", "Primitives", "RaftCore", "PlacementCore"], light),
-    tests("SimulationTests", ["Simulator", "Wire", "Replica", "CacheCore", "RaftCore", "Primitives"]),
+    tests("StorageTests", ["Storage", "SimFiles", "Wire", "Primitives", "RaftCore", "PlacementCore"], light),
 ]
 
-let simulator = program("Sources/Proof/syncline-sim", ["Simulator", "Primitives", arguments], server + planted)
+// The node below its front ends, and the simulator that runs it. They need no TLS.
+let simulated: [Target] = [
+    module("Sources/Common/Formats", ["Primitives", nioCore]),
+    module("Sources/Common/LoopSupport", nio),
+    cModule("Sources/Common/CProcess"),
+    module("Sources/Common/Secrets", ["Primitives", "CProcess", crypto]),
+    module("Sources/Common/Telemetry", ["Primitives", "QueueCore", "CacheCore", "Secrets", logging]),
+    module("Sources/Server/Ports", cores + ["Secrets", nioCore], server + planted),
+    module(
+        "Sources/Server/Engine",
+        cores + ["Formats", "LoopSupport", "Secrets", "Telemetry", "Wire", "Storage", "Ports", nioCore, logging],
+        server + planted
+    ),
+    module(
+        "Sources/Server/Encryption",
+        ["Primitives", "CacheCore", "LoopSupport", "Secrets", "Telemetry", "Ports", nioCore]
+    ),
+    module(
+        "Sources/Server/Services",
+        cores + [
+            "ScriptCore", "Formats", "LoopSupport", "Secrets", "Telemetry", "Ports", "Encryption", nioCore, nioHTTP,
+            logging,
+        ],
+        server + planted
+    ),
+    module(
+        "Sources/Proof/Simulator",
+        cores + [
+            "ScriptCore", "LoopSupport", "Telemetry", "Wire", "Storage", "SimFiles", "Ports", "Engine", "Services",
+            nioCore, logging,
+        ],
+        server + planted
+    ),
+    program("Sources/Proof/syncline-sim", ["Simulator", "Primitives", arguments], server + planted),
+    tests("SimulationTests", ["Simulator", "Wire", "Replica", "CacheCore", "RaftCore", "Primitives"]),
+]
 
 let frontEnds: [Target.Dependency] =
     cores + nio + [
@@ -171,49 +210,27 @@ let outer: [Target] = [
     module("Sources/Client/RESP", [nioCore], common),
     module("Sources/Client/SynclineClient", nio + clientTraits + ["RESP", nioSSL, nioTLS, asn1, logging], common),
 
-    module("Sources/Common/Formats", ["Primitives", nioCore]),
-    module("Sources/Common/LoopSupport", nio),
-    cModule("Sources/Common/CProcess"),
-    module("Sources/Common/Secrets", ["Primitives", "CProcess", crypto]),
-    module("Sources/Common/Telemetry", ["Primitives", "QueueCore", "CacheCore", "Secrets", logging]),
     module(
         "Sources/Common/TLS",
-        nio + ["Primitives", "Secrets", "Telemetry", nioSSL, nioTLS, crypto, cryptoExtras, x509, asn1, logging]
+        nio + [
+            "Primitives", "Formats", "Secrets", "Telemetry", nioSSL, nioTLS, crypto, cryptoExtras, x509, asn1, logging,
+        ]
     ),
     module("Sources/Common/HTTPServer", nio + ["RESP", "Formats", "LoopSupport", "Telemetry", "TLS", nioHTTP]),
 
     module(
         "Sources/Server/Transport",
-        nio + ["Primitives", "RaftCore", "PlacementCore", "Replica", "Wire", "Telemetry", "TLS", logging]
+        nio + ["Primitives", "RaftCore", "PlacementCore", "Replica", "Wire", "Telemetry", "TLS", "Ports", logging]
     ),
     module(
         "Sources/Server/BackingStore",
-        nio + ["Primitives", "CacheCore", "ScriptCore", "RESP", "Secrets", "TLS", nioSSL, logging]
+        nio + ["Primitives", "CacheCore", "ScriptCore", "RESP", "Secrets", "TLS", "Ports", nioSSL, logging]
     ),
-    module("Sources/Server/Ports", cores + ["Secrets", nioCore]),
     module(
         "Sources/Server/Settings",
         nio + [
             "Primitives", "CacheCore", "PlacementCore", "Formats", "Secrets", "Wire", "Storage", "Transport",
             "BackingStore", "Ports", logging,
-        ]
-    ),
-    module(
-        "Sources/Server/Engine",
-        cores + nio + [
-            "Formats", "LoopSupport", "Secrets", "Telemetry", "Wire", "Storage", "Transport", "BackingStore", "Ports",
-            "Settings", logging,
-        ]
-    ),
-    module(
-        "Sources/Server/Encryption",
-        ["Primitives", "CacheCore", "LoopSupport", "Secrets", "Telemetry", "Ports", nioCore]
-    ),
-    module(
-        "Sources/Server/Services",
-        cores + [
-            "ScriptCore", "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "Ports", "Encryption", nioCore,
-            nioHTTP, logging,
         ]
     ),
 
@@ -246,8 +263,8 @@ let outer: [Target] = [
 
     module(
         "Sources/Program/Node",
-        nio + [
-            "Primitives", "CacheCore", "AccessCore", "PlacementCore", "Replica", "Secrets", "Telemetry", "TLS",
+        cores + nio + [
+            "Formats", "Secrets", "Telemetry", "TLS",
             "HTTPServer", "Wire", "Encryption",
             "Storage", "Transport", "BackingStore", "Ports", "Settings", "Engine", "Services", "RESPFrontEnd",
             "SQSFrontEnd", "HTTPFrontEnd", logging,
@@ -298,16 +315,22 @@ let outer: [Target] = [
     tests("TelemetryTests", ["Telemetry", "Primitives", "CacheCore", logging]),
     tests(
         "TransportTests",
-        cores + nio + ["Transport", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", crypto, x509, asn1, logging]
+        cores + nio + [
+            "Transport", "Ports", "FaultProxy", "Wire", "Secrets", "Telemetry", "TLS", crypto, x509, asn1, logging,
+        ]
     ),
     tests(
         "BackingStoreTests",
         nio + [
-            "BackingStore", "CacheCore", "ScriptCore", "Primitives", "RESP", "Secrets", "ClientTestSupport", logging,
+            "BackingStore", "Ports", "CacheCore", "ScriptCore", "Primitives", "RESP", "Secrets", "ClientTestSupport",
+            logging,
         ]
     ),
-    tests("SettingsTests", ["Primitives", "Formats", "Secrets", "Wire", "Transport", "BackingStore", "Settings"]),
-    tests("EngineTests", cores + ["Wire", "Storage", "Transport", "BackingStore", "Ports", "Settings", "Engine"]),
+    tests(
+        "SettingsTests",
+        ["Primitives", "Formats", "Secrets", "Wire", "Transport", "BackingStore", "Ports", "Settings"]
+    ),
+    tests("EngineTests", cores + ["Wire", "Storage", "Ports", "Settings", "Engine"]),
     // Only a test target may look inside other modules in every build.
     .testTarget(
         name: name("FrontEndSupport"),
@@ -348,13 +371,13 @@ let package = Package(
 switch Context.environment["SYNCLINE_PART"] {
 case "core": package.targets = inner
 case "planted":
-    package.dependencies = [argumentParser]
+    package.dependencies = simulatorPackages
     // These have no deep test, and the debug build runs all that they have.
     let unused = ["CChecksum", "Primitives", "AccessCore", "Wire", "ScriptCore"].map { $0 + "Tests" }
-    package.targets = inner.filter { !unused.contains($0.name) && $0.name != name("ScriptCore") } + [simulator]
+    package.targets = inner.filter { !unused.contains($0.name) } + simulated
 default:
-    package.dependencies = packages
-    package.targets = inner + [simulator] + outer
+    package.dependencies = simulatorPackages + otherPackages
+    package.targets = inner + simulated + outer
     package.products = [
         .library(name: "SynclineClient", targets: ["SynclineClient"]),
         .executable(name: "syncline", targets: ["syncline"]),

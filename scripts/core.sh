@@ -6,8 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 if [ $# -eq 0 ]; then
-    echo "The simulator runs one seed, and the tests that are marked .slow are left to make test-slow."
-    export SYNCLINE_SIM_SEEDS=1
+    echo "The tests that are marked .slow are left to make test-slow."
 else
     export SYNCLINE_TIER=${SYNCLINE_TIER:-slow}
 fi

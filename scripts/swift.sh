@@ -75,6 +75,7 @@ case $name in
     planted)
         lean
         select_part
+        precompile_headers
         flags+=(-c release)
         swiftc_flags -enable-testing
         ;;

@@ -2,6 +2,7 @@
 import Foundation
 import SynclineBackingStore
 import SynclineCacheCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineRESP
 import SynclineTestSupport

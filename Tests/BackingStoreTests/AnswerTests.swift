@@ -4,6 +4,7 @@ import Synchronization
 import SynclineBackingStore
 import SynclineCacheCore
 import SynclineClientTestSupport
+import SynclinePorts
 import SynclinePrimitives
 import SynclineTestSupport
 import Testing

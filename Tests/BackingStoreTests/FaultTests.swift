@@ -4,6 +4,7 @@ import NIOCore
 import SynclineBackingStore
 import SynclineCacheCore
 import SynclineClientTestSupport
+import SynclinePorts
 import SynclinePrimitives
 import SynclineRESP
 import SynclineTestSupport

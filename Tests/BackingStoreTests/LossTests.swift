@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineBackingStore
 import SynclineCacheCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineRESP
 import SynclineTestSupport

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import SynclineBackingStore
+import SynclinePorts
 import SynclineRESP
 import Testing
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineFormats
 import SynclinePlacementCore
 import SynclinePrimitives
-import SynclineTransport
 import SynclineWire
 import Testing
 

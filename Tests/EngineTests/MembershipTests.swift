@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePlacementCore
 import SynclinePrimitives
-import SynclineTransport
+import SynclineWire
 import Testing
 
 @testable import SynclineEngine

@@ -12,7 +12,7 @@ struct PeerQuestionTests {
     @Test("their bytes stay as they are")
     func pinned() {
         let samples: [(PeerQuestion, [UInt8])] = [
-            (.report, [1]), (.findLocks(.vacant, [ShardID(7)]), [2, 0, 0, 0, 1] + ShardID(7).payload),
+            (.report, [1]), (.echo, [7]), (.findLocks(.vacant, [ShardID(7)]), [2, 0, 0, 0, 1] + ShardID(7).payload),
             (.drain(true), [3, 1]), (.leads, [5]),
             (.assignLeader(ShardID(7), NodeID(9)), [4] + ShardID(7).payload + NodeID(9).payload),
         ]

@@ -5,13 +5,16 @@ import Testing
 
 @Suite("Replay", .slow)
 struct ReplayTests {
-    @Test("the same seeds give the same trace hashes in two processes")
-    func sameTrace() throws {
-        let arguments = ["--first", "1", "--seeds", "6", "--trace"]
+    @Test(
+        "the same seeds give the same trace hashes in two processes",
+        arguments: ["mix", "trouble", "membership", "commits-redis", "convoys"]
+    )
+    func sameTrace(scenario: String) throws {
+        let arguments = ["--scenario", scenario, "--seeds", "3", "--trace"]
         let first = try SimulatorBinary.run(arguments)
         let second = try SimulatorBinary.run(arguments)
         #expect(first.status == 0, "\(first.output)")
-        #expect(traces(first).count == 6)
+        #expect(traces(first).count == 3)
         #expect(traces(first) == traces(second))
     }
 

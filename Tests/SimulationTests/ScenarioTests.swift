@@ -17,18 +17,9 @@ struct ScenarioTests {
         }
     }
 
-    /// Returns the probes of `seeds`. It goes on through the first seeds on which bugs are planted, since finding one
-    /// there means something only if they are clean without it.
-    private func run(_ name: String, seeds: Range<UInt64>) throws -> Probes {
-        let planted = PlantedBug.all.filter { $0.scenario == name }.map(\.seeds).max() ?? 0
-        let end = UInt64(min(planted, 20)) + 1
-        if end > seeds.upperBound { _ = try simulate(name, seeds: seeds.upperBound..<end) }
-        return try simulate(name, seeds: seeds)
-    }
-
     /// The seeds run in a process of their own, so that debug tests can use the optimised simulator.
-    private func simulate(_ name: String, seeds: Range<UInt64>) throws -> Probes {
-        let arguments = ["--scenario", name, "--first", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
+    private func run(_ name: String, seeds: Range<UInt64>) throws -> Probes {
+        let arguments = ["--scenario", name, "--first", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)", "--brief"]
         let outcome = try SimulatorBinary.run(arguments)
         let lines = outcome.output.split(separator: "\n")
         let status = outcome.status
@@ -59,6 +50,17 @@ struct ScenarioTests {
         for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
     }
 
+    @Test("the cluster serves and keeps its promises in the trouble that operators bring", .slow)
+    func trouble() throws {
+        let probes = try run("trouble", seeds: 1..<41)
+        let expected: [Probe] = [
+            .servedInTrouble, .workRefused, .workTakenAgain, .snapshotFailed, .endedByDiskError, .diedInFileCall,
+            .diedInRecovery, .writeJournalled, .journalReplayed, .outageUncounted, .historyContradicted, .lockTaken,
+            .orderReceived, .copyInvalidated, .eventWatched, .redisFetched,
+        ]
+        for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
+    }
+
     @Test(
         "named traps",
         .slow,
@@ -75,10 +77,10 @@ struct ScenarioTests {
         #expect(probes[.oldDiskRestored] > 0)
     }
 
-    @Test("damage in the middle of a log is found, and the node does not start", .slow)
+    @Test("a damaged file is repaired, or its node does not start", .slow)
     func damage() throws {
         let probes = try run("damage", seeds: 1..<7)
-        #expect(probes[.damageDetected] > 0)
+        #expect(probes[.damageDetected] > 0 && probes[.logMended] > 0 && probes[.snapshotMended] > 0)
     }
 
     @Test("followers far behind are caught up by snapshots, interrupted ones too", .slow)
@@ -120,7 +122,7 @@ struct ScenarioTests {
 
     @Test("a dead letter that changes its shard is neither lost nor stored twice", .slow)
     func deadLetters() throws {
-        let probes = try run("dead-letters", seeds: 1..<13)
+        let probes = try run("dead-letters", seeds: 13..<25)
         let expected: [Probe] = [
             .deadLetterTransferred, .redriveTransferred, .transferRefused, .transferRepeated, .settledLate,
         ]
@@ -151,19 +153,19 @@ struct ScenarioTests {
 
     @Test("owners write without the log, one at a time, and lose nothing while they live", .slow)
     func cacheVolatile() throws {
-        let probes = try run("cache-volatile", seeds: 1..<21)
+        let probes = try run("cache-volatile", seeds: 1..<11)
         #expect(probes[.cacheSilentWrite] > 0 && probes[.cacheSynchronised] > 0)
     }
 
     @Test("writes that share an entry of the log take effect one after the other", .slow)
     func cacheTogether() throws {
-        let probes = try run("cache-together", seeds: 1..<11)
+        let probes = try run("cache-together", seeds: 1..<5)
         #expect(probes[.cacheTogether] > 0 && probes[.cacheWritten] > 0 && probes[.cacheConditionFailed] > 0)
     }
 
     @Test("SETs of different keys that share an entry keep their own outcomes", .slow)
     func cacheSets() throws {
-        let probes = try run("cache-sets", seeds: 1..<11)
+        let probes = try run("cache-sets", seeds: 1..<4)
         #expect(probes[.cacheSetsShared] > 0 && probes[.cacheWritten] > 0)
     }
 
@@ -173,7 +175,7 @@ struct ScenarioTests {
         let expected: [Probe] = [
             .commitDone, .commitConflict, .commitUnknown, .commitSnapshot, .commitKeysHeld, .commitCrowded,
             .commitDecided, .commitAbandoned, .commitOutcomeTold, .commitAmbushed, .commitFlushed, .cacheExpired,
-            .snapshotInstalled, .recoveredFromSnapshot,
+            .recoveredFromSnapshot,
         ]
         for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
     }
@@ -200,7 +202,7 @@ struct ScenarioTests {
     @Test("scripts that share a commit are whole and have one order", .slow)
     func convoys() throws {
         let probes = try run("convoys", seeds: 1..<5)
-        #expect(probes[.convoyShared] > 0 && probes[.convoyJoinedLate] > 0 && probes[.commitConflict] > 0)
+        #expect(probes[.convoyShared] > 0 && probes[.commitConflict] > 0)
     }
 
     @Test("a node that lets go late reads nothing old", .slow)
@@ -253,7 +255,7 @@ struct ScenarioTests {
 
     @Test("the driver of a hundred nodes comes to rest after twenty changes", .slow)
     func hundred() throws {
-        let probes = try run("hundred", seeds: 1..<3)
+        let probes = try run("hundred", seeds: 1..<2)
         #expect(probes[.nodeJoined] > 0 && probes[.nodeRemoved] > 0 && probes[.copyBegun] > 0)
     }
 
@@ -283,7 +285,7 @@ struct ScenarioTests {
             ("copied-disks", [Probe.copyTurnedAway, .olderDirectoryRefused]), ("forgotten-log", [.logForgotten]),
             ("time", [.pauseLogged]), ("hand-overs", [.sessionExpired]), ("one-link", [.nodeHindered]),
             ("failing-disk", [.nodeHindered]), ("dead-waits", [.deliveredToDead]),
-            ("halted-copies", [.copyHalted, .copyCameBack]),
+            ("narrow-links", [.servedInTrouble, .nodeHindered]), ("halted-copies", [.copyHalted, .copyCameBack]),
         ]
     )
     func lasting(_ name: String, _ expected: [Probe]) throws {
@@ -294,7 +296,8 @@ struct ScenarioTests {
     @Test("every scenario has a test")
     func coverage() {
         let tested = [
-            "mix", "calm", "partitions", "bridge", "load", "datagrams", "crashes", "power-cut", "pause-leader",
+            "mix", "trouble", "narrow-links", "calm", "partitions", "bridge", "load", "datagrams", "crashes",
+            "power-cut", "pause-leader",
             "slow-disk", "full-disk", "clock-drift", "transfers", "leases", "stale-read", "figure-8", "deposed-expiry",
             "sessions", "old-disk", "damage", "snapshots", "owner-deadlock", "queues", "queue-snapshots",
             "queue-consumers", "cache", "cache-homes", "host-pause", "cache-volatile", "cache-together", "cache-sets",

@@ -4,7 +4,7 @@ import Testing
 
 @testable import SynclineStorage
 
-@Suite("The file of a backup")
+@Suite("The file of a backup", .tags(.realDisk))
 struct BackupFileTests {
     private let folder = TestDirectory()
     private let files = FileSystem(.system)

@@ -104,7 +104,7 @@ import Testing
         var flipped = bytes
         flipped[bytes.count - 40] ^= 1
         for content in [flipped, Array(bytes.dropLast()), nil] as [[UInt8]?] {
-            if let content { try TestDirectory.overwrite(newSegment, content) } else { unlink(newSegment) }
+            if let content { try TestDirectory.overwrite(newSegment, content) } else { TestDisk.unlink(newSegment) }
             let storage = try NodeStorage.open(
                 try directory.open(calls: .unsynced),
                 settings: .small(64 << 10),
@@ -244,7 +244,7 @@ import Testing
         let second = try snapshots.take(shard, model, previous: first.bodies)
         store.adopt(second.bodies)
         try snapshots.removeOlder(shard, than: second.metadata)
-        #expect(access(held.segment.path, F_OK) != 0)
+        #expect(!TestDisk.calls.exists(held.segment.path))
         #expect(try store.read(held).body(of: old.live[3].id) == old.live[3].body)
         #expect(store.block(containing: old.live[3].id) == nil)
         // A manifest alone keeps them too, whether or not their files were open.

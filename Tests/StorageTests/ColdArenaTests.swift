@@ -7,7 +7,7 @@ import Testing
 
 @testable import SynclineStorage
 
-@Suite("Cold arena")
+@Suite("Cold arena", .tags(.realDisk))
 struct ColdArenaTests {
     private static func arena(
         _ directory: TestDirectory,

@@ -93,7 +93,7 @@ import Testing
         #expect(throws: StorageError.self, "its file would grow") {
             try opened.peers.store(PeerMemory(met: [next, first]))
         }
-        #expect(try FileSystem(.system).list(directory.data).allSatisfy { !$0.hasSuffix(".tmp") })
+        #expect(try FileSystem(.tested).list(directory.data).allSatisfy { !$0.hasSuffix(".tmp") })
     }
 
     @Test("a damaged identity is reported, whichever bit it is; a newer format is named") func damaged() throws {
@@ -120,7 +120,7 @@ import Testing
     }
 
     @Test("directories above are made too") func nested() throws {
-        let opened = try DataDirectory.open(path: directory.data + "/a/b", nodeName: "n", shardCount: 1)
+        let opened = try DataDirectory.open(path: directory.data + "/a/b", nodeName: "n", shardCount: 1, calls: .tested)
         #expect(opened.identity.incarnation == 1)
     }
 }

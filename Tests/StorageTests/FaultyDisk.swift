@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
 import Synchronization
+import SynclineSimFiles
 
 @testable import SynclineStorage
 
@@ -67,6 +68,19 @@ final class FaultyDisk: Sendable {
     }
 
     var calls: FileSystemCalls {
+        if let disk = TestDisk.simulated {
+            var calls = TestDisk.calls
+            calls.pwrite = { self.trips(isWrite: true) ? -1 : TestDisk.calls.pwrite($0, $1, $2) }
+            calls.fsync = { file in
+                guard self.trips else { return TestDisk.calls.fsync(file) }
+                disk.failSync(of: file)
+                return -1
+            }
+            calls.fdatasync = calls.fsync
+            calls.rename = { self.trips ? -1 : TestDisk.calls.rename($0, $1) }
+            calls.unlink = { self.trips ? -1 : TestDisk.unlink($0) }
+            return calls
+        }
         var calls = FileSystemCalls.system
         calls.pwrite = { self.trips(isWrite: true) ? -1 : self.write($0, $1, $2) }
         calls.fdatasync = { self.trips ? self.failSync($0) : self.noteSync($0) }
@@ -144,7 +158,11 @@ final class FaultyDisk: Sendable {
     /// Puts into `folder` what was durable of `original`.
     func leave(_ original: String, in folder: String) throws {
         TestDirectory.remove(folder)
-        mkdir(folder, 0o700)
+        TestDisk.mkdir(folder)
+        for name in TestDisk.simulated?.syncedNames(in: original) ?? [] {
+            let bytes = TestDisk.simulated?.syncedBytes(of: original + "/" + name)
+            try TestDirectory.overwrite(folder + "/" + name, bytes ?? [])
+        }
         let (names, synced) = state.withLock { ($0.names[original] ?? [:], $0.synced) }
         for (name, inode) in names { try TestDirectory.overwrite(folder + "/" + name, synced[inode] ?? []) }
     }

@@ -61,7 +61,7 @@ import Testing
         var older: [String: [UInt8]] = [:]
         func remember() throws {
             for name in Self.files where older[name] == nil {
-                older[name] = try FileSystem(.system).readFile("\(directory.data)/\(name)")
+                older[name] = try FileSystem(.tested).readFile("\(directory.data)/\(name)")
             }
         }
         _ = try Running(directory)
@@ -80,7 +80,7 @@ import Testing
         // The loss of the inventory's second copy alone is a torn write.
         let end = path == directory.inventory ? 20 : try #require(bytes.lastIndex { $0 != 0 })
         switch loss {
-        case .missing: unlink(path)
+        case .missing: TestDisk.unlink(path)
         case .empty: try TestDirectory.overwrite(path, [])
         case .shorter: try TestDirectory.overwrite(path, Array(bytes[..<end]))
         case .zeroedTail: try TestDirectory.overwrite(path, bytes[..<end] + bytes[end...].map { _ in 0 })
@@ -89,12 +89,12 @@ import Testing
     }
 
     private func expectRefusal(naming path: String) throws {
-        let before = try FileSystem(.system).readFile(path)
+        let before = try FileSystem(.tested).readFile(path)
         for _ in 1...2 {
             let text = #expect(throws: StorageError.self) { try Running(directory) }?.description ?? ""
             #expect(text.hasPrefix(path) && text.contains("move the directory aside"))
         }
-        #expect(try FileSystem(.system).readFile(path) == before)
+        #expect(try FileSystem(.tested).readFile(path) == before)
     }
 
     @Test("a file that has gone back stops every start, which names it", arguments: files, Loss.allCases)
@@ -132,8 +132,8 @@ import Testing
 
     @Test("a directory that has lost its identity does not join as an empty one") func noIdentity() throws {
         try fill()
-        unlink(directory.data + "/identity")
-        #expect(throws: StorageError.self) { try EmptyDirectory.open(path: directory.data) }
+        TestDisk.unlink(directory.data + "/identity")
+        #expect(throws: StorageError.self) { try EmptyDirectory.open(path: directory.data, calls: .tested) }
     }
 
     @Test("a longer journal file of an earlier start does not pass for one of the same name") func reusedName() throws {
@@ -151,7 +151,7 @@ import Testing
         try fill()
         try inflict(.shorter, on: directory.segment(3))
         #expect(try Running(directory, acceptsLoss: true).data.hasForgotten)
-        unlink(directory.data + "/forgot")
+        TestDisk.unlink(directory.data + "/forgot")
         #expect(try Running(directory).data.hasForgotten)
         try Running(directory).data.noteFilled()
         #expect(try !Running(directory).data.hasForgotten)
@@ -181,7 +181,7 @@ import Testing
                 #expect(throws: Never.self, "call \(call)") { try Running(cut) }
             }
             #expect(throws: Never.self, "call \(call)") { try Running(original) }
-            guard disk.hasTripped else { return #expect(access(original.segment(1), F_OK) != 0) }
+            guard disk.hasTripped else { return #expect(!TestDisk.calls.exists(original.segment(1))) }
         }
     }
 
@@ -201,7 +201,7 @@ import Testing
         try node.log.sync()
         #expect(syncs.read { $0 } == 1)
         #expect(try InventoryFile.read(in: directory.data, node.data.files)?.logEnd?.nextSequence == 3)
-        try File(directory.inventory, O_WRONLY, calls: .system).write([1], at: InventoryFile.pageBytes + 500)
+        try File(directory.inventory, O_WRONLY, calls: .tested).write([1], at: InventoryFile.pageBytes + 500)
         #expect(try InventoryFile.read(in: directory.data, node.data.files) == synced)
     }
 
@@ -210,8 +210,8 @@ import Testing
     {
         try fill()
         let stale = try directory.bytes(of: directory.inventory)
-        unlink(directory.inventory)
-        unlink(directory.data + "/lineage")
+        TestDisk.unlink(directory.inventory)
+        TestDisk.unlink(directory.data + "/lineage")
         do {
             let fault = FaultSwitch()
             fault.fail(with: ENOSPC)
@@ -237,6 +237,6 @@ import Testing
             for small in Inventory.SmallFile.allCases { inventory[small] = .max }
             inventory.logEnd = ends[0]
         }
-        #expect(try InventoryFile.read(in: directory.data, FileSystem(.system))?.journal == Array(ends.dropFirst()))
+        #expect(try InventoryFile.read(in: directory.data, FileSystem(.tested))?.journal == Array(ends.dropFirst()))
     }
 }

@@ -32,7 +32,7 @@ import Testing
     private func path(_ number: UInt64) -> String { directory.data + "/journal/000000000000000\(number).journal" }
 
     private var names: [String] {
-        get throws { try FileSystem(.system).list(directory.data + "/journal") }
+        get throws { try FileSystem(.tested).list(directory.data + "/journal") }
     }
 
     @Test("what was written comes back in its order, behind the opening; what is written later stands in a new file")
@@ -134,7 +134,7 @@ import Testing
         try TestDirectory.overwrite(path(1), whole)
         try TestDirectory.overwrite(path(3), whole)
         #expect(throws: StorageError.self) { _ = try open() }
-        #expect(unlink(path(3)) == 0)
+        #expect(TestDisk.unlink(path(3)) == 0)
         _ = try open()
 
         let header = SegmentHeader(
@@ -158,14 +158,14 @@ import Testing
         let room = Mutex(40)
         var calls = FileSystemCalls.unsynced
         calls.pwrite = { file, bytes, offset in
-            guard fault.trips else { return Glibc.pwrite(file, bytes.baseAddress, bytes.count, off_t(offset)) }
+            guard fault.trips else { return TestDisk.calls.pwrite(file, bytes, offset) }
             // Part of it fits.
             let part = room.withLock { left in
                 defer { left = 0 }
                 return min(left, bytes.count)
             }
             if part == 0 { return -1 }
-            return Glibc.pwrite(file, bytes.baseAddress, part, off_t(offset))
+            return TestDisk.calls.pwrite(file, .init(rebasing: bytes.prefix(part)), offset)
         }
         let (journal, _) = try open(calls: calls)
         _ = try journal.append([body("a")])
@@ -182,7 +182,7 @@ import Testing
     @Test("without room for a new file nothing is left of it") func fullDiskForFile() throws {
         let fault = FaultSwitch()
         var calls = FileSystemCalls.unsynced
-        calls.pwrite = { fault.trips ? -1 : Glibc.pwrite($0, $1.baseAddress, $1.count, off_t($2)) }
+        calls.pwrite = { fault.trips ? -1 : TestDisk.calls.pwrite($0, $1, $2) }
         let (journal, _) = try open(calls: calls)
         fault.fail(with: EDQUOT)
         #expect(throws: StorageError.self) { try journal.append([body("a")]) }
@@ -201,7 +201,7 @@ import Testing
         if isSync {
             calls.fdatasync = { _ in fault.trips ? -1 : 0 }
         } else {
-            calls.pwrite = { fault.trips ? -1 : Glibc.pwrite($0, $1.baseAddress, $1.count, off_t($2)) }
+            calls.pwrite = { fault.trips ? -1 : TestDisk.calls.pwrite($0, $1, $2) }
         }
         let (journal, _) = try open(calls: calls)
         _ = try journal.append([body("a")])

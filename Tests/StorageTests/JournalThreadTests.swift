@@ -103,7 +103,7 @@ import Testing
     func failures() throws {
         let (full, broken) = (FaultSwitch(), FaultSwitch())
         var calls = FileSystemCalls.unsynced
-        calls.pwrite = { full.trips ? -1 : Glibc.pwrite($0, $1.baseAddress, $1.count, off_t($2)) }
+        calls.pwrite = { full.trips ? -1 : TestDisk.calls.pwrite($0, $1, $2) }
         calls.fdatasync = { _ in broken.trips ? -1 : 0 }
         let reports = Reports()
         let thread = try start(reports, calls: calls)

@@ -25,7 +25,7 @@ import Testing
     }
 
     private var segmentFiles: [String] {
-        get throws { try FileSystem(.system).list(directory.data + "/wal").filter { $0.hasSuffix(".log") } }
+        get throws { try FileSystem(.tested).list(directory.data + "/wal").filter { $0.hasSuffix(".log") } }
     }
 
     @Test("a segment goes when every shard's entries in it are covered by snapshots, and not before")
@@ -53,24 +53,24 @@ import Testing
         // unlink(2) refuses a folder, whoever asks.
         let stuck = directory.segment(1)
         let later = directory.segment(2)
-        #expect(mkdir(stuck, 0o700) == 0)
+        #expect(TestDisk.mkdir(stuck) == 0)
         try TestDirectory.overwrite(later, [1])
         preparer.remove([1, 2])
         for number in 1...3 {
             let prepared = try preparer.take(minimum: 1)
-            #expect(rename(prepared.path, opened.logPath + "/\(number)") == 0)
+            #expect(TestDisk.calls.rename(prepared.path, opened.logPath + "/\(number)") == 0)
             preparer.request()
         }
-        #expect(access(later, F_OK) == 0, "removed past a failure: a gap")
-        #expect(rmdir(stuck) == 0)
-        try eventually("it is tried again") { access(later, F_OK) != 0 }
+        #expect(TestDisk.calls.exists(later), "removed past a failure: a gap")
+        #expect(TestDisk.rmdir(stuck) == 0)
+        try eventually("it is tried again") { !TestDisk.calls.exists(later) }
     }
 
     @Test("nobody is refused for a full disk before it is announced, nor after it is said to have space")
     func announced() throws {
         let fault = FaultSwitch()
         var calls = FileSystemCalls.unsynced
-        calls.fallocate = { fault.trips ? fault.error : Glibc.posix_fallocate($0, off_t($1), off_t($2)) }
+        calls.fallocate = { fault.trips ? fault.error : TestDisk.calls.fallocate($0, $1, $2) }
         let opened = try directory.open(calls: calls)
         var settings = LogSettings.small()
         settings.preparesInBackground = true
@@ -154,8 +154,8 @@ import Testing
     )
     func failedSync(code: Int32) throws {
         let fault = FaultSwitch()
-        var calls = FileSystemCalls.system
-        calls.fdatasync = { fault.trips ? -1 : Glibc.fdatasync($0) }
+        var calls = FileSystemCalls.tested
+        calls.fdatasync = { fault.trips ? -1 : TestDisk.calls.fdatasync($0) }
         let log = try open(calls: calls)
         try write(log, 0, 1...1)
         try log.append(shard: ShardID(0), [.entries(entries(2...2))])
@@ -181,7 +181,7 @@ import Testing
             }
             if fault.trips { return -1 }
             let part = UnsafeRawBufferPointer(rebasing: bytes[..<min(bytes.count, 7)])
-            return Glibc.pwrite(file, part.baseAddress, part.count, off_t(offset))
+            return TestDisk.calls.pwrite(file, part, offset)
         }
         do {
             let log = try open(calls: calls)
@@ -207,7 +207,7 @@ import Testing
     private func fillAndRecover() throws -> UInt64 {
         let fault = FaultSwitch()
         var calls = FileSystemCalls.unsynced
-        calls.fallocate = { fault.trips ? fault.error : Glibc.posix_fallocate($0, off_t($1), off_t($2)) }
+        calls.fallocate = { fault.trips ? fault.error : TestDisk.calls.fallocate($0, $1, $2) }
         let log = try open(calls: calls)
         fault.fail(with: ENOSPC)
         var index: UInt64 = 1
@@ -272,7 +272,11 @@ import Testing
         return next - 1
     }
 
-    @Test("on a real full disk nothing is lost and work goes on once there is space", arguments: [true, false])
+    @Test(
+        "on a real full disk nothing is lost and work goes on once there is space",
+        .tags(.realDisk),
+        arguments: [true, false]
+    )
     func fullDisk(isBackground: Bool) throws {
         let mount = TestDirectory()
         guard Glibc.mount("tmpfs", mount.path, "tmpfs", 0, "size=640k") == 0 else {

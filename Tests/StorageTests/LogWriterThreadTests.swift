@@ -42,11 +42,11 @@ import Testing
     func groupCommit() throws {
         let gate = Monitor(false)
         let syncs = Monitor(0)
-        var calls = FileSystemCalls.system
+        var calls = FileSystemCalls.tested
         calls.fdatasync = { file in
             _ = gate.wait { $0 ? true : nil }
             syncs.update { $0 += 1 }
-            return Glibc.fdatasync(file)
+            return TestDisk.calls.fdatasync(file)
         }
         gate.update { $0 = true }
         let reports = Reports()
@@ -144,7 +144,7 @@ import Testing
     @Test("where a full disk refuses even what overwrites zeros, batches wait as well") func waitsInPlace() throws {
         let fault = FaultSwitch()
         var calls = FileSystemCalls.unsynced
-        calls.pwrite = { fault.trips ? -1 : Glibc.pwrite($0, $1.baseAddress, $1.count, off_t($2)) }
+        calls.pwrite = { fault.trips ? -1 : TestDisk.calls.pwrite($0, $1, $2) }
         let reports = Reports()
         do {
             let writer = try start(reports, settings: .small(64 << 10), calls: calls)
@@ -169,7 +169,7 @@ import Testing
     @Test("on a full disk batches wait, and are written once there is room") func waitsForSpace() throws {
         let fault = FaultSwitch()
         var calls = FileSystemCalls.unsynced
-        calls.fallocate = { fault.trips ? fault.error : Glibc.posix_fallocate($0, off_t($1), off_t($2)) }
+        calls.fallocate = { fault.trips ? fault.error : TestDisk.calls.fallocate($0, $1, $2) }
         let reports = Reports()
         do {
             var settings = LogSettings.small(4 << 10)

@@ -21,15 +21,21 @@ import Testing
 
     private func join(_ name: String, _ map: ClusterMap, as id: NodeID? = nil, at path: String) throws -> DataDirectory
     {
-        try DataDirectory.open(path: path, nodeName: name, shardCount: 1, member: (id ?? NodeID(name: name), map))
+        try DataDirectory.open(
+            path: path,
+            nodeName: name,
+            shardCount: 1,
+            member: (id ?? NodeID(name: name), map),
+            calls: .tested
+        )
     }
 
     private func identityFormat() throws -> UInt8 { try directory.bytes(of: directory.data + "/identity")[8] }
 
     private func failingRename(to name: String) -> FileSystemCalls {
-        var calls = FileSystemCalls.system
+        var calls = FileSystemCalls.tested
         calls.rename = { from, to in
-            guard to.hasSuffix("/" + name) else { return Glibc.rename(from, to) }
+            guard to.hasSuffix("/" + name) else { return TestDisk.calls.rename(from, to) }
             errno = EIO
             return -1
         }
@@ -54,29 +60,29 @@ import Testing
             let opened = try directory.open()
             let old = try directory.bytes(of: directory.data + "/identity")
             try opened.store(map())
-            try FileSystem(.system).replaceFile(directory.data + "/identity", with: old)
+            try FileSystem(.tested).replaceFile(directory.data + "/identity", with: old)
         }
         #expect(try directory.open().storedMap == map() && identityFormat() == 3)
     }
 
     @Test("a join that crashed before its identity keeps its ticket, and leaves no map to a cluster of its own")
     func joinCrashed() throws {
-        try EmptyDirectory.open(path: directory.data)?.keepTicket()
-        let ticket = try EmptyDirectory.open(path: directory.data)?.acceptor.ticket
+        try EmptyDirectory.open(path: directory.data, calls: .tested)?.keepTicket()
+        let ticket = try EmptyDirectory.open(path: directory.data, calls: .tested)?.acceptor.ticket
         #expect(throws: StorageError.self) {
             let (member, calls) = ((NodeID(5), map()), failingRename(to: "identity"))
             _ = try DataDirectory.open(path: directory.data, nodeName: "n", shardCount: 1, member: member, calls: calls)
         }
-        #expect(try EmptyDirectory.open(path: directory.data)?.acceptor.ticket == ticket)
+        #expect(try EmptyDirectory.open(path: directory.data, calls: .tested)?.acceptor.ticket == ticket)
         _ = try directory.open()
-        #expect(try directory.open().storedMap == nil && access(directory.data + "/founding", F_OK) != 0)
+        #expect(try directory.open().storedMap == nil && !TestDisk.calls.exists(directory.data + "/founding"))
     }
 
     @Test("a node keeps the id that it joined with, and does not start without its map") func joined() throws {
         _ = try join("node-0", map(), as: NodeID(5), at: directory.data)
         #expect(try directory.open().node == NodeID(5))
         let path = directory.data + "/map"
-        unlink(path)
+        TestDisk.unlink(path)
         #expect(throws: StorageError.damagedIdentity(path: path, reason: "it is missing")) { try directory.open() }
     }
 
@@ -88,23 +94,29 @@ import Testing
             #expect(throws: StorageError.self) { try failing.receive(prepare) }
             #expect(failing.acceptor.promised == .vacant)
         }
-        let reply = try EmptyDirectory.open(path: directory.data)?.receive(prepare)
-        #expect(try EmptyDirectory.open(path: directory.data)?.acceptor == reply && reply?.promised.round == 7)
+        let reply = try EmptyDirectory.open(path: directory.data, calls: .tested)?.receive(prepare)
+        #expect(
+            try EmptyDirectory.open(path: directory.data, calls: .tested)?.acceptor == reply
+                && reply?.promised.round == 7
+        )
     }
 
     @Test("only a removed node's directory is emptied, and it remembers its cluster") func rejoin() throws {
         let id = try join("node-0", map(["node-0", "node-1"]), at: directory.data).identity.clusterID
-        #expect(try EmptyDirectory.open(path: directory.data, recycles: true) == nil)
+        #expect(try EmptyDirectory.open(path: directory.data, recycles: true, calls: .tested) == nil)
         try directory.open().markRemoved()
-        #expect(try EmptyDirectory.open(path: directory.data) == nil)
+        #expect(try EmptyDirectory.open(path: directory.data, calls: .tested) == nil)
         #expect(throws: StorageError.removed(path: directory.data)) { try directory.open() }
-        _ = try EmptyDirectory.open(path: directory.data, recycles: true)
-        #expect(!DataDirectory.isBound(directory.data) && access(directory.data + "/wal", F_OK) != 0)
-        let former = try EmptyDirectory.open(path: directory.data)?.former
+        _ = try EmptyDirectory.open(path: directory.data, recycles: true, calls: .tested)
+        #expect(!TestDisk.calls.exists(directory.data + "/identity") && !TestDisk.calls.exists(directory.data + "/wal"))
+        let former = try EmptyDirectory.open(path: directory.data, calls: .tested)?.former
         #expect(former == EmptyDirectory.Former(clusterID: id, addresses: ["node-1:7702"]))
     }
 
-    @Test("a pool hands out the members of its newest map first, then the other directories, then new ones")
+    @Test(
+        "a pool hands out the members of its newest map first, then the other directories, then new ones",
+        .tags(.realDisk)
+    )
     func pool() throws {
         let all = (1...4).map { "node-\($0)" }
         var newest = map(["node-4", "node-3"], version: 9)

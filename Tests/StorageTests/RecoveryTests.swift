@@ -240,23 +240,23 @@ import Testing
     @Test("a missing segment in the middle, a copied and an empty one are reported") func wrongSegments() throws {
         try writeThreeSegments()
         let second = try directory.bytes(of: directory.segment(2))
-        unlink(directory.segment(2))
+        TestDisk.unlink(directory.segment(2))
         expectDamage(at: 2)
         try TestDirectory.overwrite(directory.segment(2), try directory.bytes(of: directory.segment(1)))
         expectDamage(at: 2)
         try TestDirectory.overwrite(directory.segment(2), second)
         try TestDirectory.overwrite(directory.segment(4), [])
         expectDamage(at: 4)
-        unlink(directory.segment(4))
+        TestDisk.unlink(directory.segment(4))
         #expect(throws: Never.self) { try recover() }
     }
 
     @Test("a missing first segment leaves a gap, and a missing log is not a new node") func missing() throws {
         try writeThreeSegments()
-        unlink(directory.segment(1))
+        TestDisk.unlink(directory.segment(1))
         #expect(throws: StorageError.self) { try recover() }
-        unlink(directory.segment(2))
-        unlink(directory.segment(3))
+        TestDisk.unlink(directory.segment(2))
+        TestDisk.unlink(directory.segment(3))
         #expect(throws: StorageError.logMissing(path: directory.data + "/wal")) { try recover() }
     }
 
@@ -274,7 +274,7 @@ import Testing
         let directory = directory
         calls.rename = { from, to in
             copies.take(directory)
-            let result = Glibc.rename(from, to)
+            let result = TestDisk.calls.rename(from, to)
             copies.take(directory)
             return result
         }

@@ -35,13 +35,13 @@ import Testing
     func mends(segment: UInt64, damage: Damage) throws {
         do {
             let log = try openLog()
-            let file = try File(directory.segment(segment), O_WRONLY, calls: .system)
+            let file = try File(directory.segment(segment), O_WRONLY, calls: .tested)
             switch damage {
             case .header: try file.write([0], at: 0)
             case .record: try file.write([0, 0], at: 500)
             case .zeroedTail: try file.write([UInt8](repeating: 0, count: 1_000), at: 2_000)
             case .shorter: try file.truncate(to: 2_000)
-            case .missing: unlink(file.path)
+            case .missing: TestDisk.unlink(file.path)
             }
             let found = try scrub(log)
             #expect(found.damage.map(\.segment) == [segment])
@@ -61,7 +61,7 @@ import Testing
     )
     func longRecords(bytes: Int) throws {
         let log = try openLog(entryBytes: bytes)
-        try File(directory.segment(2), O_WRONLY, calls: .system).write([1], at: 3 * bytes - 1)
+        try File(directory.segment(2), O_WRONLY, calls: .tested).write([1], at: 3 * bytes - 1)
         #expect(try scrub(log).damage.map(\.segment) == [2])
     }
 
@@ -77,7 +77,7 @@ import Testing
         settings.onDamage = { _, _ in reports.update { $0 += 1 } }
         let snapshots = SnapshotDirectory(try directory.open(calls: .unsynced), settings: settings)
         let taken = try snapshots.take(shard, 1, [1])
-        unlink(snapshots.folder(shard).snapshot(taken))
+        TestDisk.unlink(snapshots.folder(shard).snapshot(taken))
         if isDeleted { try snapshots.removeAll(shard) }
         var scrub = Scrub(shard, taken, .empty)
         while scrub.step(in: snapshots, .empty) != nil {}

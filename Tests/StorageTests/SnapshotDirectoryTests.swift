@@ -126,21 +126,21 @@ import Testing
         try snapshots.removeOlder(shard, than: all[1])
         #expect(try snapshots.list(shard) == [all[2], all[1]])
         #expect(try snapshots.store(shard, chunk(receiving, 0..<0)) == 10)
-        #expect(access(file(all[0]) + ".tmp", F_OK) != 0)
+        #expect(!TestDisk.calls.exists(file(all[0]) + ".tmp"))
         try snapshots.removeOlder(ShardID(77), than: all[1])
     }
 
     @Test("a snapshot that cannot be written leaves the old one and no rest") func failedWrite() throws {
         let fault = FaultSwitch()
-        var calls = FileSystemCalls.system
-        calls.fsync = { fault.trips ? -1 : Glibc.fsync($0) }
+        var calls = FileSystemCalls.tested
+        calls.fsync = { fault.trips ? -1 : TestDisk.calls.fsync($0) }
         let snapshots = SnapshotDirectory(try directory.open(calls: calls))
         let old = try snapshots.take(shard, 9, [1])
         fault.fail(with: ENOSPC)
         #expect(throws: StorageError.self) { try snapshots.take(shard, 10, [2]) }
         fault.fail(with: nil)
         #expect(try snapshots.list(shard) == [old])
-        #expect(try FileSystem(.system).list(directory.data + "/snapshots/2").count == 1)
+        #expect(try FileSystem(.tested).list(directory.data + "/snapshots/2").count == 1)
     }
 
     // MARK: Starting
@@ -171,9 +171,9 @@ import Testing
         let kept = snapshots.reserve.path
         disk.set(.full(from: 0))
         #expect(throws: StorageError.self, "nothing was kept yet") { try snapshots.take(shard, 1, [1]) }
-        #expect(access(kept, F_OK) == 0)
+        #expect(TestDisk.calls.exists(kept))
         #expect(throws: StorageError.self) { try snapshots.take(shard, 1, [1]) }
-        #expect(access(kept, F_OK) == 0)
+        #expect(TestDisk.calls.exists(kept))
         disk.set(.fail(at: 0, code: ENOSPC))
         let snapshot = try snapshots.take(shard, 1, [1])
         #expect(disk.hasTripped)
@@ -199,7 +199,7 @@ import Testing
             #expect(found.log.indexes == [5, 6, 7, 8, 9, 10])
             #expect(warnings.count == 1)
         }
-        unlink(file(older))
+        TestDisk.unlink(file(older))
         let (found, _) = try start()
         #expect(found.log.snapshot == nil)
         #expect(found.log.indexes == Array(1...10))
@@ -212,7 +212,7 @@ import Testing
             try log.append(shard: shard, [.reset(metadata(50, bytes: [5]))])
             try log.sync()
         }
-        unlink(file(newer))
+        TestDisk.unlink(file(newer))
         let error = #expect(throws: StorageError.self) { try start() }
         guard case .damagedSnapshot(_, shard, _) = error else {
             Issue.record("\(String(describing: error))")

@@ -19,9 +19,14 @@ final class TestDirectory: Sendable {
             return String(cString: base)
         }
         invariant(!path.isEmpty, "a test folder can be made in \(parent)")
+        // The real folder makes the name unique on the simulated disk too.
+        try? FileSystem(.tested).makeDirectories(path)
     }
 
-    deinit { Self.remove(path) }
+    deinit {
+        Self.remove(path)
+        try? DataDirectory.removeTree(path, FileSystem(.system))
+    }
 
     var data: String { path + "/data" }
 
@@ -31,7 +36,7 @@ final class TestDirectory: Sendable {
         shardCount: UInt32 = 4,
         configuration: ClusterConfiguration? = nil,
         acceptsLoss: Bool = false,
-        calls: FileSystemCalls = .system
+        calls: FileSystemCalls = .tested
     ) throws(StorageError) -> DataDirectory {
         try DataDirectory.open(
             path: data,
@@ -51,35 +56,27 @@ final class TestDirectory: Sendable {
         return copy
     }
 
-    static func remove(_ path: String) {
-        for name in (try? FileSystem(.system).list(path)) ?? [] {
-            let child = path + "/" + name
-            if unlink(child) != 0 { remove(child) }
-        }
-        rmdir(path)
-    }
+    static func remove(_ path: String) { try? DataDirectory.removeTree(path, FileSystem(.tested)) }
 
     private static func copy(_ from: String, to: String) throws {
-        mkdir(to, 0o700)
-        for name in try FileSystem(.system).list(from) {
+        TestDisk.mkdir(to)
+        for name in try FileSystem(.tested).list(from) {
             let source = from + "/" + name
-            var status = stat()
-            stat(source, &status)
-            if status.st_mode & S_IFMT == S_IFDIR {
+            if TestDisk.calls.list(source) != nil {
                 try copy(source, to: to + "/" + name)
-            } else if let bytes = try FileSystem(.system).readFile(source) {
+            } else if let bytes = try FileSystem(.tested).readFile(source) {
                 try overwrite(to + "/" + name, bytes)
             }
         }
     }
 
     static func overwrite(_ path: String, _ bytes: [UInt8]) throws {
-        let file = try File(path, O_WRONLY | O_CREAT | O_TRUNC, calls: .system)
+        let file = try File(path, O_WRONLY | O_CREAT | O_TRUNC, calls: .tested)
         try file.write(bytes, at: 0)
     }
 
     func folder(_ shard: ShardID) -> ShardFolder {
-        ShardFolder(shard: shard, path: data + "/snapshots/\(shard.rawValue)", files: FileSystem(.system))
+        ShardFolder(shard: shard, path: data + "/snapshots/\(shard.rawValue)", files: FileSystem(.tested))
     }
 
     func segment(_ number: UInt64) -> String { data + "/wal/" + SegmentKind.log.fileName(number) }
@@ -88,18 +85,18 @@ final class TestDirectory: Sendable {
 
     /// Takes back the inventory's notes of records, as a crash before the end of their sync would have.
     func forgetSyncs() throws {
-        var noted = try #require(try InventoryFile.read(in: data, FileSystem(.system)))
+        var noted = try #require(try InventoryFile.read(in: data, FileSystem(.tested)))
         noted.logEnd = nil
         _ = try InventoryFile(noted, in: data, FileSystem(.unsynced))
     }
 
-    func bytes(of path: String) throws -> [UInt8] { try #require(try FileSystem(.system).readFile(path)) }
+    func bytes(of path: String) throws -> [UInt8] { try #require(try FileSystem(.tested).readFile(path)) }
 }
 
 extension FileSystemCalls {
     /// For tests in which nothing crashes for real: thousands of logs in seconds.
     static var unsynced: FileSystemCalls {
-        var calls = FileSystemCalls.system
+        var calls = FileSystemCalls.tested
         calls.fsync = { _ in 0 }
         calls.fdatasync = { _ in 0 }
         return calls
@@ -108,17 +105,16 @@ extension FileSystemCalls {
     /// While the switch is on, the disk is full: files keep the blocks that they have, and get no others.
     static func full(_ fault: FaultSwitch) -> FileSystemCalls {
         let hasBlocks: @Sendable (Int32, Int) -> Bool = { file, end in
-            var status = stat()
-            return fstat(file, &status) == 0 && end <= Int(status.st_blocks) * 512
+            end <= (TestDisk.calls.size(file) + 4_095) / 4_096 * 4_096
         }
         var calls = FileSystemCalls.unsynced
         calls.pwrite = { file, bytes, offset in
             if !hasBlocks(file, offset + bytes.count), fault.trips { return -1 }
-            return Glibc.pwrite(file, bytes.baseAddress, bytes.count, off_t(offset))
+            return TestDisk.calls.pwrite(file, bytes, offset)
         }
         calls.fallocate = { file, offset, bytes in
             if !hasBlocks(file, offset + bytes), fault.trips { return fault.error }
-            return Glibc.posix_fallocate(file, off_t(offset), off_t(bytes))
+            return TestDisk.calls.fallocate(file, offset, bytes)
         }
         return calls
     }

@@ -9,12 +9,12 @@ struct LayerTests {
         ["RaftCore", "LockCore", "QueueCore", "CacheCore", "AccessCore", "PlacementCore"],
         ["Replica"],
         ["RESP", "Formats", "LoopSupport", "Secrets", "Wire"],
-        ["Telemetry", "Storage", "Ports", "Simulator"],
-        ["TLS", "Encryption"],
+        ["Telemetry", "Storage", "Ports"],
+        ["TLS", "Encryption", "SimFiles"],
         ["HTTPServer", "Transport", "BackingStore"],
         ["Settings"],
         ["Engine", "Services"],
-        ["Catalogue"],
+        ["Catalogue", "Simulator"],
         ["RESPFrontEnd", "SQSFrontEnd", "HTTPFrontEnd"],
         ["Node", "SynclineClient"],
         ["CommandSupport"],
@@ -22,8 +22,8 @@ struct LayerTests {
         ["NodeCommands"],
         ["syncline", "syncline-sim"],
     ]
-    private static let pure = TidyTests.cores + ["ScriptCore", "Wire", "Simulator"]
-    private static let foundationUsers = ["Secrets", "TLS", "Settings", "Engine"]
+    private static let pure = TidyTests.cores + ["ScriptCore", "Wire"]
+    private static let foundationUsers = ["Secrets", "TLS", "Settings", "Engine", "Simulator"]
 
     private let sources = SourceTree.shared.swift.filter(\.isSource)
 

@@ -60,7 +60,7 @@ struct TidyTests {
 
     @Test("the simulator replays: nothing in it depends on the process it runs in")
     func simulatorDeterminism() throws {
-        let simulator = tree.swift.filter { $0.isSource && $0.module == "Simulator" }
+        let simulator = tree.swift.filter { $0.isSource && ["Simulator", "SimFiles"].contains($0.module) }
         for ban in [
             #"\bDictionary\b"#, #"\bSet<"#, #"\[[A-Z]\w*\s*:\s*[\[(]?[A-Z]"#, #"\.random(Element)?\("#,
             #"\bshuffled\b"#,
@@ -68,6 +68,19 @@ struct TidyTests {
         ] {
             report(try matches(ban, in: simulator), "banned in the simulator: \(ban)")
         }
+    }
+
+    @Test("what the simulator runs of the engine and of storage takes its clock and its random numbers as given")
+    func seams() throws {
+        let outside = ["/System/", "/Threads/", "/Backup/", "NodeAdministrator", "EmptyDirectory"]
+        let files = tree.swift.filter { file in
+            file.isSource && ["Engine", "Storage"].contains(file.module) && !outside.contains { file.path.contains($0) }
+        }
+        #expect(!files.isEmpty)
+        report(
+            try matches(#"\.random(Element)?\(|\bclock_gettime\b|\bWallClock\b|\bDispatchQueue\b"#, in: files),
+            "ways around the node's environment"
+        )
     }
 
     // MARK: Habits
@@ -181,7 +194,10 @@ enum UncheckedAllowance {
     static let files = [
         // State that a lock or an event loop guards.
         "Sources/Server/Engine/Loop/NodeContext.swift", "Sources/Server/Engine/Loop/ShardLoop.swift",
-        "Sources/Server/Storage/Threads/Monitor.swift",
+        "Sources/Server/Storage/Threads/Monitor.swift", "Sources/Program/Node/Process/Node.swift",
+        // The parts of a simulated world, which lives on one thread.
+        "Sources/Proof/SimFiles/SimFileSystem.swift", "Sources/Proof/Simulator/Machine/SimEventLoop.swift",
+        "Sources/Proof/Simulator/Machine/SimProcess.swift",
         // Bytes outside the heap that are written once, before anybody else knows of them.
         "Sources/Core/Primitives/ColdBlock.swift", "Sources/Server/Storage/Bodies/ColdArena.swift",
         // Memory of its own, which cannot be copied: who has it has it alone.

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import SynclineFaultProxy
+import SynclinePorts
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
 import SynclineTelemetry
 import SynclineTestSupport
-import SynclineWire
 import Testing
 
 @testable import SynclineTransport
+@testable import SynclineWire
 
 @Suite("Links between nodes", .timeLimit(.minutes(1)))
 struct LinkTests {

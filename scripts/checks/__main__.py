@@ -12,7 +12,8 @@ from .processes import ROOT, kill_all, log_path
 from .results import allowed_skips, counts, forbid_skips, summary
 from .run import Run
 
-TIERS = {"lint": tiers.lint, "quick": tiers.quick, "slow": tiers.slow, "deep": tiers.deep, "coverage": tiers.coverage}
+TIERS = {"lint": tiers.lint, "quick": tiers.quick, "slow": tiers.slow, "deep": tiers.deep, "coverage": tiers.coverage,
+         "sim-coverage": tiers.simulator_coverage}
 
 
 def interrupted(number: int, _: FrameType | None) -> None:

@@ -6,6 +6,7 @@ import os
 import shutil
 import subprocess
 from collections import Counter
+from collections.abc import Sequence
 from pathlib import Path
 
 from .processes import ROOT
@@ -27,11 +28,13 @@ def llvm(tool: str, *words: str | Path) -> str:
     return subprocess.run([path, *words], check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def report() -> str:
+def report(programs: Sequence[Path], folders: Sequence[str] = ("",), left_out: str = "^$") -> str:
+    """Covers these folders of the sources, without the files whose paths match `left_out`."""
     profile, sources = COUNTERS / "merged.profdata", ROOT / "Sources"
     llvm("llvm-profdata", "merge", "--sparse", "-o", profile, *COUNTERS.glob("*.profraw"))
-    inputs: list[str | Path] = [INSTRUMENTED.executable, f"--object={INSTRUMENTED.folder}/syncline",
-                                f"--instr-profile={profile}", "--sources", sources]
+    inputs: list[str | Path] = [programs[0], *(f"--object={program}" for program in programs[1:]),
+                                f"--instr-profile={profile}", f"--ignore-filename-regex={left_out}",
+                                "--sources", *(sources / folder for folder in folders)]
     shutil.rmtree(REPORT, ignore_errors=True)
     llvm("llvm-cov", "show", "--format=html", "--show-directory-coverage", f"--output-dir={REPORT}", *inputs)
     lines, covered = Counter[str](), Counter[str]()

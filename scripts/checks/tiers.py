@@ -34,6 +34,11 @@ SLOW = "make test-slow runs it"
 DEEP = "make test-deep runs it"
 # The suites that only drive the simulator's program, whose release build the slow tier gives them.
 SEEDS = {"SimulationTests.ScenarioTests", "SimulationTests.ReplayTests"}
+# The instrumented simulator is not optimised, so it gets only a few seeds of these scenarios.
+COVERING_SEEDS = {"trouble": 6, "damage": 2, "queue-snapshots": 1, "cache-volatile": 2, "commits-redis": 1,
+                  "convoys": 1, "membership": 3}
+# The files for joining, backup and administration.
+NOT_SIMULATED = "/Backup/|NodeAdministrator|EmptyDirectory|PoolClaim"
 
 
 def lint(run: Run) -> None:
@@ -53,15 +58,29 @@ def quick(run: Run) -> None:
 
 
 def coverage(run: Run) -> None:
-    def write_report() -> list[Result]:
-        run.appendix = report()
-        return [Result("coverage report", "passed", is_test=False)]
-
     run.command("set-up of the quick tier", "scripts/setup.sh", "quick")
     if run.command("instrumented build", "scripts/swift.sh", "coverage", "build", "--build-tests"):
         start_counting()
         quick_tests(run, INSTRUMENTED)
-        run.step("coverage report", write_report)
+        append_report(run, lambda: report([INSTRUMENTED.executable, INSTRUMENTED.folder / "syncline"]))
+
+
+def simulator_coverage(run: Run) -> None:
+    program = INSTRUMENTED.folder / "syncline-sim"
+    if run.command("instrumented build", "scripts/swift.sh", "coverage", "build", "--product", program.name):
+        start_counting()
+        for scenario, seeds in COVERING_SEEDS.items():
+            run.command(f"seeds of {scenario}", program, "--scenario", scenario, "--seeds", str(seeds))
+        folders = ["Server/Engine", "Server/Storage", "Server/Services"]
+        append_report(run, lambda: report([program], folders, left_out=NOT_SIMULATED))
+
+
+def append_report(run: Run, write: Callable[[], str]) -> None:
+    def step() -> list[Result]:
+        run.appendix = write()
+        return [Result("coverage report", "passed", is_test=False)]
+
+    run.step("coverage report", step)
 
 
 def quick_tests(run: Run, bundle: Bundle) -> None:
@@ -75,6 +94,9 @@ def quick_tests(run: Run, bundle: Bundle) -> None:
 
     computing = beside(lambda: run.step("unit tests and simulation", cores), is_idle=True)
     run.step("tests of storage", lambda: suites(bundle, "quick", lambda test: test.module in STORAGE))
+    run.step("tests of storage on the simulated disk",
+             lambda: suites(bundle, "quick", lambda test: test.module in STORAGE and "realDisk" not in test.tags,
+                            env={"SYNCLINE_SIMULATED_DISK": "1"}))
     run.step("tests of the server and its clients", server)
     run.step("clusters of the debug program",
              lambda: clusters(bundle, bundle.folder, lambda test: "quick" in test.tags, at_a_time=1))

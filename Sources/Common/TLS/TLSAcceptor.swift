@@ -2,6 +2,7 @@
 import Logging
 package import NIOCore
 import Synchronization
+import SynclineFormats
 import SynclineTelemetry
 
 /// Holds a port's connections until they have completed TLS or turned out to be plain.

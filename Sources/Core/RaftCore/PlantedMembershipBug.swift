@@ -2,7 +2,7 @@
 #if PLANTED_BUGS
     import SynclinePrimitives
 
-    /// Only test builds have these mistakes in changing members, and the simulator must find each of them.
+    /// Only test builds have these mistakes about members and their disks, and the simulator must find each of them.
     package enum PlantedMembershipBug: String, Sendable {
         /// A change begins before an entry of the leader's own term is committed (the single-server bug of 2015).
         case changeBeforeNoOp
@@ -25,6 +25,10 @@
         case deadRemovedFirst
         /// A leader with a stale map works towards that map's goal.
         case olderGoalObeyed
+        /// A replica goes on although its committed entries contradict its leader's.
+        case contradictionIgnored
+        /// An election has failed after its timeout, even if the votes are still on their way to the disks.
+        case electionIgnoresDisks
     }
 
     extension Raft {
@@ -39,6 +43,13 @@
                 followers.removeAll { membership.counts($0.replica) && !membership.voters.contains($0.replica) }
             default: break
             }
+        }
+
+        mutating func plantInElection() {
+            guard configuration.plantedMembershipBug == .electionIgnoresDisks else { return }
+            votedAt = nil
+            leaderlessTerms = 0
+            if role != .candidate { votes = nil }
         }
 
         func plantedStep(from membership: Membership, towards goal: MembershipGoal, _ known: Membership.Circumstances)

@@ -13,6 +13,9 @@ extension Raft {
 
     /// Compares a position of the leader's log with what is committed here, and reports a difference.
     mutating func contradicts(index: LogIndex, term other: Term, _ effects: inout RaftEffects) -> Bool {
+        #if PLANTED_BUGS
+            if configuration.plantedMembershipBug == .contradictionIgnored { return false }
+        #endif
         // Terms never fall along a log, so the base bounds those of the entries that are gone.
         guard index <= commitIndex, index < log.baseIndex ? other > log.baseTerm : other != log.term(at: index) else {
             return false

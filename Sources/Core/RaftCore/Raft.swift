@@ -118,6 +118,9 @@ package struct Raft: Sendable {
 
     /// The only way anything happens. Appends to `effects`; `now` never goes back.
     package mutating func step(_ input: RaftInput, now: Instant, into effects: inout RaftEffects) {
+        #if PLANTED_BUGS
+            plantInElection()
+        #endif
         clock = max(clock, now)
         switch input {
         case .tick: tick(clock, &effects)

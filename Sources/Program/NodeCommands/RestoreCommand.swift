@@ -2,8 +2,8 @@
 import ArgumentParser
 import SynclineClientCommands
 import SynclineCommandSupport
-import SynclineEngine
 import SynclineFormats
+import SynclineNode
 import SynclineSettings
 
 struct RestoreCommand: AsyncParsableCommand {

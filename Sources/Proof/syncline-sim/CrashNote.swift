@@ -4,12 +4,13 @@ import Glibc
 /// Says which seeds were running when an invariant ends the process: without it a crash could not be replayed.
 enum CrashNote {
     private static let none = UInt64.max
-    /// Written once, before any seed runs; afterwards only single words of the seed table change.
+    /// Written while no seed runs; otherwise only single words of the seed table change.
     nonisolated(unsafe) private static var seeds: UnsafeMutableBufferPointer<UInt64>?
     nonisolated(unsafe) private static var command: UnsafeMutableBufferPointer<UInt8>?
 
     static func install(scenario: String, planted: String?, jobs: Int) {
-        guard seeds == nil else { return }
+        seeds?.deallocate()
+        command?.deallocate()
         let table = UnsafeMutableBufferPointer<UInt64>.allocate(capacity: jobs)
         table.initialize(repeating: none)
         seeds = table

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Glibc
 import SynclinePrimitives
 import SynclineSimulator
 
@@ -41,7 +42,11 @@ enum Report {
         return String(repeating: "0", count: 16 - text.count) + text
     }
 
-    private static func line(_ text: String) { Swift.print(text) }
+    /// A later seed may crash, which would lose what is buffered.
+    private static func line(_ text: String) {
+        Swift.print(text)
+        fflush(nil)
+    }
 
     private static func rounded(_ value: Double) -> String { "\((value * 10).rounded() / 10)" }
 
@@ -87,7 +92,7 @@ enum Report {
     static func printConfiguration(_ result: SimulationResult) {
         let swarm = result.swarm
         line(
-            "seed \(result.seed): \(swarm.nodes) nodes, \(swarm.shards) shards, \(swarm.clients) "
+            "seed \(result.seed): \(swarm.nodes) nodes, \(swarm.loops) loops, \(swarm.shards) shards, \(swarm.clients) "
                 + "clients, heartbeat \(swarm.heartbeat), "
                 + "election \(swarm.electionMin)–\(swarm.electionMax), TTL \(swarm.sessionTTL)ms, "
                 + "faults \(swarm.faults.map(\.name).joined(separator: " ")), "

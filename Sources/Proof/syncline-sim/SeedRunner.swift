@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineSimulator
 
-/// Runs seeds, several at a time, and stops at the first that fails.
+/// Runs seeds, several at a time, and by default stops at the first that fails.
 struct SeedRunner {
     let scenario: Scenario
     let planted: String?
     let jobs: Int
     let verbose: Bool
+    let isBrief: Bool
+    let keepsGoing: Bool
 
     private struct Finished: Sendable {
         var job: Int
@@ -25,10 +27,12 @@ struct SeedRunner {
             while let finished = await group.next() {
                 each(finished.result)
                 if finished.result.violation != nil {
-                    if isClean { Report.printFailure(finished.result, scenario: scenario, planted: planted) }
+                    if isClean || keepsGoing {
+                        Report.printFailure(finished.result, scenario: scenario, planted: planted)
+                    }
                     isClean = false
                 }
-                if isClean, let seed = rest.next() { start(seed, finished.job, in: &group) }
+                if isClean || keepsGoing, let seed = rest.next() { start(seed, finished.job, in: &group) }
             }
             return isClean
         }
@@ -41,8 +45,9 @@ struct SeedRunner {
             var options = SimulationOptions(seed: seed, scenario: scenario)
             options.planted = planted
             options.verbose = verbose
+            if verbose { options.keptEvents = .max }
             var result = Simulation(options).run()
-            if result.violation != nil && !verbose {
+            if result.violation != nil && !verbose && !isBrief {
                 // Once more for the words: a run that keeps none is several times faster.
                 options.verbose = true
                 result = Simulation(options).run()

@@ -22,7 +22,7 @@ struct SimulatorCommand: AsyncParsableCommand {
     @Option(help: "The first of them.")
     var first: UInt64 = 1
 
-    @Option(help: "The kind of run; --list names them.")
+    @Option(help: "The kind of run, or all; --list names them.")
     var scenario = Scenario.mix.name
 
     @Flag(help: "Whether to print the trace hash of every seed.")
@@ -34,15 +34,21 @@ struct SimulatorCommand: AsyncParsableCommand {
     @Option(help: "The number of seeds that run at the same time.")
     var jobs = 1
 
-    @Flag(help: "Whether to print each seed's configuration and, for one seed, the last events of every node.")
+    @Flag(help: "Whether to print each seed's configuration and, for one seed, all events of every node.")
     var verbose = false
 
+    @Flag(help: "Whether to print only the violation and the seed of a failure, without the events before it.")
+    var brief = false
+    @Flag(help: "Whether to go on after a failure. This implies --brief.")
+    var keepGoing = false
     @Flag(help: "Whether to list scenarios, planted bugs and probes.")
     var list = false
 
+    private var scenarios: [Scenario] { Scenario.all.filter { scenario == "all" || $0.name == scenario } }
+
     func validate() throws {
         guard jobs >= 1, seeds >= 1 else { throw ValidationError("--jobs and --seeds must be at least 1") }
-        guard Scenario.named(scenario) != nil else {
+        guard !scenarios.isEmpty else {
             throw ValidationError("there is no scenario '\(scenario)'; --list names them")
         }
         guard let planted else { return }
@@ -56,9 +62,21 @@ struct SimulatorCommand: AsyncParsableCommand {
 
     func run() async throws {
         if list { return Report.printList() }
-        guard let scenario = Scenario.named(scenario) else { return }
+        var isClean = true
+        for scenario in scenarios where isClean || keepGoing { isClean = await run(scenario) && isClean }
+        if !isClean { throw ExitCode(1) }
+    }
+
+    private func run(_ scenario: Scenario) async -> Bool {
         let range = seed.map { $0..<($0 + 1) } ?? first..<(first + seeds)
-        let runner = SeedRunner(scenario: scenario, planted: planted, jobs: jobs, verbose: verbose)
+        let runner = SeedRunner(
+            scenario: scenario,
+            planted: planted,
+            jobs: jobs,
+            verbose: verbose,
+            isBrief: brief || keepGoing,
+            keepsGoing: keepGoing
+        )
         var summary = Summary()
         let isClean = await runner.run(range) { result in
             summary.add(result)
@@ -67,6 +85,6 @@ struct SimulatorCommand: AsyncParsableCommand {
             if verbose && seed != nil && result.violation == nil { Report.printEvents(result) }
         }
         Report.print(summary, scenario: scenario)
-        if !isClean { throw ExitCode(1) }
+        return isClean
     }
 }

@@ -4,6 +4,7 @@ package import Logging
 package import NIOCore
 import NIOSSL
 package import SynclineCacheCore
+package import SynclinePorts
 package import SynclinePrimitives
 package import SynclineSecrets
 import SynclineTLS
@@ -16,9 +17,7 @@ import SynclineTLS
 ///
 /// Only the home of a shard writes here, and it has at most one write of a key under way. A deletion is physical and
 /// leaves no version behind by which an older write could be recognised.
-package final class RedisBackingStore: Sendable {
-    package typealias Completion<Value> = @Sendable (Result<Value, BackingStoreError>) -> Void
-
+package final class RedisBackingStore: BackingStore {
     struct Settings: Sendable {
         let address: RedisAddress
         let cluster: UInt64
@@ -79,6 +78,8 @@ package final class RedisBackingStore: Sendable {
     }
 
     package var state: BackingStoreState { board.current }
+    package var isConnected: Bool { state.isConnected }
+    package var lossCount: UInt64 { state.counts.losses }
 
     /// Every call goes through the loop's queue, so that calls keep their order and no completion comes early.
     private func onLoop<Value>(

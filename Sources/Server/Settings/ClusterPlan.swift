@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineFormats
 import SynclineTransport
+import SynclineWire
 
 /// The settings files that `syncline init` writes for a list of peers.
 package struct ClusterPlan {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
-package import SynclineTransport
+import SynclineFormats
+import SynclineTransport
+import SynclineWire
 
 /// One entry of the `peers` setting.
 extension PeerAddress {

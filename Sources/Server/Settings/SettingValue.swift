@@ -3,6 +3,7 @@ import SynclineFormats
 import SynclinePlacementCore
 import SynclineSecrets
 import SynclineTransport
+import SynclineWire
 
 /// A setting's text, read as its kind says.
 enum SettingValue: Sendable, Equatable {
@@ -54,7 +55,7 @@ enum SettingValue: Sendable, Equatable {
             }
             self = .hexadecimal(stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
         case .peers: self = .peers(try PeerAddress.parse(text))
-        case .address: self = .addresses(text.isEmpty ? [] : [try HostPort(parsing: text)])
+        case .address: self = .addresses(text.isEmpty ? [] : [try HostPort(setting: text)])
         case .addresses: self = .addresses(try HostPort.list(text))
         case .networks:
             do { _ = try NetworkList(text) } catch {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineFormats
 package import SynclinePlacementCore
-import SynclinePorts
+package import SynclinePorts
 import SynclinePrimitives
-package import SynclineTransport
+import SynclineTransport
 package import SynclineWire
 
 extension Settings {

@@ -6,7 +6,8 @@ package import SynclineFormats
 package import SynclinePorts
 package import SynclinePrimitives
 package import SynclineSecrets
-package import SynclineTransport
+import SynclineTransport
+package import SynclineWire
 
 /// A node's checked settings. `SettingsTable.swift` has the range, the default and the meaning of each.
 package struct Settings: Sendable {
@@ -95,7 +96,7 @@ package struct Settings: Sendable {
     package var acceptDataLoss: Bool { values.boolean("accept-data-loss") }
     package var walSegmentBytes: Int { values.integer("wal-segment-bytes") }
     package var snapshotLogBytes: Int { values.integer("snapshot-log-bytes") }
-    package var scrubPause: Duration { .milliseconds(values.integer("scrub-ms")) }
+    package var scrubPause: Interval { .milliseconds(UInt64(values.integer("scrub-ms"))) }
 
     package var sessionTTL: Interval { values.interval("session-ttl-ms") }
     package var maxHTTPConnections: Int { values.integer("max-http-connections") }

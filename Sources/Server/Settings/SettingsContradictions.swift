@@ -6,6 +6,7 @@ import SynclinePorts
 import SynclinePrimitives
 import SynclineSecrets
 import SynclineTransport
+import SynclineWire
 
 /// The search for values that are valid one by one but wrong together.
 struct SettingsContradictions {

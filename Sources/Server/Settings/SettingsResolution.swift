@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineFormats
 import SynclinePrimitives
 import SynclineSecrets
 import SynclineTransport
+import SynclineWire
 
 /// Every setting's value by key, with where it came from.
 struct SettingsResolution {

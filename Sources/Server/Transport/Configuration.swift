@@ -3,23 +3,6 @@ package import SynclinePrimitives
 package import SynclineTLS
 import SynclineWire
 
-/// Where a peer listens for the other nodes.
-package struct PeerAddress: Sendable, Equatable {
-    package let id: NodeID
-    package let name: String
-    /// A name or an address; resolved anew at each attempt to connect.
-    package var host: String
-    package var port: Int
-
-    /// Without an id, this is the first node of the name.
-    package init(id: NodeID? = nil, name: String, host: String, port: Int) {
-        self.id = id ?? NodeID(name: name)
-        self.name = name
-        self.host = host
-        self.port = port
-    }
-}
-
 /// Limits and times of the links between nodes.
 package struct TransportConfiguration: Sendable {
     package var connectTimeout = Interval.milliseconds(1_000)

@@ -10,8 +10,7 @@ import SynclineTLS
 package import SynclineTelemetry
 package import SynclineWire
 
-/// The links of this node to its peers. Confined to one event loop: made and called there, and calls its delegate
-/// there.
+/// The links of this node to its peers. Confined to one event loop: called there, and calls its delegate there.
 ///
 /// Each node dials every peer. A node sends on the connections that it dialled and receives on those that it accepted,
 /// so a pair of nodes has two simplex links. That needs no agreement on who dials, and a network that fails in one

@@ -1,35 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePrimitives
 package import SynclineReplica
-import SynclineWire
-
-/// What a connected peer said about itself.
-package struct PeerInfo: Sendable, Equatable {
-    package var name: String
-    package var incarnation: UInt64
-    /// `host:port`, or empty when it serves none.
-    package var clientAddress: String
-    package var httpAddress: String
-    /// The newest of the peer protocol that both nodes speak.
-    package var version: UInt16
-    package var served = UInt8.max
-    package var mapVersion: UInt64 = 0
-}
-
-extension PeerInfo {
-
-    init(_ hello: Hello) {
-        self.init(
-            name: hello.nodeName,
-            incarnation: hello.incarnation,
-            clientAddress: hello.clientAddress,
-            httpAddress: hello.httpAddress,
-            version: min(hello.maxVersion, HandshakePolicy.maxVersion),
-            served: hello.served,
-            mapVersion: hello.mapVersion
-        )
-    }
-}
+package import SynclineWire
 
 /// Whom the transport tells. Called on its event loop, synchronously; nothing is called after `shutdown`.
 package protocol PeerTransportDelegate: AnyObject {

@@ -5,6 +5,7 @@ import NIOPosix
 import Synchronization
 import SynclineBackingStore
 import SynclineCacheCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineTestSupport
 

@@ -14,6 +14,9 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) {
         let work = work.withoutOutdatedData(line: line, fetched: fetched)
+        #if PLANTED_BUGS
+            if configuration.hidesLostKeys { return perform(work, key, &line, fetched, context, &effects) }
+        #endif
         if fetched.value == nil, work.onlyReveals(fetched, stamp: context.stamp) {
             if line.holders.isEmpty {
                 // A client that follows a prefix keeps its copy after its node has dropped the line.

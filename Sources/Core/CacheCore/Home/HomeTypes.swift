@@ -76,6 +76,8 @@ package struct HomeConfiguration: Sendable {
 
     #if PLANTED_BUGS
         package var plantedBug: PlantedCacheBug?
+        /// The planted bug by which the holders of a key that Redis has dropped keep their copies.
+        package var hidesLostKeys = false
         package var plantedTransactionBug: PlantedTransactionBug?
     #endif
 

@@ -14,6 +14,8 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     case answeredAfterConflict
     /// The members run again although the commit may have taken effect.
     case repeatedAfterUnknown
+    /// A convoy's members are answered as soon as its commit is sent.
+    case answeredBeforeCommit
     /// A convoy that changes nothing answers its late members from what was read before they came.
     case lateMembersUnconfirmed
     /// A convoy on a contended key has to lose before the homes hold the key for it.

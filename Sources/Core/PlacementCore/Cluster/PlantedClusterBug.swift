@@ -36,5 +36,11 @@
         case exchangesAtOnce
         /// The nodes of a lost zone are removed as soon as they hold nothing.
         case lostZoneRemoved
+        /// The correction of wall clocks that had gone back counts as an outage.
+        case stepBackForgotten
+        /// A distant leader keeps its shards, although it cannot keep the lease of its cache.
+        case leadsWithoutLease
+        /// A replica reports the events of the entries that it replays.
+        case oldEventsReported
     }
 #endif

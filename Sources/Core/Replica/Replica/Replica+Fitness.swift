@@ -28,6 +28,10 @@ extension Replica {
     package mutating func postponeHandover() { raft.postponeHandover() }
 
     mutating func tellFitness(_ now: Instant, _ effects: inout ReplicaEffects) {
+        if isPlanted("leadsWithoutLease") { fitness.lacksLease = false }
+        if isPlanted("leadsWithoutLease") && fitness.hindrance == .slow || isPlanted("leadsWhileHindered") {
+            fitness.hindrance = .willing
+        }
         // The system shard's leader grants the leases, so it may be the very reason why a follower lacks one.
         let own: Reluctance =
             if fitness.lacksLease, shard != .system {

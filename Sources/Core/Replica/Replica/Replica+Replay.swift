@@ -26,7 +26,7 @@ extension Replica {
 
     /// Drops the events of the entry that was just applied if it is old, and otherwise ends the replay.
     mutating func silenceIfOld(_ entry: Entry, now: Instant) {
-        replay.isOver = isNew(entry, now: now)
+        replay.isOver = isNew(entry, now: now) || isPlanted("oldEventsReported")
         guard !replay.isOver else { return }
         shardEffects.locks.events.clear()
         shardEffects.queues.events.clear()

@@ -6,18 +6,6 @@
 
     /// Each of these bugs hides from the real decision the one fact that it would overlook.
     extension ReplicaDecision {
-        package static func on(
-            _ message: RaftMessage,
-            to number: ReplicaNumber,
-            _ record: ReplicaRecord?,
-            of shard: ShardID,
-            node: NodeID,
-            _ map: ClusterMap,
-            planted bug: PlantedClusterBug
-        ) -> ReplicaDecision {
-            if bug == .numberIgnored, record?.isHeld == true { return .deliver }
-            return on(message, to: number, record, of: shard, node: node, map)
-        }
 
         package static func deletion(
             _ record: ReplicaRecord?,

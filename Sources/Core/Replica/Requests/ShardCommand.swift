@@ -140,7 +140,7 @@ package struct ShardLimits: Sendable, Equatable {
     /// This node's policies. Applying the log does not depend on them.
     package var cachePolicies = StorePolicies.none
     #if PLANTED_BUGS
-        private(set) var plantedBug: PlantedClusterBug?
+        package private(set) var plantedBug: PlantedClusterBug?
 
         package func planting(_ bug: PlantedClusterBug?) -> ShardLimits {
             var limits = self

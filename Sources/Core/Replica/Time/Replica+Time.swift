@@ -83,7 +83,7 @@ extension Replica {
         }
         // The clocks may have been set right meanwhile. It is not enough to subtract a large step: it may hide an
         // earlier outage, by which nothing must age that was stored after it.
-        let step = state.calendar.stepBack(at: state.stamp)
+        let step = isPlanted("stepBackForgotten") ? 0 : state.calendar.stepBack(at: state.stamp)
         guard step <= Self.smallStep else {
             effects.timeNotices.append(.uncountedOutage(stepBackMilliseconds: step))
             return nil

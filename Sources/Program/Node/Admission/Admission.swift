@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import NIOCore
+import SynclineFormats
 import SynclineHTTPFrontEnd
 import SynclinePlacementCore
+import SynclinePorts
 import SynclineSettings
 import SynclineStorage
 import SynclineTLS

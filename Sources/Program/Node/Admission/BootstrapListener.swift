@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import Synchronization
 import SynclinePlacementCore
+import SynclinePorts
 import SynclineSettings
 import SynclineStorage
 import SynclineTelemetry

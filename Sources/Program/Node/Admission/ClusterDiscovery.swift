@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineFormats
 import SynclinePlacementCore
+import SynclinePorts
 import SynclineSettings
 import SynclineTransport
 import SynclineWire

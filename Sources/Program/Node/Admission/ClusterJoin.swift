@@ -2,6 +2,7 @@
 package import Logging
 import NIOCore
 import NIOPosix
+import SynclinePorts
 package import SynclineSettings
 import SynclineStorage
 import SynclineTelemetry

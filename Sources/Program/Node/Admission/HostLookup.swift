@@ -2,6 +2,7 @@
 import Dispatch
 import Glibc
 import NIOCore
+import SynclineFormats
 import SynclinePlacementCore
 import SynclineSettings
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineEngine
+import SynclineFormats
 import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineReplica

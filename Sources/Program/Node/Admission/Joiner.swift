@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import NIOCore
+import SynclineFormats
 import SynclinePlacementCore
+import SynclinePorts
 import SynclineSettings
 import SynclineStorage
 import SynclineTransport

@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import SynclineEngine
+import SynclineFormats
 import SynclinePlacementCore
 import SynclineSettings
 import SynclineStorage
@@ -23,14 +24,13 @@ struct MemberSearch: Sendable {
     private let survey: SeedProbe
 
     /// Returns nil if there are no seeds. The search goes on until it is cancelled.
-    static func start(_ context: NodeContext, _ store: NodeStore, tls: TLSIdentity?) -> Task<Void, any Error>? {
-        let settings = store.settings
+    static func start(_ context: NodeContext, settings: Settings, tls: TLSIdentity?) -> Task<Void, any Error>? {
         guard !settings.seeds.isEmpty else { return nil }
         let survey = SeedProbe(
             caller: PeerCaller(name: settings.nodeID, loop: group.next(), tls: tls),
             settings: settings
         )
-        let search = MemberSearch(context: context, identity: store.directory.identity, survey: survey)
+        let search = MemberSearch(context: context, identity: context.directory.identity, survey: survey)
         return Task { try await search.run() }
     }
 
@@ -42,7 +42,7 @@ struct MemberSearch: Sendable {
         while true {
             let (map, connected) = try await context.loops[0].loop.submit { [context] in
                 let map = context.map
-                return (map, map.nodes.filter { $0.id == context.node || context.transport.isConnected($0.id) })
+                return (map, map.nodes.filter { $0.id == context.node || context.links.isConnected($0.id) })
             }.get()
             if exchange(&isFirst, with: false) || connected.count < map.nodes.count {
                 let known = Set(connected.compactMap { HostPort($0.registration.peerAddress) })
@@ -77,7 +77,7 @@ struct MemberSearch: Sendable {
         context.loops[0].post(
             .perform { loop in
                 let map = card.map ?? loop.map
-                loop.upkeep?.membership?.found(
+                loop.upkeep?.membership.found(
                     card.node,
                     incarnation: card.incarnation,
                     address: card.peerAddress,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import SynclineHTTPFrontEnd
+import SynclinePorts
 import SynclineSettings
 
 /// Tells the readiness check, the service manager and the log what an empty node waits for.

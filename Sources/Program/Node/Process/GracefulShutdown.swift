@@ -7,6 +7,7 @@ import Synchronization
 import SynclineEngine
 import SynclineHTTPFrontEnd
 import SynclinePlacementCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineRESPFrontEnd
 import SynclineReplica
@@ -140,7 +141,7 @@ struct GracefulShutdown {
         while !isFlushed, departure.signals == 0 { isFlushed = await flushLines(within: .milliseconds(1_500)) }
         guard isFlushed else { return }
         await context.leaveCache(within: .milliseconds(1_000))
-        context.loops[0].post(.perform { $0.upkeep?.membership?.isDone = true })
+        context.loops[0].post(.perform { $0.upkeep?.membership.isDone = true })
         await poll(within: Self.removalLimit) { departure.isRemoved }
         if departure.signals == 0 { await departure.wait { $0.isRemoved || $0.signals > 0 } }
         guard departure.isRemoved else { return }
@@ -149,8 +150,8 @@ struct GracefulShutdown {
     }
 
     private func poll(within limit: Interval, until condition: () -> Bool) async {
-        let deadline = NodeClock.now() + limit
-        while !condition(), NodeClock.now() < deadline { try? await Task.sleep(for: .milliseconds(20)) }
+        let deadline = context.clock.now() + limit
+        while !condition(), context.clock.now() < deadline { try? await Task.sleep(for: .milliseconds(20)) }
     }
 
     /// Returns whether everything was written back.
@@ -158,7 +159,7 @@ struct GracefulShutdown {
         let loop = context.loops[0]
         let result = await withCheckedContinuation { (continuation: CheckedContinuation<String?, Never>) in
             loop.loop.execute {
-                guard let cache = loop.cache else { return continuation.resume(returning: nil) }
+                let cache = loop.cache
                 cache.cache.beginClosing()
                 cache.flush(within: limit) { result in
                     if case .failure(let failure) = result { return continuation.resume(returning: "\(failure)") }

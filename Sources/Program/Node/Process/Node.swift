@@ -2,9 +2,9 @@
 import Logging
 import NIOCore
 import NIOPosix
-import SynclineBackingStore
 import SynclineCacheCore
 import SynclineEngine
+import SynclineFormats
 import SynclineHTTPFrontEnd
 import SynclinePlacementCore
 import SynclinePorts
@@ -22,128 +22,89 @@ import SynclineWire
 /// The parts of a running node, built bottom-up: disk, loops with their shards, links, front ends.
 struct Node: Sendable {
     let settings: Settings
-    let context: NodeContext
-    let store: NodeStore
+    let engine: Engine
+    /// The engine's links, which only the first loop may use.
+    nonisolated(unsafe) let transport: PeerTransport
     let administrator: NodeAdministrator
     let authenticator: Authenticator
     let resp: RESPServer
     let http: HTTPApplication
     let sqs: SQSServices
-    /// The transport refers to it weakly.
-    let relay: PeerRelay
-    let redis: RedisBackingStore?
     let logger: Logger
+
+    var context: NodeContext { engine.context }
 
     static func build(
         _ given: Settings,
         _ descriptors: DescriptorPlan,
         group: MultiThreadedEventLoopGroup,
-        pools: (helper: NIOThreadPool, readers: NIOThreadPool),
+        workers: Workers,
         httpPort: HTTPPort,
         tls: TLSIdentity?,
         metrics: SynclineMetrics,
         logger: Logger
     ) async throws -> Node {
-        var store = try await NodeStore.open(
-            given,
-            bodyFiles: descriptors.bodyFiles,
-            group: group,
-            httpPort: httpPort,
+        let admission = Admission(settings: given, loop: group.next(), tls: tls, metrics: metrics, log: logger)
+        let directory = try await admission.open(httpPort: httpPort)
+        let identity = directory.identity
+        let settings = try given.adopting(shards: Int(identity.shardCount), quotas: identity.configuration.quotas)
+        let address = await admission.address(with: directory.storedMap)
+        announceOpening(of: identity, acceptsDataLoss: settings.acceptDataLoss, to: logger)
+        var configuration = try EngineConfiguration(settings, directory: directory, address: address, logger: logger)
+        configuration.snapshots.openFiles = descriptors.bodyFiles
+        let loops = Array(group.makeIterator())
+        let links = try PeerTransport(
+            directory: directory,
+            engine: configuration,
+            handshakes: descriptors.handshakes,
             tls: tls,
+            loop: loops[0],
             metrics: metrics,
             logger: logger
         )
-        let (settings, identity) = (store.settings, store.directory.identity)
-        let context = NodeContext(settings, store, pools: pools, metrics: metrics, log: logger)
-        let loops = EngineStart.makeLoops(settings, group, context)
-        context.adopt(loops)
-        try await EngineStart.attachCache(settings, &store, context)
-        try context.attachCipher(settings, cluster: identity.clusterID)
-        let services = try await NodeServices(settings, context)
-        context.noteSeals(context.seals.own, of: context.node)
-        try await EngineStart.hostShards(settings, &store, context)
-        let redis = try await EngineStart.attachBackingStore(settings, identity, context)
-        let relay = try await connect(settings, store.directory, store.registration, descriptors, context, tls)
-        let administrator = NodeAdministrator(context, store.directory, context.addresses)
-        let authenticator = Authenticator(settings, context)
-        let http = makeHTTP(settings, descriptors, services, administrator, authenticator)
-        return Node(
-            settings: settings,
-            context: context,
-            store: store,
-            administrator: administrator,
-            authenticator: authenticator,
-            resp: makeRESP(settings, descriptors, group, services, administrator, authenticator),
-            http: http,
-            sqs: makeSQS(settings, beside: http, services: services, authenticator: authenticator),
-            relay: relay,
-            redis: redis,
-            logger: logger
+        var environment = NodeEnvironment(
+            directory: directory,
+            loops: loops,
+            links: links,
+            workers: workers,
+            metrics: metrics,
+            log: logger
+        )
+        environment.useRedis(settings, clusterID: identity.clusterID, on: loops[0], logger: logger)
+        let engine = try Engine(configuration, environment: environment)
+        links.delegate = engine.relay
+        links.onDiscovery = JoinHandler(context: engine.context, directory: directory, address: address.text).answer
+        return try await Node(engine, transport: links, settings: settings, descriptors: descriptors, group: group)
+    }
+
+    private static func announceOpening(of identity: NodeIdentity, acceptsDataLoss: Bool, to logger: Logger) {
+        Logger.auditOpening(incarnation: identity.incarnation, acceptsDataLoss: acceptsDataLoss)
+        guard acceptsDataLoss else { return }
+        logger.warning(
+            "peers are asked to admit this node despite any lost data; start it without accept-data-loss next time"
         )
     }
 
-    private static func connect(
-        _ settings: Settings,
-        _ directory: DataDirectory,
-        _ registration: Registration,
-        _ descriptors: DescriptorPlan,
-        _ context: NodeContext,
-        _ tls: TLSIdentity?
-    ) async throws -> PeerRelay {
-        var configuration = TransportConfiguration(seed: .random(in: .min ... .max))
-        configuration.maxPendingHandshakes = descriptors.handshakes
-        configuration.tls = tls
-        configuration.restoreID = directory.identity.restoreID
-        let transportConfiguration = configuration
-        let (identity, peers, log) = (directory.identity, directory.peers, context.log)
-        var introduction = Hello(
-            clusterID: identity.clusterID,
-            nodeName: identity.nodeName,
-            incarnation: identity.incarnation,
-            nonce: identity.nonce,
-            configuration: identity.configurationHash,
-            clientAddress: registration.clientAddress,
-            httpAddress: registration.httpAddress,
-            shardCount: UInt32(settings.shards),
-            served: settings.served.rawValue
-        )
-        (introduction.node, introduction.peerAddress) = (context.node, registration.peerAddress)
-        introduction.lineage = directory.lineage
-        let (hello, first, addresses) = (introduction, context.loops[0], context.addresses)
-        addresses.note(context.node, client: hello.clientAddress, http: hello.httpAddress, served: hello.served)
-        let relay = PeerRelay(context, directory)
-        try await first.loop.submit {
-            let transport = try PeerTransport(
-                eventLoop: first.loop,
-                own: hello,
-                peers: settings.peers,
-                memory: peers.memory,
-                onLearned: { memory in
-                    do throws(StorageError) {
-                        try peers.store(memory)
-                    } catch {
-                        // Full disks must not keep nodes apart; a later meeting notes it.
-                        log.error("a peer's incarnation could not be stored", metadata: ["error": "\(error)"])
-                    }
-                },
-                configuration: transportConfiguration,
-                metrics: context.metrics.transport,
-                logger: context.log
-            )
-            transport.delegate = relay
-            transport.onDiscovery =
-                JoinHandler(context: context, directory: directory, address: hello.peerAddress).answer
-            context.transport = transport
-            let keeper = MembershipKeeper(
-                first,
-                directory: directory,
-                registration: registration,
-                peers: settings.peers
-            )
-            first.upkeep?.membership = keeper
-            keeper.start()
-        }.get()
-        return relay
+    private init(
+        _ engine: Engine,
+        transport: PeerTransport,
+        settings: Settings,
+        descriptors: DescriptorPlan,
+        group: any EventLoopGroup
+    ) async throws {
+        let context = engine.context
+        try context.attachCipher(settings, cluster: context.directory.identity.clusterID)
+        let services = try await NodeServices(settings, context)
+        context.noteSeals(context.seals.own, of: context.node)
+        self.settings = settings
+        self.engine = engine
+        self.transport = transport
+        administrator = NodeAdministrator(context, context.directory, context.addresses)
+        authenticator = Authenticator(settings, context)
+        http = Self.makeHTTP(settings, descriptors, services, administrator, authenticator)
+        resp = Self.makeRESP(settings, descriptors, group, services, administrator, authenticator)
+        sqs = Self.makeSQS(settings, beside: http, services: services, authenticator: authenticator)
+        logger = context.log
     }
 
     private static func makeRESP(
@@ -232,11 +193,16 @@ struct Node: Sendable {
 
     /// Opens the ports for peers and clients.
     func start(tls: TLSIdentity?) async throws {
-        for loop in context.loops { try await loop.loop.submit { loop.start() }.get() }
+        for loop in context.loops {
+            try await loop.loop.submit {
+                ThreadSlice.shorten()
+                loop.start()
+            }.get()
+        }
         let (context, settings) = (context, settings)
         try await NodeStartError.naming("peer-port", settings.host, settings.peerPort) {
             _ = try await context.loops[0].loop.flatSubmit {
-                context.transport.start(bindHost: settings.host, port: settings.peerPort)
+                transport.start(bindHost: settings.host, port: settings.peerPort)
             }.get()
         }
         try await context.loops[0].loop.submit { authenticator.follow(context.loops[0]) }.get()
@@ -250,7 +216,7 @@ struct Node: Sendable {
         GracefulShutdown(
             context: context,
             settings: settings,
-            directory: store.directory,
+            directory: context.directory,
             administrator: administrator,
             resp: resp,
             logger: logger
@@ -260,12 +226,9 @@ struct Node: Sendable {
     func close() async {
         await context.leaveCache(within: .milliseconds(300))
         for loop in context.loops { try? await loop.loop.submit { loop.stop() }.get() }
-        try? await redis?.stop().get()
-        let context = context
-        let transport = context.loops[0].loop.flatSubmit { context.transport.shutdown() }
-        try? await transport.get()
-        store.journal.close()
-        context.writer.close()
+        try? await engine.backingStore?.stop().get()
+        try? await context.loops[0].loop.flatSubmit { transport.shutdown() }.get()
+        engine.close()
     }
 
     private func announce() {
@@ -273,8 +236,8 @@ struct Node: Sendable {
             "the node started",
             metadata: [
                 "node": "\(settings.nodeID)", "version": "\(SynclineVersion.current)",
-                "cluster": "\(store.directory.identity.clusterText)",
-                "incarnation": "\(store.directory.identity.incarnation)",
+                "cluster": "\(context.directory.identity.clusterText)",
+                "incarnation": "\(context.directory.identity.incarnation)",
                 "client": "\(HostPort.text(settings.host, settings.clientPort))",
                 "http": "\(HostPort.text(settings.host, settings.httpPort))",
                 "peer": "\(HostPort.text(settings.host, settings.peerPort))", "data": "\(settings.dataDirectory)",

@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import SynclineEngine
 import SynclineHTTPFrontEnd
+import SynclinePorts
 import SynclinePrimitives
 import SynclineSQSFrontEnd
 import SynclineSecrets
@@ -38,16 +39,6 @@ package struct NodeProcess: Sendable {
         throw NodeStartError(description: "the node could not start itself again. Start it to let it join its cluster.")
     }
 
-    /// Starts the tasks that run beside the loops, and returns what cancels them.
-    private func startChores(of node: Node, tls: TLSIdentity?) -> () -> Void {
-        let search = MemberSearch.start(node.context, node.store, tls: tls)
-        let refilling = Refilling.watch(node.context, node.store.directory)
-        let healing = Healer(context: node.context).start(node.store.damaged)
-        let scrubber = Scrubber(context: node.context, directory: node.store.directory, pause: settings.scrubPause)
-        let scrubbing = scrubber.start()
-        return { for task in [search, refilling, healing, scrubbing] { task?.cancel() } }
-    }
-
     /// Returns whether the node is to start again.
     private func serve() async throws -> Bool {
         // Until `GracefulShutdown` takes them over. A container's first process has no default action for them.
@@ -75,11 +66,7 @@ package struct NodeProcess: Sendable {
         tls?.follow(every: settings.reload, on: httpGroup.next())
 
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.loops)
-        // One thread: snapshots are written, installed and removed one after the other (`SnapshotDirectory.write`).
-        let pool = NIOThreadPool(numberOfThreads: 1)
-        pool.start()
-        let readers = NIOThreadPool(numberOfThreads: 1)
-        readers.start()
+        let threads = (helper: ThreadQueue(), reader: ThreadQueue(), map: ThreadQueue())
         ServiceNotifier.shared?.starting()
         var node: Node?
         do {
@@ -88,7 +75,7 @@ package struct NodeProcess: Sendable {
                     settings,
                     descriptors,
                     group: group,
-                    pools: (helper: pool, readers: readers),
+                    workers: Workers(helper: threads.helper, reader: threads.reader, map: threads.map),
                     httpPort: httpPort,
                     tls: tls,
                     metrics: metrics,
@@ -99,8 +86,8 @@ package struct NodeProcess: Sendable {
             try await built.start(tls: tls)
             sqs.open(built.sqs)
             httpPort.open(built.http)
-            let stopChores = startChores(of: built, tls: tls)
-            defer { stopChores() }
+            let search = MemberSearch.start(built.context, settings: built.settings, tls: tls)
+            defer { search?.cancel() }
             try await built.handOver.run(httpPort: httpPort)
         } catch {
             await httpPort.stop()
@@ -109,8 +96,7 @@ package struct NodeProcess: Sendable {
         }
         await httpPort.stop()
         await node?.close()
-        try await pool.shutdownGracefully()
-        try await readers.shutdownGracefully()
+        for thread in [threads.helper, threads.reader, threads.map] { try await thread.pool.shutdownGracefully() }
         try await group.shutdownGracefully()
         try await httpGroup.shutdownGracefully()
         return node.map { $0.context.departure.rival != nil && $0.context.departure.signals == 0 } ?? false

@@ -60,7 +60,9 @@ struct CacheModel {
                 hash: key.hash,
                 kind: kind,
                 shard: shard,
-                durability: isVolatile ? .volatile : .replicated
+                durability: isVolatile ? swarm.cache.unloggedMode : keys.count % 3 == 2 ? .through : .replicated,
+                // Redis lets values expire by its own clock, without a word to the log.
+                hasLostOwner: kind == .mortal && swarm.hasRedis
             )
         )
     }

@@ -21,6 +21,8 @@ struct Checkers {
     var cache: CacheModel
     var evictions = EvictionRules()
     var times: [TimeRules]
+    /// The digest after each entry, by shard, index and term, from when the witnesses no longer know the history.
+    var digests = LookupTable<[UInt64], UInt64>()
     var committedCount: UInt64 = 0
 
     init(swarm: Swarm, founders: [[NodeID]], limits: ShardLimits) {

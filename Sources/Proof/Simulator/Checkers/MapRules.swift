@@ -7,6 +7,8 @@ import SynclineRaftCore
 struct MapRules {
     /// All committed maps, from version 1 on.
     private(set) var history: [ClusterMap] = []
+    /// The map that the founders have on their disks before any is committed.
+    var given: ClusterMap?
     private(set) var changedAt = WorldTime.zero
     /// The number of goals that were set in calm since the nodes last changed.
     private var placements = 0
@@ -36,9 +38,13 @@ struct MapRules {
         changedAt = now
     }
 
-    /// A node takes the map from its own replica of the system shard.
+    /// A node acts on a map.
     func applied(_ applied: ClusterMap, node: Int, _ violations: inout ViolationLog) {
-        violations.expect(applied == map(applied.version), .map, "node \(node) has its own map \(applied.version)")
+        violations.expect(
+            applied == map(applied.version) ?? given,
+            .map,
+            "node \(node) has its own map \(applied.version)"
+        )
     }
 
     func logs(

@@ -14,7 +14,7 @@ enum OldFormats {
         switch message {
         case .raft(_, .append(let request)): request.entries.allSatisfy(reads)
         case .raft(_, .snapshotChunk(let chunk)):
-            chunk.snapshot.membership.isOfFounders && (chunk.offset > 0 || reads(state: chunk.bytes))
+            chunk.snapshot.membership.isOfFounders
         case .request(let routed):
             if case .cache(let query) = routed.request {
                 tag(query.encode) <= 6

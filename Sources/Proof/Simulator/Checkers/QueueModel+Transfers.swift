@@ -1,6 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
 import SynclineQueueCore
-// SPDX-License-Identifier: Apache-2.0
 import SynclineReplica
 
 /// One shard's side of transfers. `TransferRules` compares the two sides.

@@ -101,6 +101,8 @@ struct ShadowLog {
 struct ReplicaShadow {
     var log = ShadowLog()
     var role = Role.follower
+    /// Whether it stands because it has missed a leader, and not because one has asked it to.
+    var hasMissedLeader = false
     var term = Term.zero
     var commit = LogIndex.zero
     /// Committed entries up to here have been compared with the witness.

@@ -18,8 +18,11 @@ struct TimeRules {
 extension Simulation {
     /// Cluster time keeps step with the world's: it never gains, and no change of leader costs it a second.
     func checkClusterTime(of host: SimReplica, _ node: SimNode) {
-        guard swarm.checksTime, host.replica.isReadyLeader else { return }
+        guard host.replica.isReadyLeader else { return }
         let lead = Int64(host.replica.cacheStamp(node.clock.local(now))) - Int64(now.nanoseconds / 1_000_000)
+        // Clocks that drift, and changes of leader under them, account for some seconds.
+        violations.expect(lead < 600_000, .clusterTime, "shard \(host.shard) has aged by \(lead) ms that never passed")
+        guard swarm.checksTime else { return }
         let mayLag = exchange(&checkers.times[host.shard].mayLag, with: nodes.contains { $0.wallError != 0 })
         guard let before = exchange(&checkers.times[host.shard].lead, with: lead) else { return }
         violations.expect(
@@ -44,9 +47,10 @@ extension Simulation {
     func checkUnheardDeliveries(_ outcome: Witness.Outcome, _ shard: Int) {
         guard swarm.checksDeadWaits else { return }
         for case (let id, .received(let deliveries)) in outcome.queueEffects.responses {
-            let node = nodes[Int(id.origin >> 32) - 1]
+            guard let origin = origins[id.origin] else { continue }
+            let node = nodes[origin.node]
             // The leader has heard of the death, and the wait is older than this entry.
-            guard node.incarnation != UInt32(truncatingIfNeeded: id.origin),
+            guard node.incarnation != origin.incarnation,
                 now.since(node.diedAt) > .milliseconds(100),
                 let leader = nodes.first(where: {
                     $0.leads(shard) && $0.replicas[shard]?.replica.raft.term == outcome.term
@@ -54,7 +58,7 @@ extension Simulation {
             else { continue }
             probes.hit(.deliveredToDead)
             checkers.times[shard].unheard.append((deliveries.map(\.receipt), leader, now))
-            if outcome.index.rawValue.isMultiple(of: 2) { post(.transferLeadership(shard: shard), to: leader) }
+            if outcome.index.rawValue.isMultiple(of: 2) { handOver(shard, from: leader) }
         }
         checkers.times[shard].unheard.removeAll { $0.leader.diedAt >= $0.time }
         for (receipts, _, time) in checkers.times[shard].unheard where now.since(time) > .milliseconds(5_000) {

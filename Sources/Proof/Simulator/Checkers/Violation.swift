@@ -42,6 +42,8 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case identity = "identity"
     case clusterTime = "cluster-time"
     case halfAlive = "half-alive"
+    case service = "service"
+    case events = "events"
     case liveness = "liveness"
 }
 

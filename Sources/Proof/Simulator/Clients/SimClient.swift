@@ -39,6 +39,8 @@ struct Operation {
     /// A retry: the first try, whose result it may bring.
     var firstTry: Int?
     var requestID: RequestID?
+    /// What takes its wait out of the queue, on the loop of its connection.
+    var cancel: (() -> Void)?
     /// Nil while it is under way.
     var answeredAt: WorldTime?
 

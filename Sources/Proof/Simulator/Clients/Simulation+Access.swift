@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineAccessCore
+import SynclineEngine
 import SynclinePrimitives
 import SynclineReplica
 
 /// Nodes make and revoke tokens, and read the table of principals.
 extension Simulation {
-    /// A caller of this range carries the version that was committed when it asked.
-    static let accessCallers: Range<UInt64> = (1 << 62)..<(1 << 63)
-
     private var committedAccess: AccessTable { checkers.witnesses[0].state.access.table }
 
-    func tickAccess(_ node: SimNode, _ local: Instant) {
-        guard swarm.hasTokens, phase == .chaos, random.chance(1, in: 20) else { return }
+    func changeAccess(at process: SimProcess) {
+        guard swarm.hasTokens, phase == .chaos, random.chance(1, in: 4) else { return }
         let name = "p\(random.below(4))"
         let token = TokenRecord(digest: (0..<TokenRecord.digestBytes).map { _ in UInt8(random.below(256)) })
         let requests: [Request] = [
@@ -19,18 +17,18 @@ extension Simulation {
             .access(.update(name: name, grants: nil, Principal.Limits(operations: random.below(100)))),
             .access(.revoke(name: name, id: nil)), .accessTable(known: nil),
         ]
-        _ = node.router?.submit(
-            requests[Int(random.below(4))],
-            to: .system,
-            caller: CallerToken(Self.accessCallers.lowerBound + committedAccess.version),
-            timeout: nil,
-            now: local,
-            into: &node.routerEffects
-        )
+        let request = requests[Int(random.below(4))]
+        let answered = process.whileAlive { [unowned self, before = committedAccess.version] in
+            accessAnswered($0, askedAt: before)
+        }
+        process.accept(client: 0, timeout: swarm.requestTimeout) {
+            $0.port.submit(request, to: .system, timeout: nil, completion: answered)
+        }
     }
 
-    func accessAnswered(_ response: Response, _ caller: CallerToken) {
-        let (before, committed) = (caller.rawValue - Self.accessCallers.lowerBound, committedAccess)
+    /// - Parameter before: The version that was committed when the request was made.
+    private func accessAnswered(_ response: Response, askedAt before: UInt64) {
+        let committed = committedAccess
         switch response {
         case .access(.table(let table?)):
             probes.hit(.principalsRead)

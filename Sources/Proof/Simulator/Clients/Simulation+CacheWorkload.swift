@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import Synchronization
 import SynclineCacheCore
+import SynclineEngine
+import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineServices
 
 /// What clients of the cache do, and how their calls travel.
 extension Simulation {
@@ -31,7 +35,7 @@ extension Simulation {
 
     /// Is due once after each answer, and when the answer has taken too long.
     func wakeCacheClient(_ index: Int) {
-        guard phase != .finished else { return }
+        guard phase != .finished, isWitnessed else { return }
         if let call = cacheClients[index].call {
             guard now.since(cacheCalls[call].sentAt) >= cachePatience else { return }
             // Whatever was asked may or may not be done.
@@ -107,104 +111,82 @@ extension Simulation {
 
     private func cacheLatency() -> Interval { cacheRandom.interval(from: .microseconds(20), to: .microseconds(400)) }
 
-    func arriveCacheCall(_ call: Int, at node: SimNode, _ incarnation: UInt32) {
-        guard node.isUp, node.incarnation == incarnation else { return answerCacheCall(call, nil) }
-        post(.cacheCall(call), to: node)
+    func arriveCacheCall(_ number: Int, at node: SimNode, _ incarnation: UInt32) {
+        guard let process = node.process, node.incarnation == incarnation, !process.isDone else {
+            return answerCacheCall(number, nil)
+        }
+        process.accept(client: cacheCalls[number].client, timeout: swarm.cache.timeout) { [unowned self] in
+            begin(number, by: $0.caller.cache, at: process)
+        }
     }
 
-    /// The node takes the call in; most reads, and silent writes, end here.
-    func begin(_ number: Int, _ node: SimNode, _ local: Instant) {
-        guard let cache = node.cache else { return }
-        let call = cacheCalls[number]
-        let key = checkers.cache.keys[call.key]
-        let stripe = cache.stripe(key.key)
-        let deadline = local + swarm.cache.timeout
-        switch call.action {
+    /// As a front end does, it first tries what needs no more than the node's own line.
+    private func begin(_ number: Int, by caller: CacheCaller, at process: SimProcess) {
+        let key = checkers.cache.keys[cacheCalls[number].key]
+        let answered = process.whileAlive { [unowned self] in cacheCompleted(number, $0, process.node) }
+        switch cacheCalls[number].action {
         case .read:
-            if let hit = hit(key, stripe, cache, local) {
-                probes.hit(.cacheHit)
-                return cacheCompleted(number, hit, node, local)
-            }
-            step(stripe, node, local) { requestor, effects in
-                let waiting = CacheCall(token: UInt64(number), kind: .read, deadline: deadline)
-                requestor.read(key.key, waiting, now: local, into: &effects)
-            }
+            process.withLine(of: key.key, hash: key.hash) { _, _, _ in probes.hit(.cacheHit) }
+            caller.perform(.read(key.key), as: "GET") { answered(CacheCallResult($0)) }
         case .write(let operation):
-            if let result = setSilently(key, operation, stripe, cache, local) {
-                cacheCompleted(number, result, node, local)
-                return checkLines(stripe.shard)
+            if let version = setSilently(key, operation, by: caller, at: process) {
+                answered(.written(.done, version))
+                return checkLines(key.shard)
             }
-            let kind = CacheCall.Kind.write(operation, key.durability, token: 0)
-            let waiting = CacheCall(token: UInt64(number), kind: kind, deadline: deadline)
-            guard !key.durability.isLogged else { return cache.gathered.append(key.key, waiting, to: stripe.shard) }
-            step(stripe, node, local) { $0.write(key.key, waiting, now: local, into: &$1) }
+            caller.perform(.write(key.key, operation, CacheWriteOptions(durability: key.durability)), as: "SET") {
+                answered(CacheCallResult($0))
+            }
         case .evict:
-            evict(key.key, stripe, node, local)
+            caller.perform(.evict(key.key), as: "CACHE.EVICT") { [unowned self] in
+                if $0 == .evicted(true) { probes.hit(.cacheEvicted) }
+            }
             answerCacheCall(number, nil)
         }
-    }
-
-    func evict(_ key: CacheKey, _ stripe: SimStripe, _ node: SimNode, _ local: Instant) {
-        step(stripe, node, local) { requestor, effects in
-            guard let slot = requestor.lines.find(key), !requestor.isWriting(key) else { return }
-            probes.hit(.cacheEvicted)
-            requestor.evict(slot, now: local, into: &effects)
-            requestor.sendHints(into: &effects)
-        }
-    }
-
-    private func hit(
-        _ key: CacheModel.Key,
-        _ stripe: SimStripe,
-        _ cache: SimCache,
-        _ local: Instant
-    ) -> CacheCallResult? {
-        guard let slot = key.key.bytes.withUnsafeBytes({ stripe.requestor.hit(key.hash, $0, now: local) }) else {
-            return nil
-        }
-        let data = LineData(
-            value: stripe.requestor.lines.exists(slot) ? [UInt8](stripe.requestor.lines.value(slot)) : nil,
-            version: stripe.requestor.lines.version(slot)
-        )
-        let state = stripe.requestor.lines.state(slot)
-        stripe.requestor.touch(slot, key.hash, tick: cache.nextTick())
-        return .read(data, state)
     }
 
     private func setSilently(
         _ key: CacheModel.Key,
         _ operation: CacheOperation,
-        _ stripe: SimStripe,
-        _ cache: SimCache,
-        _ local: Instant
-    ) -> CacheCallResult? {
-        guard key.durability == .volatile,
-            case .set(let value, .never, .always, wantsOld: false) = operation
+        by caller: CacheCaller,
+        at process: SimProcess
+    ) -> CacheVersion? {
+        guard case .set(let value, .never, .always, wantsOld: false) = operation, let hits = caller.hits(in: .zero),
+            key.key.bytes.withUnsafeBytes({ name in value.withUnsafeBytes { hits.set(name, $0, key.durability) } })
         else { return nil }
-        let tick = cache.nextTick()
-        let isDone = key.key.bytes.withUnsafeBytes { bytes in
-            value.withUnsafeBytes {
-                stripe.requestor.setSilently(key.hash, bytes, $0, now: local, tick: tick)
-            }
+        return process.engine?.context.cache.stripe(key.hash).requestor.withLock { requestor in
+            requestor.lines.find(key.key).map { requestor.lines.version($0) }
         }
-        guard isDone, let slot = stripe.requestor.lines.find(key.key) else { return nil }
-        return .written(.done, stripe.requestor.lines.version(slot))
     }
 
     // MARK: And back
 
-    /// A node has an answer.
-    func cacheCompleted(_ number: Int, _ result: CacheCallResult, _ node: SimNode, _ local: Instant) {
-        if SimCoordinator.tokens.contains(UInt64(number)) { return commitCallCompleted(UInt64(number), result, node) }
+    /// A `local` write is answered only when the node's disk or the log has it.
+    private func checkJournal(of node: SimNode, for call: CacheClientCall, _ result: CacheCallResult) {
+        let key = checkers.cache.keys[call.key]
+        guard key.durability == .local, case .written(let answer, let version) = result,
+            call.operation?.changes(answer) == true,
+            let logged = checkers.witnesses[Int(key.shard.rawValue)].state.cache.current(key.key),
+            logged.version < version
+        else { return }
+        probes.hit(.writeJournalled)
+        violations.expect(
+            node.disk.hasJournalled(key.key, at: version),
+            .cacheDurability,
+            "node \(node.index) confirms \(key.key) at \(version), which neither its journal nor the log has"
+        )
+    }
+
+    private func cacheCompleted(_ number: Int, _ result: CacheCallResult, _ node: SimNode) {
         let call = cacheCalls[number]
         trace.note(14, UInt64(number), UInt64(node.index))
         checkers.cache.told(call.operation, call.key, result)
+        checkJournal(of: node, for: call, result)
         note(node.index, "call \(number) of \(checkers.cache.keys[call.key].key), \(call.action): \(result)")
         switch result {
         case .read(_, let state): if state != .invalid { probes.hit(.cacheFilled) }
         case .written(.notDone, _), .written(.value(_, wasApplied: false), _): probes.hit(.cacheConditionFailed)
         case .written(_, let version):
-            let mayBeSilent = checkers.cache.keys[call.key].durability == .volatile
+            let mayBeSilent = !checkers.cache.keys[call.key].durability.isLogged
             probes.hit(mayBeSilent && version.minor > 0 ? .cacheSilentWrite : .cacheWritten)
         case .failed(.unknown): probes.hit(.cacheUnknown)
         case .failed: probes.hit(.cacheNotDone)
@@ -257,7 +239,7 @@ extension Simulation {
 
     var isCacheAtRest: Bool {
         cacheClients.allSatisfy { $0.call == nil && $0.nextFinalRead == checkers.cache.keys.count }
-            && nodes.allSatisfy { $0.condition != .running || $0.cache?.isIdle ?? true }
+            && nodes.allSatisfy { $0.condition != .running || $0.process?.isCacheIdle ?? true }
             && whatIsMissingInCommits.isEmpty && overfullStores.isEmpty
     }
 
@@ -284,7 +266,7 @@ extension Simulation {
                 )
             }
         }
-        for node in nodes where node.condition == .running && !(node.cache?.isIdle ?? true) {
+        for node in nodes where node.condition == .running && !(node.process?.isCacheIdle ?? true) {
             missing.append("the cache of node \(node.index) is not idle")
         }
         return missing
@@ -317,5 +299,18 @@ extension Simulation {
         }
         history += checkers.evictions.removals(in: history, client: cacheClients.count + 1, end: now)
         checkers.cache.checkHistory(history, &violations)
+    }
+}
+
+extension CacheCallResult {
+    init(_ result: CacheResult) {
+        switch result {
+        case .read(let read):
+            self = .read(LineData(value: read.value, version: read.version, remaining: read.remaining), read.state)
+        case .written(let answer, let version): self = .written(answer, version)
+        case .failed(let problem) where problem.kind == .unknown: self = .failed(.unknown(reason: "\(problem)"))
+        case .failed(let problem): self = .failed(.unavailable(reason: "\(problem)"))
+        default: invariantFailure("a call about one key was answered \(result)")
+        }
     }
 }

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineEngine
 import SynclineLockCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineReplica
+import SynclineServices
 
 /// How clients' requests travel, and what becomes of their answers.
 extension Simulation {
@@ -57,21 +60,25 @@ extension Simulation {
 
     private func clientLatency() -> Interval { random.interval(from: .microseconds(30), to: .microseconds(600)) }
 
-    func arrive(_ operation: Int, at node: SimNode, _ incarnation: UInt32) {
-        guard node.isUp, node.incarnation == incarnation, !node.member.isDone else {
-            answer(operation, .connectionLost)
-            return
+    func arrive(_ position: Int, at node: SimNode, _ incarnation: UInt32) {
+        guard let process = node.process, node.incarnation == incarnation, !process.isDone else {
+            return answer(position, .connectionLost)
         }
-        post(.clientRequest(operation), to: node)
+        process.accept(client: operations[position].client, timeout: swarm.requestTimeout) { [unowned self] in
+            submit(position, over: $0, to: process)
+        }
     }
 
-    func arriveCancel(_ operation: Int, at node: SimNode, _ incarnation: UInt32) {
-        guard node.isUp, node.incarnation == incarnation else { return }
-        post(.clientCancel(operation), to: node)
+    /// The caller has gone: its wait leaves the wait queue.
+    func arriveCancel(_ position: Int, at node: SimNode, _ incarnation: UInt32) {
+        guard node.incarnation == incarnation else { return }
+        node.process?.accept(client: operations[position].client, timeout: swarm.requestTimeout) { [unowned self] _ in
+            operations[position].cancel.take()?()
+        }
     }
 
-    /// The node takes the request in.
-    func submit(_ position: Int, _ node: SimNode, _ local: Instant) {
+    private func submit(_ position: Int, over connection: SimProcess.Connection, to process: SimProcess) {
+        let node = process.node
         let operation = operations[position]
         var request = operation.request
         if let target = operation.target {
@@ -86,47 +93,29 @@ extension Simulation {
             }
             request = operation.cancellation(of: id)
         }
-        let id = node.router?.submit(
-            request,
-            to: ShardID(UInt16(operation.shard)),
-            caller: CallerToken(UInt64(position)),
-            timeout: nil,
-            now: local,
-            into: &node.routerEffects
-        )
-        operations[position].requestID = id?.1
-        if let id, !request.isMutation {
-            checkers.reads.begins(id.1, shard: operation.shard, floor: operation.floor)
+        let answered = process.whileAlive { [unowned self] in complete(position, $0, node) }
+        if operation.outgoing == nil, operation.target == nil {
+            let call = connection.caller.submit(request, as: "LOCK") {
+                if case .lock(let response) = $0 { answered(response) }
+            }
+            operations[position].cancel = { connection.caller.cancel(call) }
+        } else {
+            // These clients play the part of `QueueService`, so that they can send a lane what that never would.
+            let handle = connection.port.submit(
+                request,
+                to: ShardID(UInt16(operation.shard)),
+                timeout: nil,
+                completion: answered
+            )
+            operations[position].cancel = { connection.port.cancel(handle) }
+        }
+        operations[position].requestID = process.lastRequest
+        if let id = process.lastRequest, !request.isMutation {
+            checkers.reads.begins(id, shard: operation.shard, floor: operation.floor)
         }
     }
 
-    /// The caller has gone: its wait leaves the wait queue.
-    func cancelAbandoned(_ position: Int, _ node: SimNode, _ local: Instant) {
-        guard let id = operations[position].requestID, !operations[position].isAnswered else { return }
-        _ = node.router?.submit(
-            operations[position].cancellation(of: id),
-            to: ShardID(UInt16(operations[position].shard)),
-            caller: Self.nobody,
-            timeout: nil,
-            now: local,
-            into: &node.routerEffects
-        )
-    }
-
-    /// Nobody waits for answers with this token.
-    static let nobody = CallerToken(.max)
-
     // MARK: And back
-
-    func complete(_ caller: CallerToken, _ response: Response, _ node: SimNode) {
-        guard caller != Self.nobody else { return }
-        guard caller != Self.leaseCaller else { return leaseAnswered(response, node) }
-        guard !Self.accessCallers.contains(caller.rawValue) else { return accessAnswered(response, caller) }
-        guard !Self.outgoingCallers.contains(caller.rawValue) else { return outgoingAnswered(response, caller) }
-        if Self.transferCallers.contains(caller.rawValue) { return transferAnswered(response, caller, node) }
-        if SimCoordinator.tokens.contains(caller.rawValue) { return commitRequestAnswered(caller, response, node) }
-        complete(Int(caller.rawValue), response, node)
-    }
 
     private func complete(_ position: Int, _ response: Response, _ node: SimNode) {
         trace.note(10, UInt64(position), UInt64(node.index))
@@ -135,6 +124,7 @@ extension Simulation {
     }
 
     private func answer(_ position: Int, _ answer: ClientAnswer) {
+        operations[position].cancel = nil
         queue.schedule(.clientAnswer(operation: position, answer), at: now + clientLatency())
     }
 
@@ -205,7 +195,7 @@ extension Simulation {
             queue.schedule(.clientAnswer(operation: position, answer), at: clients[client].pausedUntil)
             return
         }
-        guard !operations[position].isAnswered else { return }
+        guard isWitnessed, !operations[position].isAnswered else { return }
         close(position)
         if case .connectionLost = answer { moveAway(client) }
         digest(answer, position)

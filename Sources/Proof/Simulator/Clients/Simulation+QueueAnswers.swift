@@ -52,8 +52,8 @@ extension Simulation {
         let until = operations[operation].sentLocal + ClientSession.safe(ttl)
         clients[client].agent?.consumers[position].phase = .live
         clients[client].agent?.consumers[position].believedUntil = max(consumer.believedUntil, until)
-        clients[client].agent?.consumers[position].nextRenewal =
-            clients[client].clock.local(now) + .milliseconds(ttl / 4)
+        let localTime = clients[client].clock.local(now)
+        clients[client].agent?.consumers[position].nextRenewal = localTime + .milliseconds(ttl / 4)
     }
 
     // MARK: Deliveries
@@ -72,6 +72,7 @@ extension Simulation {
             guard content != nil else { continue }
             taken.append(delivery.receipt)
             if let consumer, agent(client).consumers[consumer].phase == .ended { continue }
+            let isRelied = mayRely(client, consumer, since: operation.sentAt)
             clients[client].agent?.held.append(
                 QueueAgent.Held(
                     lane: lane,
@@ -79,7 +80,7 @@ extension Simulation {
                     consumer: consumer,
                     askedAt: operation.sentAt,
                     believedUntil: operation.sentLocal + ClientSession.safe(delivery.leaseMilliseconds),
-                    isRelied: mayRely(client, consumer, since: operation.sentAt)
+                    isRelied: isRelied
                 )
             )
         }
@@ -110,9 +111,8 @@ extension Simulation {
             if case .extend(let lease) = settle.settlement, outcome == .done {
                 let until = operations[position].sentLocal + ClientSession.safe(lease)
                 clients[client].agent?.held[place].believedUntil = until
-                clients[client].agent?.held[place].isRelied =
-                    operations[position].attempt == 1
-                    && mayRely(client, held.consumer, since: operations[position].sentAt)
+                let isRelied = mayRely(client, held.consumer, since: operations[position].sentAt)
+                clients[client].agent?.held[place].isRelied = isRelied && operations[position].attempt == 1
                 clients[client].agent?.held[place].isBusy = false
                 continue
             }
@@ -197,7 +197,8 @@ extension Simulation {
         switch outgoing {
         case .renew(let consumer):
             clients[client].agent?.consumers[consumer].isRenewing = false
-            clients[client].agent?.consumers[consumer].nextRenewal = clients[client].clock.local(now)
+            let localTime = clients[client].clock.local(now)
+            clients[client].agent?.consumers[consumer].nextRenewal = localTime
             return
         case .receive(_, let consumer):
             // Deliveries may be on their way to nobody.

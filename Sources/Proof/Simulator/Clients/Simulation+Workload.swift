@@ -7,7 +7,7 @@ import SynclineReplica
 /// What clients do when they wake up.
 extension Simulation {
     func wake(_ client: Int) {
-        guard phase != .finished else { return }
+        guard phase != .finished, isWitnessed else { return }
         if clients[client].pausedUntil > now {
             queue.schedule(.client(client), at: clients[client].pausedUntil)
             return

@@ -34,6 +34,9 @@ struct GrowthSwarm: Sendable {
     /// No node leaves before this many are active and the driver rests, and then nobody takes a leave back.
     var peak: Int?
 
+    /// The settings that give the first map where no member changes.
+    static func fixed(nodes: Int) -> GrowthSwarm { GrowthSwarm(replicas: [nodes], replaceAfter: .zero) }
+
     /// The driver's times are short, so that a run of seconds sees what takes minutes in a real cluster.
     static func mixed(_ random: inout SeededRandom) -> GrowthSwarm {
         var growth = GrowthSwarm()

@@ -116,7 +116,7 @@ extension Simulation {
     func hasOldReplica(_ shard: Int) -> Bool {
         swarm.growth?.origin == .oldProgram
             && present.contains {
-                nodes[$0].version == OldFormats.peerVersion && founders(of: shard).contains(nodes[$0].id)
+                nodes[$0].version == OldFormats.peerVersion && firstMap.shards[shard].founders.contains(nodes[$0].id)
             }
     }
 }

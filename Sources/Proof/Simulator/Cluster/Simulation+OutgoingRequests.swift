@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineEngine
 import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineReplica
@@ -6,9 +7,6 @@ import SynclineWire
 
 /// Operators and joining nodes take their requests to any member, which passes them on to the system shard.
 extension Simulation {
-    /// A caller of this range carries the position of its outgoing request.
-    static let outgoingCallers: Range<UInt64> = (1 << 61)..<(1 << 62)
-
     func order(_ outgoing: OutgoingRequest, after wait: Interval = .zero) {
         queue.schedule(.outgoing(changes.outgoingRequests.count), at: now + wait)
         changes.outgoingRequests.append(outgoing)
@@ -21,24 +19,15 @@ extension Simulation {
         queue.schedule(.outgoing(position), at: now + .milliseconds(300))
         if let asked = outgoing.asked, nodes[asked.node].incarnation == asked.incarnation { return }
         let node = anyNode()
-        guard node.isUp, node.version == HandshakePolicy.maxVersion else { return }
+        guard let process = node.process, node.version == HandshakePolicy.maxVersion else { return }
         changes.outgoingRequests[position].asked = (node.index, node.incarnation)
-        post(.outgoing(position), to: node)
+        process.accept(client: 0, timeout: swarm.requestTimeout) { [unowned self] in
+            let answered = process.whileAlive { [unowned self] in outgoingAnswered($0, position) }
+            $0.port.submit(.cluster(outgoing.command), to: .system, timeout: nil, completion: answered)
+        }
     }
 
-    func submitOutgoing(_ position: Int, _ node: SimNode, _ local: Instant) {
-        node.router?.submit(
-            .cluster(changes.outgoingRequests[position].command),
-            to: .system,
-            caller: CallerToken(Self.outgoingCallers.lowerBound + UInt64(position)),
-            timeout: nil,
-            now: local,
-            into: &node.routerEffects
-        )
-    }
-
-    func outgoingAnswered(_ response: Response, _ caller: CallerToken) {
-        let position = Int(caller.rawValue - Self.outgoingCallers.lowerBound)
+    private func outgoingAnswered(_ response: Response, _ position: Int) {
         changes.outgoingRequests[position].asked = nil
         guard case .cluster(let answer) = response else { return }
         let outgoing = changes.outgoingRequests[position]
@@ -74,7 +63,7 @@ extension Simulation {
         let node = makeNode(named: name)
         node.staysDead = true
         let ticket = (0..<ClusterNode.ticketBytes).map { _ in UInt8(nemesis.random.below(256)) }
-        let command = ClusterCommand.join(name: node.name, ticket: ticket, node.registration)
+        let command = ClusterCommand.join(name: node.name, ticket: ticket, node.plainRegistration)
         order(OutgoingRequest(command: command, insists: true, joiner: node.index))
         return true
     }
@@ -94,7 +83,9 @@ extension Simulation {
         changes.outgoingRequests[position].isOpen = false
         probes.hit(map.node(id)?.generation == 1 ? .nodeJoined : .nameTakenOver)
         let node = nodes[joiner]
-        (node.id, node.disk.map, node.firstMapVersion, node.staysDead) = (id, map, version, false)
+        node.id = id
+        node.admission = map
+        node.staysDead = false
         positions[id] = joiner
         present.append(joiner)
         queue.schedule(.restart(node: joiner), at: now)

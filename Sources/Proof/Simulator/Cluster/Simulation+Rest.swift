@@ -58,7 +58,7 @@ extension Simulation {
         if member.state != (member.isLeaving ? .draining : .active) { return "runs and is \(member.state)" }
         if member.registration != node.registration { return "has not registered" }
         if member.zone != node.zone { return "has not told its zone" }
-        if node.member.map?.version != map.version { return "lacks the newest map" }
+        if node.map?.version != map.version { return "lacks the newest map" }
         for (shard, rules) in checkers.memberships.enumerated() {
             let wanted = rules.committed.voters.first { $0.node == member.id }?.number
             let held = node.replicas[shard]?.number

@@ -28,7 +28,7 @@ package enum FaultKind: Int, Sendable, CaseIterable {
     case clusterPowerCut
     /// Bits flip in what was not synced when the power went.
     case tornWrite
-    /// A bit flips in synced bytes of a minority: the node has to refuse to start.
+    /// A bit flips in a file of a minority, which has to repair it or refuse to start.
     case damage
     case pause
     case pauseLeader
@@ -39,6 +39,18 @@ package enum FaultKind: Int, Sendable, CaseIterable {
     case clientPause
     /// A node comes back with an older image of its disk.
     case oldDisk
+    /// A synced file loses its end while the node is down.
+    case shortFile
+    /// One write, sync or change of a name fails.
+    case diskError
+    /// All disks are slow, but fast enough to serve.
+    case slowDisks
+    /// One node is far away from the others.
+    case slowLinks
+    /// One node's links carry few bytes.
+    case narrowLinks
+    case drain
+    case fullMemory
     /// The host pauses a leader's virtual machine, and the machine's clock leaves the pause out.
     case hostPause
     /// A node comes back with an empty disk as the member that it was.
@@ -53,6 +65,16 @@ package enum FaultKind: Int, Sendable, CaseIterable {
     case failingDisk
     /// A node's disk is copied, and the copy may be booted later.
     case copyDisk
+    /// All machines boot with wall clocks that are a month behind, and later with right ones.
+    case clocksBehind
+    /// All machines are restored from snapshots of their volumes, which were taken seconds apart while they ran.
+    case allDisksGoBack
+    case redisDown
+    /// One node alone does not reach Redis.
+    case redisCutOff
+    case redisEvicts
+    /// Redis comes back without its data.
+    case redisEmptied
 
     /// A node with an empty directory asks to be let in.
     case joinNode
@@ -74,7 +96,7 @@ package enum FaultKind: Int, Sendable, CaseIterable {
     case killInJoint
     /// A voter that is to go is cut off while the membership is joint.
     case isolateOutgoing
-    /// A node comes back with an older file `map`.
+    /// A node fails to store its maps, and then comes back with an older one.
     case oldMap
     case upgradeNode
     /// All nodes of a zone are killed at once, and come back seconds later.
@@ -87,6 +109,14 @@ package enum FaultKind: Int, Sendable, CaseIterable {
     /// What the default mix draws from. Damage and old disks cost a node for good and have scenarios of their own,
     /// but a few seeds of the mix have them too.
     static let mix: [FaultKind] = allCases.filter { $0.rawValue < hostPause.rawValue }
+    /// The faults that can last while a majority stays healthy.
+    static let lasting: [FaultKind] = [
+        .slowDisk, .slowDisks, .slowLinks, .narrowLinks, .oneWay, .bridge, .drain, .fullDisk, .fullMemory, .killLeader,
+        .pauseLeader,
+    ]
+
+    static let trouble = lasting + [.damage, .shortFile, .oldDisk, .allDisksGoBack, .diskError, .clocksBehind]
+
     /// The faults that need a cluster whose members can change, but no zones.
     static let changes: [FaultKind] = allCases.filter {
         (joinNode.rawValue...upgradeNode.rawValue).contains($0.rawValue)

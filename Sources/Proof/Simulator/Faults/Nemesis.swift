@@ -25,6 +25,10 @@ struct Nemesis {
     var quietUntil = WorldTime.zero
     /// The fault that strikes at the next change of members that it is about.
     var trap: FaultKind?
+    /// Whether the machine of the next node that renews its lease is paused.
+    var awaitsLease = false
+    /// Whether the present faults stay, and no other comes.
+    var isFrozen = false
 
     init(random: SeededRandom, swarm: Swarm) { self.random = random }
 

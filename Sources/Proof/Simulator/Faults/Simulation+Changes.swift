@@ -30,6 +30,8 @@ extension Simulation {
             guard growth.replicas.count > 1 else { return false }
             order(OutgoingRequest(command: .configure([ClusterSetting(.replicas, UInt64(draw(growth.replicas) ?? 3))])))
         case .changeAddress:
+            // A node without a map knows only the addresses of its settings.
+            guard present.allSatisfy({ nodes[$0].hasStoredMap }) else { return false }
             // Now and then all nodes come back with other addresses at once.
             let isAll = present.count < 10 && nemesis.random.chance(1, in: 5)
             for node in isAll ? present.map({ nodes[$0] }) : [anyNode()] where node.isUp {
@@ -38,10 +40,9 @@ extension Simulation {
             }
         case .oldMap:
             let node = anyNode()
-            guard node.isUp, let version = node.disk.map?.version, version > node.firstMapVersion else { return false }
-            killForAWhile(node)
-            let age = 1 + nemesis.random.below(version - node.firstMapVersion)
-            node.disk.map = checkers.maps.map(version - age)
+            guard node.map != nil else { return false }
+            node.failsToStoreMap = true
+            begin(ActiveFault(kind: kind, node: node.index))
         case .killDriver:
             guard let leader = nodes.first(where: { $0.leads(0) }) else { return false }
             killForAWhile(leader)
@@ -156,7 +157,7 @@ extension Simulation {
 
     /// Replaces the program of one node, goes back once, and in the end finishes the upgrade.
     private func upgradeNode() -> Bool {
-        guard let firstMap, committedMap == nil else { return true }
+        guard committedMap == nil else { return true }
         let founders = present.map { nodes[$0] }
         let old = founders.filter { $0.version == OldFormats.peerVersion }
         guard let next = old.first else {

@@ -11,9 +11,14 @@ extension Simulation {
         switch kind {
         case .forgetLog:
             // What only two lost disks had is lost in any system.
-            guard node.isUp, !nodes.contains(where: { $0.hasForgotten || $0.isDiskLost }) else { return false }
+            guard node.isUp, !nodes.contains(where: \.hasForgotten), hasFinalLevel else { return false }
+            node.admission = committedMap
             kill(node)
-            node.isDiskLost = true
+            probes.hit(.logForgotten)
+            node.disk = SimDisk(shards: swarm.shards)
+            node.diskGeneration += 1
+            node.acceptsLoss = true
+            node.hasForgotten = true
             // Replacing a disk takes longer than a leader that is cut off goes on.
             node.staysDead = true
             let restart = { [unowned self] in
@@ -23,7 +28,7 @@ extension Simulation {
             queue.schedule(.deferred(restart), at: now + swarm.electionMax * (swarm.patience + 2))
         case .haltReplica: return haltReplica(on: nemesis.random.chance(1, in: 2) ? node : anyNode())
         case .wrongWallClock:
-            guard !nodes.contains(where: { $0.wallError != 0 }) else { return false }
+            guard nodes.count > 2, !nodes.contains(where: { $0.wallError != 0 }) else { return false }
             anyNode().wallError = [-3_600_000, -5_000, 5_000, 3_600_000][Int(nemesis.random.below(4))]
         case .oneLink:
             let other = (node.index + 1 + Int(nemesis.random.below(UInt64(nodes.count - 1)))) % nodes.count
@@ -48,21 +53,14 @@ extension Simulation {
         let shard = Int(nemesis.random.below(UInt64(swarm.shards)))
         let copies = nodes.compactMap { $0.replicas[shard]?.replica }
         guard node.isUp, let host = node.replicas[shard], copies.contains(where: \.isReadyLeader),
-            nodes.allSatisfy({ $0.member.map?.canGrow != false }),
+            nodes.allSatisfy({ $0.map?.canGrow != false }),
             copies.allSatisfy({ $0.halted == nil && $0.raft.membership.voters.count > 2 && !$0.raft.membership.isJoint }
             )
         else { return false }
         probes.hit(.copyHalted)
         checkers.memberships[shard].broken.append(ReplicaID(node.id, host.replica.configuration.raft.number))
-        step(.bodiesDamaged("the disk is bad"), host, node, node.clock.local(now))
+        node.process?.step(.bodiesDamaged("the disk is bad"), in: shard)
         return true
     }
 
-    func replaceDisk(of node: SimNode) {
-        probes.hit(.logForgotten)
-        let starts = node.disk.starts
-        node.disk = SimDisk(node: node.id, shards: swarm.shards)
-        (node.disk.starts, node.hasForgotten) = (starts, true)
-        node.diskGeneration += 1
-    }
 }

@@ -58,21 +58,16 @@ extension Simulation {
         case .flapping: return flap()
         case .loss, .delay, .duplication, .reordering: return changeWeather(kind)
         case .connectionReset: return resetConnections()
-        case .kill, .killLeader, .powerCut, .tornWrite, .clusterPowerCut, .damage, .oldDisk: return inflictDeath(kind)
-        case .pause, .pauseLeader, .hostPause:
-            let node = kind == .pause ? anyNode() : anyLeader()
-            guard node.condition == .running else { return false }
-            pause(node)
-            if kind == .hostPause { node.clockStoppedAt = now }
-            begin(ActiveFault(kind: kind, node: node.index))
-        case .slowDisk:
-            let node = anyNode()
-            node.syncDelay = nemesis.random.interval(from: .milliseconds(20), to: .milliseconds(2_000))
-            begin(ActiveFault(kind: kind, node: node.index))
-        case .fullDisk:
-            let node = anyNode()
-            node.isDiskFull = true
-            begin(ActiveFault(kind: kind, node: node.index))
+        case .kill, .killLeader, .powerCut, .tornWrite, .clusterPowerCut, .diskError: return inflictDeath(kind)
+        case .damage, .shortFile: return damageDisk(shortening: kind == .shortFile)
+        case .oldDisk: return setBackDisk()
+        case .allDisksGoBack: return setBackAllDisks()
+        case .hostPause where nemesis.random.chance(1, in: 3): nemesis.awaitsLease = true
+        case .pause, .pauseLeader, .hostPause: return inflictPause(kind, on: kind == .pause ? anyNode() : anyLeader())
+        case .slowDisk, .slowDisks, .fullDisk, .fullMemory, .slowLinks, .narrowLinks, .drain, .clocksBehind, .redisDown,
+            .redisCutOff:
+            return inflictTrouble(kind)
+        case .redisEvicts, .redisEmptied: return dropKeysOfRedis(all: kind == .redisEmptied)
         case .clockDrift:
             let permille = 1000 - swarm.clockSpread + nemesis.random.below(2 * swarm.clockSpread + 1)
             if nemesis.random.chance(1, in: 2) {
@@ -85,7 +80,7 @@ extension Simulation {
             let shard = Int(nemesis.random.below(UInt64(swarm.shards)))
             guard let leader = nodes.first(where: { $0.leads(shard) }) else { return false }
             probes.hit(.leadershipTransferred)
-            post(.transferLeadership(shard: shard), to: leader)
+            handOver(shard, from: leader)
         case .clientPause:
             let client = Int(nemesis.random.below(UInt64(clients.count)))
             clients[client].pausedUntil = now + faultLength()
@@ -168,7 +163,7 @@ extension Simulation {
     // MARK: The end of faults
 
     func endFault(_ position: Int) {
-        guard var fault = nemesis.fault(position) else { return }
+        guard !nemesis.isFrozen, var fault = nemesis.fault(position) else { return }
         if fault.kind == .flapping && fault.flapsLeft > 0 && phase == .chaos {
             fault.flapsLeft -= 1
             setFlap(&fault, isCut: !fault.isCut)
@@ -196,14 +191,18 @@ extension Simulation {
         case .duplication: network.weather.duplication = 0
         case .reordering: network.weather.reordering = 0
         case .delay: network.weather.extraDelay = .zero
-        case .pause, .pauseLeader, .hostPause:
-            if let node = fault.node { resume(nodes[node]) }
-        case .slowDisk, .failingDisk:
-            if let node = fault.node { nodes[node].syncDelay = .zero }
-        case .fullDisk:
-            if let node = fault.node { nodes[node].isDiskFull = false }
         default:
+            if let node = fault.node { endTrouble(fault.kind, at: nodes[node]) }
             for (from, to) in fault.cuts { heal(from: from, to: to) }
         }
+    }
+
+    func endAllFaults() {
+        for position in nemesis.activePositions {
+            guard var fault = nemesis.fault(position) else { continue }
+            nemesis.end(position)
+            undo(&fault)
+        }
+        for node in nodes { node.tripwire = nil }
     }
 }

@@ -44,11 +44,11 @@ final class SimTransactions {
     var keys: [Key] = []
     var clients: [Client]
     var order = SerialOrder()
-    var redis = SimRedis()
+
     /// From then on, the next request of a transaction may be ambushed.
     var nextAmbush = WorldTime.zero + .milliseconds(1_000)
 
-    init(_ swarm: TransactionSwarm, shards: Int, seed: UInt64) {
+    init(_ swarm: TransactionSwarm, shards: Int, hasRedis: Bool, seed: UInt64) {
         self.swarm = swarm
         random = SeededRandom(seed: seed)
         clients = Array(repeating: Client(), count: swarm.clients)
@@ -63,7 +63,7 @@ final class SimTransactions {
             let isVolatile = random.chance(swarm.volatile, in: 100)
             order.addKey(key.description, isMortal: isMortal)
             // An owner and Redis let values expire by their own clocks, without a word to the log.
-            if isMortal, isVolatile || swarm.hasRedis { order.giveUpOrder(of: keys.count) }
+            if isMortal, isVolatile || hasRedis { order.giveUpOrder(of: keys.count) }
             keys.append(
                 Key(key: key, shard: shard, isMortal: isMortal, durability: isVolatile ? .volatile : .replicated)
             )

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclinePrimitives
+import SynclineReplica
 
 /// A transaction lasts milliseconds, so faults at random times would seldom meet one between its steps.
 extension Simulation {
@@ -14,9 +15,16 @@ extension Simulation {
         case cutHolder
     }
 
-    /// Returns how long the sender is busy before it sends the request. A decision and its announcement are the last
-    /// steps of a transaction, so the prepared keys wait meanwhile, and sometimes they get another home.
-    func stall(before request: TransactionRequest, to shard: ShardID) -> Interval? {
+    /// Returns by how much a message comes after the rest of its frame, if it does.
+    func delay(of message: PeerMessage, at receiver: Int) -> Interval? {
+        if case .cacheNotice = message, receiver == 1 { return transactions?.swarm.lag }
+        guard case .request(let routed) = message, case .commit(let request) = routed.request else { return nil }
+        return stall(before: request, to: routed.shard)
+    }
+
+    /// A decision and its announcement are the last steps of a transaction, so the prepared keys wait while they are
+    /// late, and sometimes they get another home.
+    private func stall(before request: TransactionRequest, to shard: ShardID) -> Interval? {
         guard let transactions, transactions.swarm.ambushGap > .zero, phase == .chaos else { return nil }
         let waiting: [ShardID]
         switch request {
@@ -24,10 +32,10 @@ extension Simulation {
         case .finish(_, isCommitted: true): waiting = [shard]
         default: return nil
         }
-        guard transactions.random.chance(1, in: 15) else { return nil }
+        guard transactions.random.chance(1, in: 10) else { return nil }
         for shard in waiting.map({ Int($0.rawValue) }) where transactions.random.chance(1, in: 3) {
             if let leader = nodes.first(where: { $0.leads(shard) }) {
-                post(.transferLeadership(shard: shard), to: leader)
+                handOver(shard, from: leader)
             }
         }
         return transactions.random.interval(from: .milliseconds(10), to: .milliseconds(400))
@@ -67,7 +75,7 @@ extension Simulation {
         var fault = ActiveFault(kind: .oneWay)
         switch ambush {
         case .killSender, .killLeader: return killForAWhile(victim)
-        case .transferLeadership: return post(.transferLeadership(shard: shard), to: leader)
+        case .transferLeadership: return handOver(shard, from: leader)
         case .pauseSender, .pauseLeader:
             pause(victim)
             fault = ActiveFault(kind: .pause, node: victim.index)

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclineEngine
+import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineServices
 
 /// Tells `SerialOrder` what the logs do with the keys, and says when transactions have come to rest.
 extension Simulation {
@@ -44,14 +47,6 @@ extension Simulation {
         }
     }
 
-    /// What the node has written without the log is lost, or comes back late.
-    func losesCommitLines(_ cache: SimCache) {
-        guard let transactions else { return }
-        for (number, key) in transactions.keys.enumerated() where key.durability == .volatile && cache.mayOwn(key.key) {
-            transactions.order.giveUpOrder(of: number)
-        }
-    }
-
     var whatIsMissingInCommits: [String] {
         guard let transactions else { return [] }
         var missing: [String] = []
@@ -67,8 +62,13 @@ extension Simulation {
             missing.append("shard \(witness.shard) has \(prepared) prepared and \(decided) decided commits left")
         }
         for node in nodes where node.condition == .running {
-            if node.cache?.coordinator?.machine.isIdle == false { missing.append("node \(node.index) coordinates") }
-            if node.cache?.coordinator?.convoys.isIdle == false { missing.append("node \(node.index) has a convoy") }
+            guard let process = node.process, let context = process.engine?.context else { continue }
+            for loop in context.loops {
+                if !loop.cache.coordinator.isIdle { missing.append("node \(node.index) coordinates") }
+                if !process.scripts.loop(loop.loop, context.budget).convoyTable.isIdle {
+                    missing.append("node \(node.index) has a convoy")
+                }
+            }
             for host in node.hosted where host.replica.leadership.home.hasGroups {
                 missing.append("node \(node.index) holds keys of shard \(host.shard)")
             }
@@ -80,7 +80,9 @@ extension Simulation {
         guard let transactions else { return }
         for (number, key) in transactions.keys.enumerated() {
             let state = checkers.witnesses[key.shard].state.cache
-            let found = transactions.redis.fetch(key.key, now: now)
+            let found = redis.fetch(key.key, now: now).map {
+                LineData(value: $0.value, version: $0.version, remaining: $0.remaining)
+            }
             observe(
                 (state.current(key.key) ?? state.current(key.key, found: found, stamp: 0)).value,
                 under: number,

@@ -16,8 +16,6 @@ struct TransactionSwarm: Sendable {
     var outcomeDelay = Interval.milliseconds(500)
     /// Node 1 hears so much later what the homes tell it, so that logs are quicker than its acknowledgements.
     var lag: Interval?
-    /// Redis is the backing store.
-    var hasRedis = false
     /// About half of the keys are in database 1, and a flush empties one database.
     var hasDatabases = false
     /// The stores are tiny, and the keys have the policies of `EvictionRules`.
@@ -61,7 +59,8 @@ extension Scenario {
             (transactions.timeout, transactions.holdTime, transactions.outcomeDelay) = (never, never, never)
             (transactions.ambushGap, transactions.lag, transactions.patience) = (.zero, nil, .milliseconds(10_000))
             (transactions.mortal, transactions.thinkMax) = (0, .milliseconds(10))
-            (swarm.faults, swarm.preferLeaders, swarm.leaveMinorityDead) = ([], false, false)
+            swarm.faults = []
+            swarm.leaveMinorityDead = false
             swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
             swarm.chaos = .milliseconds(3_000)
         },
@@ -77,10 +76,13 @@ extension Scenario {
             (swarm.latencyMax, swarm.syncMax) = (.microseconds(400), .microseconds(400))
         },
         transactions("commits-redis", "commits need values that only Redis has, and Redis comes and goes") {
-            _,
+            swarm,
             transactions,
             _ in
-            (transactions.hasRedis, transactions.hasDatabases) = (true, true)
+            swarm.hasRedis = true
+            swarm.faults += [.redisDown, .redisDown]
+            swarm.faultMax = .milliseconds(1_000)
+            transactions.hasDatabases = true
         },
         transactions("commits-eviction", "commits in two databases meet eviction and FLUSHDB") {
             swarm,

@@ -4,7 +4,7 @@ package import SynclinePrimitives
 
 /// The cache of a run and what its clients do.
 package struct CacheSwarm: Sendable {
-    /// Clients that use the cache only; none: the nodes hold no lines and ask for no lease.
+    /// Clients that use the cache only.
     package var clients = 0
     /// `t0`, `t1` and so on hold text, `n…` numbers, `x…` text that now and then expires.
     package var texts = 4
@@ -14,6 +14,7 @@ package struct CacheSwarm: Sendable {
     package var hot = 3
     /// In a hundred: keys that are written in their owner's line, without the log.
     package var volatile: UInt64 = 0
+    var unloggedMode = CacheDurability.volatile
     package var flushInterval = Interval.milliseconds(1_000)
     /// Of each node's lines, all shards together.
     package var limitBytes = 16 << 10
@@ -63,6 +64,7 @@ extension CacheSwarm {
         swarm.thinkMax = .milliseconds(20 << random.below(5))
         if random.chance(1, in: 4) { swarm.volatile = 50 }
         swarm.flushInterval = .milliseconds(200 + random.below(1_500))
+        if random.chance(1, in: 2) { swarm.unloggedMode = .local }
         swarm.setKeeper(clockSpread: clockSpread)
         return swarm
     }

@@ -6,20 +6,14 @@ import SynclineReplica
 
 /// What happens at one moment of the simulated world.
 enum Event {
-    /// A node drains its mailbox. `incarnation` tells a node's processes apart: events of an earlier one are void.
-    case turn(node: Int, incarnation: UInt32)
-    case tick(node: Int, incarnation: UInt32)
+    case run(SimThread)
     case deliver(from: Int, to: Int, generation: UInt32, frame: [PeerMessage])
     /// A peer that has heard nothing over this connection for too long closes it.
     case connectionIdle(pair: Int, generation: UInt32)
     case connect(pair: Int)
-    case diskDone(node: Int, incarnation: UInt32, batch: UInt64)
-    case snapshotWritten(node: Int, incarnation: UInt32, shard: Int)
-    case snapshotInPlace(node: Int, incarnation: UInt32, shard: Int)
-    case bodiesRead(node: Int, incarnation: UInt32, shard: Int, ReplicaNumber, BodyRead)
     case restart(node: Int)
-    case resume(node: Int)
     case client(Int)
+    /// `incarnation` tells a node's processes apart: events of an earlier one are void.
     case clientRequest(node: Int, incarnation: UInt32, operation: Int)
     case clientCancel(node: Int, incarnation: UInt32, operation: Int)
     case clientAnswer(operation: Int, ClientAnswer)
@@ -33,8 +27,6 @@ enum Event {
     case kill(node: Int)
     /// A node that was taken for dead is back.
     case revive(node: Int)
-    /// A node has found itself among the removed ones of its map.
-    case end(node: Int)
     case nemesis
     case faultEnds(Int)
     case phaseCheck

@@ -1,13 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#if PLANTED_BUGS
-    import SynclineCacheCore
-    import SynclineLockCore
-    import SynclinePlacementCore
-    import SynclineQueueCore
-    import SynclineRaftCore
-    import SynclineReplica
-#endif
-
 /// Classic bugs that a test build can plant, each with the scenario in which it shows and the checker that has to
 /// see it.
 package struct PlantedBug: Sendable {
@@ -16,6 +7,8 @@ package struct PlantedBug: Sendable {
     package let checker: CheckerName
     /// Seeds within which it has to be found.
     package let seeds: Int
+    /// The seed at which the search begins, because it has found the bug before.
+    package var knownSeed = 1
     /// The bug breaks the rules of these checkers too, and one of them may be the first to see it.
     package var others: [CheckerName] = []
 
@@ -93,7 +86,13 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "promise-not-synced", scenario: "founding", checker: .founding, seeds: 5_000),
         PlantedBug(name: "abort-unlogged", scenario: "commits", checker: .commitAtomicity, seeds: 20),
         PlantedBug(name: "late-decision", scenario: "commits", checker: .commitAtomicity, seeds: 20),
-        PlantedBug(name: "presumed-commit", scenario: "commits", checker: .commitAtomicity, seeds: 20),
+        PlantedBug(
+            name: "presumed-commit",
+            scenario: "commits",
+            checker: .commitAtomicity,
+            seeds: 20,
+            others: [.commitOrder]
+        ),
         PlantedBug(
             name: "decided-by-some",
             scenario: "commits",
@@ -124,6 +123,29 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "holders-forgotten", scenario: "commits-lag", checker: .commitOrder, seeds: 30),
         PlantedBug(name: "answered-after-conflict", scenario: "convoys", checker: .commitAtomicity, seeds: 10),
         PlantedBug(name: "repeated-after-unknown", scenario: "convoys", checker: .commitAtomicity, seeds: 100),
+        PlantedBug(
+            name: "answered-before-commit",
+            scenario: "convoys",
+            checker: .commitAtomicity,
+            seeds: 20,
+            others: [.commitOrder]
+        ),
+        PlantedBug(name: "sent-before-sync", scenario: "mix", checker: .durableVote, seeds: 200),
+        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200),
+        PlantedBug(name: "folder-not-synced", scenario: "mix", checker: .durableVote, seeds: 200),
+        PlantedBug(name: "answered-before-journal", scenario: "mix", checker: .cacheDurability, seeds: 200),
+        PlantedBug(name: "pause-ignored", scenario: "host-pause", checker: .cacheLines, seeds: 200),
+        PlantedBug(name: "contradiction-ignored", scenario: "trouble", checker: .replicaDigest, seeds: 200),
+        PlantedBug(name: "loss-taken-for-tear", scenario: "trouble", checker: .durability, seeds: 200),
+        PlantedBug(name: "log-not-scrubbed", scenario: "trouble", checker: .liveness, seeds: 200),
+        PlantedBug(name: "step-back-forgotten", scenario: "trouble", checker: .clusterTime, seeds: 200),
+        PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200),
+        PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 200),
+        PlantedBug(name: "requests-behind-catch-up", scenario: "trouble", checker: .service, seeds: 200),
+        PlantedBug(name: "slow-commits-ignored", scenario: "narrow-links", checker: .service, seeds: 60),
+        PlantedBug(name: "no-probation", scenario: "narrow-links", checker: .service, seeds: 100),
+        PlantedBug(name: "lost-keys-hidden", scenario: "trouble", checker: .cacheLines, seeds: 200),
+        PlantedBug(name: "old-events-reported", scenario: "trouble", checker: .events, seeds: 200),
         PlantedBug(name: "prepares-wait", scenario: "commits-calm", checker: .liveness, seeds: 6),
     ]
 
@@ -138,60 +160,3 @@ package struct PlantedBug: Sendable {
         #endif
     }
 }
-
-#if PLANTED_BUGS
-    extension SimulationOptions {
-        var plantedRaftBug: PlantedRaftBug? {
-            switch planted {
-            case "vote-before-persist": .voteBeforePersist
-            case "commit-old-term-by-counting": .commitOldTermByCounting
-            case "ack-before-fsync": .ackBeforeFsync
-            case "stale-read-index-retry": .staleReadIndexRetry
-            default: nil
-            }
-        }
-
-        var plantedLockBug: PlantedLockBug? {
-            switch planted {
-            case "grant-without-session-check": .grantWithoutSessionCheck
-            case "expiry-from-deposed-leader": .expiryFromDeposedLeader
-            case "token-not-rising": .tokenNotRising
-            default: nil
-            }
-        }
-
-        var plantedCacheBug: PlantedCacheBug? { bug() }
-
-        var plantedTransactionBug: PlantedTransactionBug? { bug() }
-
-        var plantedMembershipBug: PlantedMembershipBug? { bug() }
-
-        var plantedClusterBug: PlantedClusterBug? { bug() }
-
-        var plantedGatheringBug: PlantedGatheringBug? { bug() }
-
-        /// The command line says `keep-lines` for `keepLines`.
-        private func bug<Bug: RawRepresentable<String>>() -> Bug? {
-            guard let words = planted?.split(separator: "-"), let first = words.first else { return nil }
-            return Bug(
-                rawValue: words.dropFirst().reduce(String(first)) { $0 + $1.prefix(1).uppercased() + $1.dropFirst() }
-            )
-        }
-
-        var plantedQueueBug: PlantedQueueBug? {
-            switch planted {
-            case "stale-receipt-accepted": .staleReceiptAccepted
-            case "nack-frees-key": .nackFreesKey
-            case "transfer-repeated": .transferRepeated
-            case "refused-letters-removed": .refusedLettersRemoved
-            case "hold-after-redelivery": .holdAfterRedelivery
-            case "dedup-not-in-snapshot": .dedupNotInSnapshot
-            case "consumer-end-forgets": .consumerEndForgetsDeliveries
-            case "bodies-of-delayed": .bodiesOfDelayedDropped
-            case "extend-ignored": .extendIgnored
-            case "priority-inverted": .priorityInverted
-            default: nil
-            }
-        }
-    }
-#endif

@@ -2,9 +2,9 @@
 
 /// Rare paths whose visits are counted, so that a test can require that the simulator really goes there.
 package enum Probe: Int, Sendable, CaseIterable {
-    case leaderElected, leaderDeposed, leadershipTransferred
+    case leaderElected, leaderMissed, leaderDeposed, leadershipTransferred
     case logConflictTruncated, oldTermEntryCommitted
-    case snapshotTaken, snapshotChunkStored, snapshotInstalled, snapshotRestarted, recoveredFromSnapshot
+    case snapshotTaken, snapshotChunkStored, snapshotInstalled, recoveredFromSnapshot
     case tornTailCut, unsyncedRecordSurvived, damageDetected, stalledFramesDelivered
     case requestForwarded, requestRetried, answerUnknown, answerNotDone, answerBusy
     case duplicateCommandApplied, staleSequence
@@ -21,13 +21,13 @@ package enum Probe: Int, Sendable, CaseIterable {
     case messageDied, deadLetterMoved, messageRedriven, messageExpired, messageDropped, messageCancelled
     case queuePurged, queueDeleted, queuePaused, wrongLanes
     case consumerOpened, consumerExpired, consumerResumed, notResumed, noCredit
-    case bodyReadFromDisk, bodyGoneMeanwhile, messageDrained, publishGathered, runSplit
+    case bodyReadFromDisk, messageDrained, publishGathered, runSplit
     case cacheHit, cacheFilled, cacheWritten, cacheConditionFailed, cacheSilentWrite, cacheExpired
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether
     case cacheSetsShared, storeEvicted
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
-    case commitNeedsUpgrade, redisFetched, convoyShared, convoyJoinedLate
+    case commitNeedsUpgrade, redisFetched, convoyShared
     case principalChanged, principalsRead
 
     case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung
@@ -36,6 +36,9 @@ package enum Probe: Int, Sendable, CaseIterable {
     case lostNodeReturned, levelRaised, upgradeTakenBack, oldNodeGivenUp
     case logForgotten, copyTurnedAway, olderDirectoryRefused, pauseLogged, nodeHindered, deliveredToDead
     case copyHalted
+    case diedInFileCall, diedInRecovery, endedByDiskError, workRefused, workTakenAgain, snapshotFailed
+    case snapshotMended, logMended, journalReplayed, writeJournalled, outageUncounted, nodeRefilled, historyContradicted
+    case lockTaken, orderReceived, copyInvalidated, eventWatched, servedInTrouble
     case shardSpread, zoneLostSafely, zoneAwaited, zoneReturned
     case clusterFounded, charterTakenOver, foundedClusterJoined
 }

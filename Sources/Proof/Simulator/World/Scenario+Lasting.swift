@@ -36,7 +36,16 @@ extension Scenario {
             swarm.cache.crowd()
         },
         steady("failing-disk", "a node whose disk stays slow gives its shards away") { swarm, _ in
-            (swarm.faults, swarm.comparesDelays) = ([.failingDisk], true)
+            swarm.faults = [.failingDisk]
+        },
+        steady("narrow-links", "one node's links carry less than its load, and the others serve") { swarm, _ in
+            swarm.nodes = 3
+            swarm.faults = []
+            swarm.patience = 8
+            swarm.chaos = .milliseconds(1_000)
+            swarm.hasApplication = true
+            swarm.lastingFaults = [.narrowLinks]
+            swarm.settling = .milliseconds(12_000)
         },
         steady("dead-waits", "nodes die while receives with long leases wait at them") { swarm, _ in
             (swarm.faults, swarm.checksDeadWaits) = ([.kill], true)
@@ -56,6 +65,7 @@ extension Scenario {
     ) -> Scenario {
         Scenario(name, summary) { swarm, random in
             (swarm.nodes, swarm.clockSpread) = (max(3, swarm.nodes), 1)
+            swarm.hasUnequalSettings = false
             (swarm.latencyMax, swarm.leaveMinorityDead) = (min(swarm.latencyMax, .milliseconds(2)), false)
             tune(&swarm, &random)
         }

@@ -1,5 +1,5 @@
-import SynclinePrimitives
 // SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
 import SynclineQueueCore
 
 /// A named kind of run: what is drawn for a seed, and what the nemesis may do.
@@ -20,17 +20,24 @@ package struct Scenario: Sendable {
         return swarm
     }
 
-    package static func named(_ name: String) -> Scenario? { all.first { $0.name == name } }
-
     /// The default.
     package static let mix = Scenario("mix", "everything random, all kinds of fault") { swarm, random in
-        swarm.patience = [1, 2, 8, 8][Int(random.below(4))]
+        swarm.addTrouble(&random)
     }
 
     package static let all: [Scenario] = fixed + lasting + growing + committing
 
     private static let fixed: [Scenario] = [
         mix,
+        Scenario("trouble", "the mix with fewer crashes and cuts, and more of what operators bring") { swarm, random in
+            swarm.nodes = max(3, swarm.nodes)
+            swarm.faults = swarm.faults.filter { _ in random.chance(1, in: 4) }
+            swarm.faults += FaultKind.trouble.filter { random.chance($0.costsNode ? 3 : 1, in: 6) }
+            swarm.cache.clients = max(3, swarm.cache.clients)
+            swarm.calmMax = .milliseconds(2_000)
+            swarm.addTrouble(&random)
+            swarm.chaos = .milliseconds(15_000)
+        },
         Scenario("calm", "no faults at all") { swarm, _ in swarm.faults = [] },
         only("partitions", "full, one-way, partial and flapping partitions") {
             [.partition, .isolateNode, .isolateLeader, .oneWay, .bridge, .flapping]
@@ -41,7 +48,6 @@ package struct Scenario: Sendable {
             swarm.faults = [.bridge]
             // Two at once cut a node off altogether.
             swarm.maxConcurrentFaults = 1
-            swarm.preferLeaders = false
             // Time for the last one's connections to come back.
             swarm.calmMin = .milliseconds(5_000)
             swarm.calmMax = .milliseconds(8_000)
@@ -54,13 +60,17 @@ package struct Scenario: Sendable {
         Scenario("load", "links and disks become slow under load: the leaders stay") { swarm, _ in
             swarm.nodes = 3
             swarm.faults = [.delay, .slowDisk]
+            // A single loop syncs by itself until it finds the disk slow, and is silent during that sync.
+            swarm.loops = 2
+            swarm.hasUnequalSettings = false
             swarm.patience = 8
-            swarm.preferLeaders = false
             swarm.leaveMinorityDead = false
             swarm.maxElections = UInt64(swarm.shards)
         },
         only("datagrams", "loss, duplication, reordering and delay") { [.loss, .duplication, .reordering, .delay] },
-        only("crashes", "processes are killed, machines lose power") { [.kill, .killLeader, .powerCut, .tornWrite] },
+        only("crashes", "processes are killed, machines lose power") {
+            [.kill, .killLeader, .powerCut, .tornWrite, .diskError]
+        },
         only("power-cut", "the whole cluster loses power again and again") { [.clusterPowerCut] },
         only("pause-leader", "the leader stops and goes on after its time is over", nodes: 3) { [.pauseLeader] },
         only("slow-disk", "a disk takes up to two seconds for a sync") { [.slowDisk] },
@@ -69,7 +79,7 @@ package struct Scenario: Sendable {
             [.clockDrift, .pauseLeader, .isolateLeader]
         },
         only("old-disk", "a node comes back with an older image of its disk", nodes: 3) { [.oldDisk, .killLeader] },
-        only("damage", "a bit flips in the middle of a log", nodes: 3) { [.damage, .kill] },
+        only("damage", "files are damaged or shortened", nodes: 3) { [.damage, .damage, .shortFile, .kill] },
         only("transfers", "leadership is handed around") { [.transferLeadership, .kill] },
         Scenario("snapshots", "tiny logs: followers are caught up by snapshots") { swarm, random in
             swarm.faults = [.isolateNode, .kill, .powerCut, .connectionReset, .pause]
@@ -105,7 +115,6 @@ package struct Scenario: Sendable {
             swarm.calmMin = .milliseconds(20)
             swarm.calmMax = .milliseconds(400)
             swarm.thinkMax = .milliseconds(50)
-            swarm.preferLeaders = false
         },
         Scenario("deposed-expiry", "leaders come and go within a session's time to live") { swarm, random in
             swarm.queues.clients = 0
@@ -116,7 +125,6 @@ package struct Scenario: Sendable {
             swarm.faultMax = .milliseconds(1_200)
             swarm.calmMax = .milliseconds(800)
             swarm.workload.abandon = 5
-            swarm.preferLeaders = true
         },
         Scenario("sessions", "sessions end while they wait, and are granted nothing") { swarm, _ in
             swarm.queues.clients = 0

@@ -4,6 +4,7 @@ import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRaftCore
 import SynclineReplica
+import SynclineSimFiles
 
 /// First chaos, in which only safety is checked; then a majority is healed, and everything that was begun has to
 /// finish.
@@ -16,11 +17,13 @@ extension Simulation {
 
     func checkPhase() {
         switch phase {
-        case .chaos: if !isScriptRunning { heal() }
+        case .chaos: if !isScriptRunning, checkService() { heal() }
         case .healing:
             removeDeadNodes()
             checkSpread(isAtRest: false)
-            if isAtRest() {
+            if !isWitnessed, hasOneState, application?.whatIsMissing == nil {
+                phase = .finished
+            } else if isWitnessed, isAtRest() {
                 checkFinalStates()
                 checkFinalCache()
                 checkFinalPlacement()
@@ -43,11 +46,8 @@ extension Simulation {
         phase = .healing
         healedAt = now
         trace.note(13, now.nanoseconds, 0)
-        for position in nemesis.activePositions {
-            guard var fault = nemesis.fault(position) else { continue }
-            nemesis.end(position)
-            undo(&fault)
-        }
+        nemesis.isFrozen = false
+        endAllFaults()
         for client in clients.indices { clients[client].pausedUntil = .zero }
         leaveDead()
         for node in nodes where node.condition == .down && !node.staysDead { start(node) }
@@ -55,7 +55,7 @@ extension Simulation {
 
     /// A minority may stay dead; what was lost on the way counts towards it.
     private func leaveDead() {
-        guard swarm.leaveMinorityDead else { return }
+        guard swarm.leaveMinorityDead, hasFinalLevel, nodes.allSatisfy({ $0.diskGeneration == 0 }) else { return }
         let lost = nodes.filter { $0.condition == .lost || $0.isDamaged }.count
         for _ in 0..<max(0, (nodes.count - 1) / 2 - lost) {
             let node = nodes[Int(nemesis.random.below(UInt64(nodes.count)))]
@@ -73,14 +73,30 @@ extension Simulation {
         living.compactMap { node in node.replicas[shard].map { (node.index, $0) } }
     }
 
+    private var unrepairedFiles: [String] {
+        living.flatMap { node in
+            node.rottenFiles.filter(node.disk.files.isDamaged).map { "node \(node.index) has not repaired \($0)" }
+        }
+    }
+
+    private var hasOneState: Bool {
+        (0..<swarm.shards).allSatisfy { shard in
+            let states = replicas(of: shard).filter { $0.host.replica.halted == nil }.map {
+                $0.host.replica.state.encoded()
+            }
+            return states.count == nodes.count && states.allSatisfy { $0 == states[0] }
+        }
+    }
+
     private func isAtRest() -> Bool {
         guard
             clients.allSatisfy({
                 $0.outstanding.isEmpty && $0.active.isEmpty && $0.agent?.active.isEmpty ?? true
             })
         else { return false }
-        guard isCacheAtRest, whatIsMissingInCluster == nil else { return false }
-        guard firstMap != nil || living.count > nodes.count / 2 else { return false }
+        guard isCacheAtRest, whatIsMissingInCluster == nil, application?.whatIsMissing == nil, unrepairedFiles.isEmpty
+        else { return false }
+        guard swarm.growth != nil || living.count > nodes.count / 2 else { return false }
         for shard in 0..<swarm.shards {
             let last = checkers.witnesses[shard].last
             guard replicas(of: shard).contains(where: { $0.host.replica.isReadyLeader }) else { return false }
@@ -95,7 +111,9 @@ extension Simulation {
     }
 
     private func whatIsMissing() -> String {
-        var missing: [String] = []
+        var missing = unrepairedFiles
+        if let orders = application?.whatIsMissing { missing.append(orders) }
+        guard isWitnessed else { return missing.first ?? "the replicas do not come to one state" }
         for client in clients where !client.outstanding.isEmpty {
             for position in client.outstanding {
                 missing.append("client \(client.index) waits for the answer to \(operations[position].request)")
@@ -150,7 +168,7 @@ extension Simulation {
     /// In calm a deadlock across shards is found and broken soon.
     private func checkStandingDeadlocks() {
         let isCalm = swarm.faults.isEmpty || phase == .healing
-        guard isCalm, let oldest = checkers.deadlocks.oldestStanding else { return }
+        guard isCalm, isWitnessed, let oldest = checkers.deadlocks.oldestStanding else { return }
         let budget = swarm.deadlockBudget > .zero ? swarm.deadlockBudget : .milliseconds(20_000)
         let since = phase == .healing ? max(oldest, healedAt) : oldest
         violations.expect(

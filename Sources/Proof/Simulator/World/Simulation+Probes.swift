@@ -32,6 +32,11 @@ extension Simulation {
         if case .expireSession = outcome.lock, outcome.effects.events.isEmpty { probes.hit(.expiryRefuted) }
     }
 
+    func countProbes(_ reply: TransactionReply) {
+        if reply == .answer(.crowded) { probes.hit(.commitCrowded) }
+        if reply == .answer(.committed) { probes.hit(.commitOutcomeTold) }
+    }
+
     private func count(_ response: LockResponse, isOwn: Bool, _ command: LockCommand?) {
         switch response {
         case .granted(let tokens, let holds):

@@ -13,6 +13,7 @@ package struct SimulationOptions: Sendable {
     package var planted: String?
     /// Keep each node's last events as text.
     package var verbose = false
+    package var keptEvents = 250
 
     package init(seed: UInt64, scenario: Scenario) {
         self.seed = seed
@@ -51,36 +52,43 @@ package final class Simulation {
     let swarm: Swarm
     let names: NameTable
     let lanes: LaneTable
-    /// The founders' map of feature level 1. It is nil where the members are fixed and every node holds every shard.
-    let firstMap: ClusterMap?
-    @exclusivity(unchecked) var now = WorldTime.zero
-    @exclusivity(unchecked) var queue = EventQueue()
-    @exclusivity(unchecked) var network: SimNetwork
-    @exclusivity(unchecked) var nodes: [SimNode] = []
+    /// The founders' map of feature level 1. Where the members are fixed, every node holds every shard.
+    let firstMap: ClusterMap
+    /// The time of the present event, and the time that a loop has reached within it.
+    private(set) var eventTime = WorldTime.zero
+    var now = WorldTime.zero
+    var queue = EventQueue()
+    var network: SimNetwork
+    var nodes: [SimNode] = []
     /// Clients and the nemesis know these nodes. The others have not joined yet, have left or are lost.
-    @exclusivity(unchecked) var present: [Int] = []
-    @exclusivity(unchecked) var positions = LookupTable<NodeID, Int>()
+    var present: [Int] = []
+    var positions = LookupTable<NodeID, Int>()
     var changes = Operator()
-    @exclusivity(unchecked) var clients: [SimClient] = []
-    @exclusivity(unchecked) var operations: [Operation] = []
-    @exclusivity(unchecked) var cacheClients: [CacheClient] = []
-    @exclusivity(unchecked) var cacheCalls: [CacheClientCall] = []
-    @exclusivity(unchecked) var cacheRandom: SeededRandom
+    var clients: [SimClient] = []
+    var operations: [Operation] = []
+    var cacheClients: [CacheClient] = []
+    var cacheCalls: [CacheClientCall] = []
+    var cacheRandom: SeededRandom
     let transactions: SimTransactions?
     var sessionOwners = LookupTable<SessionID, (client: Int, session: Int)>()
-    var transferCalls: [(call: TransferCall, shard: Int)] = []
+    /// The process of each router.
+    var origins = LookupTable<UInt64, (node: Int, incarnation: UInt32)>()
     var consumerOwners = LookupTable<Name, (client: Int, consumer: Int)>()
-    var snapshotBodies = LookupTable<SnapshotKey, SnapshotBodies>()
-    @exclusivity(unchecked) var checkers: Checkers
-    @exclusivity(unchecked) var violations = ViolationLog()
+    var redis = SimRedis()
+    private(set) var application: Application?
+    var serviceCheck: ServiceCheck?
+    /// Whether the witnesses know the history, which they do until the disks of all nodes go back.
+    var isWitnessed = true
+    var checkers: Checkers
+    var violations = ViolationLog()
     var nemesis: Nemesis
-    @exclusivity(unchecked) var phase = Phase.chaos
-    @exclusivity(unchecked) var trace = TraceHash()
-    @exclusivity(unchecked) var probes = Tally.probes
-    @exclusivity(unchecked) var eventLog: EventLog?
-    @exclusivity(unchecked) var random: SeededRandom
+    var phase = Phase.chaos
+    var trace = TraceHash()
+    var probes = Tally.probes
+    var eventLog: EventLog?
+    var random: SeededRandom
     var diskRandom: SeededRandom
-    @exclusivity(unchecked) var eventCount: UInt64 = 0
+    var eventCount: UInt64 = 0
     var healedAt = WorldTime.zero
 
     package init(_ options: SimulationOptions) {
@@ -90,7 +98,7 @@ package final class Simulation {
         swarm = options.scenario.configure(&swarmRandom)
         names = NameTable(swarm: swarm)
         lanes = LaneTable(swarm: swarm)
-        firstMap = swarm.growth?.firstMap(founders: swarm.nodes, shards: swarm.shards)
+        firstMap = (swarm.growth ?? .fixed(nodes: swarm.nodes)).firstMap(founders: swarm.nodes, shards: swarm.shards)
         network = SimNetwork(
             nodeCount: swarm.nodes + (swarm.growth?.spare ?? 0),
             random: SeededRandom(seed: seeds.next()),
@@ -100,15 +108,24 @@ package final class Simulation {
         random = SeededRandom(seed: seeds.next())
         diskRandom = SeededRandom(seed: seeds.next())
         nemesis = Nemesis(random: SeededRandom(seed: seeds.next()), swarm: swarm)
-        let ids = firstMap == nil ? (0..<swarm.nodes).map(SimNode.fixedID) : (0..<swarm.nodes).map(SimNode.firstID)
-        let founders = firstMap?.shards.map(\.founders) ?? Array(repeating: ids, count: swarm.shards)
-        checkers = Checkers(swarm: swarm, founders: founders, limits: Self.limits(swarm, options))
+        checkers = Checkers(
+            swarm: swarm,
+            founders: firstMap.shards.map(\.founders),
+            limits: Self.limits(swarm, options)
+        )
         cacheRandom = SeededRandom(seed: StableHash.combine(options.seed, 7))
-        transactions = swarm.transactions.map { [shards = swarm.shards] in
-            SimTransactions($0, shards: shards, seed: StableHash.combine(options.seed, 8))
+        transactions = swarm.transactions.map { [swarm] in
+            SimTransactions(
+                $0,
+                shards: swarm.shards,
+                hasRedis: swarm.hasRedis,
+                seed: StableHash.combine(options.seed, 8)
+            )
         }
-        if options.verbose { eventLog = EventLog(nodes: network.nodeCount + 1) }
-        for id in ids { addFounder(id) }
+        if options.verbose { eventLog = EventLog(nodes: network.nodeCount + 1, perNode: options.keptEvents) }
+        if swarm.growth?.origin == .seeds { checkers.maps.given = firstMap.begun() }
+        for index in 0..<swarm.nodes { addFounder(SimNode.firstID(at: index)) }
+        if swarm.hasApplication { application = Application(in: self, seed: StableHash.combine(options.seed, 9)) }
         for index in 0..<swarm.clients {
             clients.append(
                 SimClient(
@@ -137,12 +154,12 @@ package final class Simulation {
         let node = makeNode(named: nil)
         (node.id, positions[id]) = (id, node.index)
         present.append(node.index)
-        if swarm.growth?.origin == .seeds { node.disk.map = firstMap?.begun() }
+        node.admission = checkers.maps.given
         if swarm.growth?.origin == .oldProgram { node.version = OldFormats.peerVersion }
     }
 
     func makeNode(named name: String?) -> SimNode {
-        let node = SimNode(index: nodes.count, name: name, swarm: swarm, peers: network.nodeCount, clock: makeClock())
+        let node = SimNode(index: nodes.count, name: name, swarm: swarm, clock: makeClock())
         if swarm.growth?.hasWeights == true { node.weight = [500, 1_000, 1_000, 3_000][Int(random.below(4))] }
         if let zones = swarm.growth?.zones, !zones.isEmpty {
             node.zone = zones[node.index < zones.count ? node.index : Int(random.below(UInt64(zones.count)))]
@@ -187,30 +204,28 @@ package final class Simulation {
             queue.schedule(.client(client), at: now + random.interval(from: .zero, to: .milliseconds(500)))
         }
         wakeCacheClients()
+        application?.act()
         beginChaos()
         while violations.isClean, phase != .finished, let (time, event) = queue.next() {
+            eventTime = time
             now = time
             violations.now = time
             eventCount += 1
             handle(event)
         }
         if violations.isClean && phase != .finished { violations.report(.liveness, "nothing is left to happen") }
+        // The engines and their timers must go while the world is still there.
+        for node in nodes { kill(node) }
+        while queue.next() != nil {}
     }
 
     private func handle(_ event: Event) {
         switch event {
-        case .turn(let node, let incarnation): turn(nodes[node], incarnation)
-        case .tick(let node, let incarnation): tick(nodes[node], incarnation)
+        case .run(let thread): thread.run()
         case .deliver(let from, let to, let generation, let frame): deliver(frame, from: from, to: to, generation)
         case .connectionIdle(let pair, let generation): checkIdle(pair, generation)
         case .connect(let pair): connect(pair)
-        case .diskDone(let node, let incarnation, let batch): diskDone(nodes[node], incarnation, batch)
-        case .snapshotWritten(let node, let incarnation, let shard): snapshotWritten(nodes[node], incarnation, shard)
-        case .snapshotInPlace(let node, let incarnation, let shard): snapshotInPlace(nodes[node], incarnation, shard)
-        case .bodiesRead(let node, let incarnation, let shard, let number, let read):
-            bodiesRead(nodes[node], incarnation, shard, number, read)
         case .restart(let node): restart(nodes[node])
-        case .resume(let node): resume(nodes[node])
         case .client(let client): wake(client)
         case .clientRequest(let node, let incarnation, let operation): arrive(operation, at: nodes[node], incarnation)
         case .clientCancel(let node, let incarnation, let operation):
@@ -224,12 +239,16 @@ package final class Simulation {
         case .scriptStep: followScript()
         case .kill(let node): killForAWhile(nodes[node])
         case .revive(let node): revive(nodes[node])
-        case .end(let node): end(nodes[node])
         case .nemesis: nemesisActs()
         case .faultEnds(let fault): endFault(fault)
         case .phaseCheck: checkPhase()
         }
     }
+
+    func after(_ delay: Interval, _ body: @escaping () -> Void) { queue.schedule(.deferred(body), at: now + delay) }
+
+    /// The newest map that any replica has committed.
+    var committedMap: ClusterMap? { checkers.maps.history.last }
 
     func note(_ node: Int, _ line: @autoclosure () -> String) {
         guard eventLog != nil else { return }

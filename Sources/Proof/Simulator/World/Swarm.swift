@@ -32,7 +32,20 @@ package struct Swarm: Sendable {
     package var waitersPerLock = 10_000
     package var holdsPerSession = 100_000
     package var digestInterval: UInt64 = 32
-    package var preferLeaders = true
+    /// Whether the cluster stays at feature level 1, if nothing in the run needs a later one.
+    var prefersFirstLevel = false
+    package var loops = 1
+    var segmentBytes = 64 << 10
+    /// Whether each start draws its own loops, sizes and times.
+    var hasUnequalSettings = false
+    var hasLongTurns = false
+    /// Whether Redis is the backing store.
+    package var hasRedis = false
+    /// Whether an `Application` runs, with which the run also checks that the cluster serves while trouble lasts.
+    var hasApplication = false
+    /// The faults that stay during that check, and the time that they get to show before it counts.
+    var lastingFaults = FaultKind.lasting + [.slowDisks, .slowLinks, .slowLinks, .narrowLinks]
+    var settling = Interval.zero
     package var requestTimeout = Interval.milliseconds(3_000)
     package var resendInterval = Interval.milliseconds(500)
     package var waitResendInterval = Interval.milliseconds(2_000)
@@ -70,7 +83,7 @@ package struct Swarm: Sendable {
     package var livenessBudget = Interval.milliseconds(180_000)
     /// A deadlock across shards must be broken within this in calm; zero where faults may delay it.
     package var deadlockBudget = Interval.zero
-    /// Elections of a whole run, the first of each shard included, above which leaders are held to be unstable.
+    /// The number of elections without a hand-over above which leaders are held to be unstable.
     package var maxElections = UInt64.max
     /// A minority stays dead after healing.
     package var leaveMinorityDead = false
@@ -79,8 +92,6 @@ package struct Swarm: Sendable {
     var checksTime = false
     var checksHandOvers = false
     var checksDeadWaits = false
-    /// Nodes tell each other how slow their disks are.
-    var comparesDelays = false
     /// The run is one of `Identities`.
     var copiesDisks = false
 
@@ -92,6 +103,13 @@ package struct Swarm: Sendable {
     var growth: GrowthSwarm?
     /// With this `bootstrap-expect` the nodes are empty directories, and the run ends when they have a cluster.
     var bootstrapQuorum: Int?
+
+    /// Whether slow disks keep up with the load, which they cannot with tiny windows and segments.
+    var hasWideWindows: Bool { maxInflightAppends == Swarm().maxInflightAppends }
+
+    var staysAtFirstLevel: Bool {
+        prefersFirstLevel && growth == nil && transactions == nil && !faults.contains(where: \.costsNode)
+    }
 }
 
 /// Relative weights of what clients do.
@@ -151,6 +169,16 @@ extension Swarm {
         return swarm
     }
 
+    /// Adds what only the general scenarios have, because the others' clients or checks could not bear it.
+    mutating func addTrouble(_ random: inout SeededRandom) {
+        patience = [1, 2, 8, 8][Int(random.below(4))]
+        hasApplication = true
+        if hasWideWindows { segmentBytes = 256 << 10 }
+        hasRedis = random.chance(1, in: 4)
+        if hasRedis { faults += [.redisDown, .redisCutOff, .redisEvicts, .redisEvicts, .redisEmptied] }
+        faults += [.wrongWallClock, .clocksBehind, .hostPause].filter { _ in random.chance(1, in: 4) }
+    }
+
     private mutating func drawRaft(_ random: inout SeededRandom) {
         heartbeat = .milliseconds([20, 50, 50, 50, 100][Int(random.below(5))])
         electionMin = heartbeat * (3 + random.below(3))
@@ -168,7 +196,7 @@ extension Swarm {
             compactionTailEntries = Int(random.below(64))
         }
         digestInterval = 4 << random.below(6)
-        preferLeaders = random.chance(2, in: 3)
+        prefersFirstLevel = random.chance(1, in: 4)
         requestTimeout = .milliseconds(1_000 + random.below(4_000))
         resendInterval = .milliseconds(100 + random.below(1_000))
         waitResendInterval = .milliseconds(300 + random.below(4_000))
@@ -181,6 +209,10 @@ extension Swarm {
         turnInputs = [1, 4, 32, .max][Int(random.below(4))]
         clockSpread = random.chance(2, in: 3) ? 100 : 5
         codecEvery = [0, 8, 64, 64][Int(random.below(4))]
+        loops = [1, 1, 2, 3][Int(random.below(4))]
+        segmentBytes = (16 << 10) << Int(random.below(4))
+        hasUnequalSettings = random.chance(1, in: 4)
+        hasLongTurns = random.chance(1, in: 4)
     }
 
     private mutating func drawLoad(_ random: inout SeededRandom) {
@@ -205,5 +237,5 @@ extension Swarm {
 
 extension FaultKind {
     /// The node it hits does not come back, or forgets promises.
-    var costsNode: Bool { self == .damage || self == .oldDisk }
+    var costsNode: Bool { [.damage, .oldDisk, .shortFile, .allDisksGoBack].contains(self) }
 }

@@ -17,22 +17,23 @@ struct TraceHash {
 /// The last events of each node, and of the world as a whole, as text; kept only in a verbose run, to which a
 /// failing seed is replayed.
 package struct EventLog: Sendable {
-    package static let perNode = 250
+    private let perNode: Int
 
     private var rings: [[String]]
     private var positions: [Int]
 
-    init(nodes: Int) {
+    init(nodes: Int, perNode: Int) {
+        self.perNode = perNode
         rings = Array(repeating: [], count: nodes)
         positions = Array(repeating: 0, count: nodes)
     }
 
     mutating func note(_ node: Int, _ line: String) {
-        if rings[node].count < Self.perNode {
+        if rings[node].count < perNode {
             rings[node].append(line)
         } else {
             rings[node][positions[node]] = line
-            positions[node] = (positions[node] + 1) % Self.perNode
+            positions[node] = (positions[node] + 1) % perNode
         }
     }
 

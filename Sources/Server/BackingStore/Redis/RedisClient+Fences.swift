@@ -2,6 +2,7 @@
 import Logging
 import NIOCore
 import SynclineCacheCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineRESP
 

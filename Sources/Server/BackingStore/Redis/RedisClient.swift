@@ -2,6 +2,7 @@
 import Logging
 import NIOCore
 import NIOSSL
+import SynclinePorts
 import SynclinePrimitives
 import SynclineRESP
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
+import SynclinePorts
 import SynclineRESP
 import SynclineSecrets
 import SynclineTLS

@@ -43,7 +43,7 @@ actor BackupService {
                 "the backup is not open at this node; it ends after 30 s without use or if memory runs short"
             )
         }
-        backup.expiry = NodeClock.now() + Self.idleLimit
+        backup.expiry = context.clock.now() + Self.idleLimit
         switch step {
         case .open: if isNew { progress.unflushedLines = await flushCache() }
         case .hold:
@@ -87,7 +87,7 @@ actor BackupService {
         Task {
             while backups[id] === backup {
                 let ranShort = hadMemory && context.memoryGuard.shortage != nil
-                if ranShort || NodeClock.now() > backup.expiry { backups[id] = nil }
+                if ranShort || context.clock.now() > backup.expiry { backups[id] = nil }
                 try? await Task.sleep(for: .milliseconds(200))
             }
         }
@@ -97,8 +97,7 @@ actor BackupService {
         let loop = context.loops[0]
         return await withCheckedContinuation { continuation in
             loop.loop.execute {
-                guard let cache = loop.cache else { return continuation.resume(returning: 0) }
-                cache.flushOwn(within: Self.quorumLimit) { continuation.resume(returning: $0.left) }
+                loop.cache.flushOwn(within: Self.quorumLimit) { continuation.resume(returning: $0.left) }
             }
         }
     }
@@ -108,13 +107,13 @@ actor BackupService {
             guard let export = held.first(where: { $0.shard == hosted.shard }) else { return nil }
             return hosted.replica.release(export.copy, now: now, into: &hosted.gathered).map { (export, $0) }
         }
-        let deadline = NodeClock.now() + Self.quorumLimit
+        let deadline = context.clock.now() + Self.quorumLimit
         while true {
             let answered = await onReplicas { hosted, _ -> (export: ShardExport, isConfirmed: Bool)? in
                 guard let (export, ticket) = asked.first(where: { $0.export.shard == hosted.shard }) else { return nil }
                 return hosted.replica.isConfirmed(export.copy, ticket: ticket).map { (export, $0) }
             }
-            if answered.count == asked.count || NodeClock.now() > deadline || Task.isCancelled {
+            if answered.count == asked.count || context.clock.now() > deadline || Task.isCancelled {
                 return answered.filter(\.isConfirmed).map(\.export)
             }
             try? await Task.sleep(for: .milliseconds(5))

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import Glibc
 import Logging
 import Synchronization
 import SynclineCacheCore
@@ -9,7 +8,7 @@ import SynclineTelemetry
 
 /// Keeps on disk what this node has acknowledged in mode `local` and the log may lack. Writes of all loops share its
 /// syncs; each loop is told when its own are on disk.
-package final class CacheJournal: Sendable {
+final class CacheJournal: Sendable {
     /// The size of the files above which writes go through the log until some are removed: the homes cannot be reached,
     /// or take less than is written.
     private static let maxBytes = 32 << 20
@@ -21,18 +20,26 @@ package final class CacheJournal: Sendable {
     private let counts: Shared<CacheStatistics.Journal>
     private let outstanding = Outstanding<(writes: [JournalledWrite], stripe: CacheStripe, loop: ShardLoop)>()
     private let thread: JournalThread
+    private let clock: NodeClock
     /// No write is taken before this time.
     private let opensAt = Atomic<UInt64>(0)
 
     /// - Parameter onFailure: a write or sync failed: what is on disk is unknown, and the process ends.
     static func open(
-        _ directory: DataDirectory,
-        metrics: CacheMetrics,
-        logger: Logger,
-        onFailure: @escaping @Sendable (StorageError) -> Never
+        _ environment: NodeEnvironment,
+        segmentBytes: Int,
+        onFailure: @escaping @Sendable (StorageError) -> Void
     ) throws(StorageError) -> (journal: CacheJournal, replay: JournalReplay) {
         let counts = Shared(CacheStatistics.Journal())
-        var settings = JournalSettings { JournalRecord.clock(.now()).encoded() }
+        let directory = environment.directory
+        let logger = environment.log
+        let metrics = environment.metrics.cache
+        let readClocks: @Sendable () -> JournalClock = {
+            [clock = directory.clock, boot = environment.process.bootID()] in
+            JournalClock(boot: boot, uptime: clock.now().milliseconds, wall: clock.unixMilliseconds)
+        }
+        var settings = JournalSettings { JournalRecord.clock(readClocks()).encoded() }
+        settings.segmentBytes = segmentBytes
         settings.onSync = { nanoseconds, bytes in
             metrics.journalSyncTime.observe(nanoseconds)
             counts.withLock {
@@ -42,7 +49,7 @@ package final class CacheJournal: Sendable {
         }
         let (journal, recovery) = try Journal.open(directory, settings: settings)
         recovery.tornTail?.report(in: "journal", to: logger)
-        var replay = JournalReplay(now: .now())
+        var replay = JournalReplay(now: readClocks())
         var ledger = JournalLedger()
         for segment in recovery.segments {
             ledger.adopt(segment.number, records: segment.count)
@@ -64,21 +71,24 @@ package final class CacheJournal: Sendable {
                 metadata: ["keys": "\(replay.keys.count)"]
             )
         }
-        return (CacheJournal(journal, ledger, counts, logger, onFailure), replay)
+        return (CacheJournal(journal, ledger, counts, environment, onFailure), replay)
     }
 
     private init(
         _ journal: sending Journal,
         _ ledger: JournalLedger,
         _ counts: Shared<CacheStatistics.Journal>,
-        _ logger: Logger,
-        _ onFailure: @escaping @Sendable (StorageError) -> Never
+        _ environment: NodeEnvironment,
+        _ onFailure: @escaping @Sendable (StorageError) -> Void
     ) {
         self.counts = counts
+        clock = environment.directory.clock
+        let logger = environment.log
         let shared = Shared(ledger)
         self.ledger = shared
         thread = JournalThread(
             journal,
+            queue: environment.workers.journal,
             onRemoval: { segment, result in
                 switch result {
                 case .success(true): shared.withLock { $0.removed(segment) }
@@ -92,10 +102,10 @@ package final class CacheJournal: Sendable {
                 switch result {
                 case .success(let written): segment = written
                 case .failure(.short): segment = nil
-                case .failure(let error): onFailure(error)
+                case .failure(let error): return onFailure(error)
                 }
                 for (writes, stripe, loop) in outstanding.take(through: number) {
-                    loop.post(.perform { $0.cache?.journalled(writes, of: stripe, in: segment) })
+                    loop.post(.perform { $0.cache.journalled(writes, of: stripe, in: segment) })
                 }
             }
         )
@@ -106,12 +116,12 @@ package final class CacheJournal: Sendable {
     /// Whether the journal takes writes. While it does not, they go through the log.
     var isTaking: Bool {
         thread.bytes < Self.maxBytes && thread.queuedBytes < Self.maxQueuedBytes
-            && NodeClock.now().nanoseconds >= opensAt.load(ordering: .relaxed)
+            && clock.now().nanoseconds >= opensAt.load(ordering: .relaxed)
     }
 
     /// The loop is told by `LoopCache.journalled`.
     func write(_ writes: [JournalledWrite], of stripe: CacheStripe, for loop: ShardLoop) {
-        let now = JournalClock.uptime
+        let now = clock.now().milliseconds
         let bodies = writes.map { write in
             JournalRecord.write(
                 write.key,
@@ -127,12 +137,12 @@ package final class CacheJournal: Sendable {
     func note(_ write: JournalledWrite, in segment: UInt64, isOwed: Bool) {
         counts.withLock { $0.records += 1 }
         ledger.withLock {
-            $0.note(write.key, write.data.version, in: segment, isOwed: isOwed, now: NodeClock.now())
+            $0.note(write.key, write.data.version, in: segment, isOwed: isOwed, now: clock.now())
         }
     }
 
     func wasFull() {
-        opensAt.store((NodeClock.now() + Self.patience).nanoseconds, ordering: .relaxed)
+        opensAt.store((clock.now() + Self.patience).nanoseconds, ordering: .relaxed)
     }
 
     // MARK: Releasing
@@ -145,14 +155,16 @@ package final class CacheJournal: Sendable {
     var wantsFlush: Bool { ledger.withLock { $0.wantsFlush } }
 
     /// One loop calls this on each tick.
-    func removeUnneeded() { remove(ledger.withLock { $0.removable(now: NodeClock.now()) }) }
+    func removeUnneeded() { remove(ledger.withLock { $0.removable(now: clock.now()) }) }
 
     private func remove(_ removals: [JournalLedger.Removal]) {
         for removal in removals { thread.remove(removal.segment, records: removal.records) }
     }
 
+    func forgetWaiters() { _ = outstanding.take(through: .max - 1) }
+
     /// Writes what is left and ends; nothing remains on disk of what the log has.
-    package func close() {
+    func close() {
         remove(ledger.withLock { $0.removable(now: nil) })
         thread.shutdown()
     }
@@ -163,36 +175,4 @@ package final class CacheJournal: Sendable {
         sum.bytes = UInt64(clamping: thread.bytes)
         return sum
     }
-}
-
-/// A value that both the loops and the journal's thread use.
-private final class Shared<Value: Sendable>: Sendable {
-    private let value: Mutex<Value>
-
-    init(_ value: Value) { self.value = Mutex(value) }
-
-    func withLock<Result: Sendable>(_ body: (inout Value) -> Result) -> Result {
-        value.withLock { value in body(&value) }
-    }
-}
-
-extension JournalClock {
-    private static let bootPath = "/proc/sys/kernel/random/boot_id"
-
-    static var uptime: UInt64 { NodeClock.now().nanoseconds / 1_000_000 }
-
-    /// Reads the node's clock and the wall clock.
-    static func now() -> JournalClock {
-        JournalClock(boot: boot, uptime: uptime, wall: NodeClock.reading().wall / 1_000_000)
-    }
-
-    /// The kernel's name for the machine's latest start, or empty where it has none.
-    private static let boot: [UInt8] = {
-        let file = Glibc.open(bootPath, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return [] }
-        defer { Glibc.close(file) }
-        return [UInt8](unsafeUninitializedCapacity: maxBootBytes) { buffer, count in
-            count = max(0, Glibc.read(file, buffer.baseAddress, buffer.count))
-        }
-    }()
 }

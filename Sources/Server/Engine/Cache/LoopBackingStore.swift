@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
-import SynclineBackingStore
 import SynclineCacheCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
+import SynclineStorage
 import SynclineTelemetry
 
 /// Does one loop's work with Redis, through a `ShardBackingStore` for each shard that it leads.
@@ -12,22 +13,23 @@ import SynclineTelemetry
 /// Confined to its loop, as `ShardLoop` is.
 final class LoopBackingStore {
     unowned let loop: ShardLoop
-    let redis: RedisBackingStore
+    let redis: any BackingStore
     /// The size in bytes above which a shard's state releases values that Redis has.
     let storeLimit: Int
     let log: Logger
     private(set) var shards: [ShardBackingStore?]
     private var toPump: Set<ShardID> = []
     private var counts = CacheStatistics.Memory()
-    var walks = WalkPlaces()
+    var walks: WalkPlaces
     private var nextProof = Instant.zero
     private var provenUntil = Instant.zero
 
-    init(loop: ShardLoop, redis: RedisBackingStore, storeLimit: Int) {
+    init(loop: ShardLoop, redis: any BackingStore, storeLimit: Int) {
         self.loop = loop
         self.redis = redis
         self.storeLimit = storeLimit
         log = loop.log
+        walks = WalkPlaces(random: loop.context.directory.random)
         shards = Array(repeating: nil, count: loop.hosted.count)
     }
 
@@ -49,7 +51,7 @@ final class LoopBackingStore {
 
     func pump(_ shard: ShardID) {
         guard let found = shards[Int(shard.rawValue)], isCurrent(found), let state = state(shard) else { return }
-        found.pump(state, NodeClock.now())
+        found.pump(state, loop.clock.now())
     }
 
     /// Pumps after all that has come by now, so that several outcomes make one proposal.
@@ -112,10 +114,10 @@ final class LoopBackingStore {
     /// A connection also stands to a Redis that has hung for everybody. So before a peer hands its shards to this node,
     /// Redis has to answer here.
     func access(needsProof: Bool, now: Instant) -> PulseState.Redis {
-        guard redis.state.isConnected else { return .unreachable }
+        guard redis.isConnected else { return .unreachable }
         if needsProof, now >= nextProof {
             nextProof = now + .milliseconds(500)
-            redis.scan(.system, cursor: nil, count: 1) { [loop] result in
+            redis.scan(.system, cursor: nil, count: 1, in: .zero) { [loop] result in
                 guard case .success = result else { return }
                 loop.post(.perform { $0.backingStore?.provenUntil = now + .milliseconds(1_500) })
             }

@@ -6,7 +6,7 @@ import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
-import SynclineSettings
+import SynclineStorage
 
 /// `LINE`, statistics, and what concerns many keys.
 extension LoopCache {
@@ -19,7 +19,7 @@ extension LoopCache {
         let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
         let members = context.map.nodes.map(\.id)
         let (home, epoch) = cache.stripes[Int(shard.rawValue)].requestor.withLock { ($0.home, $0.epoch) }
-        let deadline = NodeClock.now() + Self.inspectionTime
+        let deadline = clock.now() + Self.inspectionTime
         let poll = NodePolls<LineInspection>.Poll(waiting: Set(members), deadline: deadline) { found in
             let nodes = context.map.nodes.map { member in
                 NodeLine(
@@ -60,7 +60,7 @@ extension LoopCache {
         if exchange(&dissenter, with: dissenters.min()) != dissenter, let name = dissenter.flatMap(loop.map.name) {
             loop.log.error(
                 "the nodes differ in cache-store-policy, so no key is evicted; give all of them the same",
-                metadata: ["other": "\(name)", "own": "\(loop.context.replicas.settings.cacheStorePolicy)"]
+                metadata: ["other": "\(name)", "own": "\(loop.context.configuration.cache.storePolicyText)"]
             )
         }
         let figures = LoopCacheFigures(
@@ -80,7 +80,7 @@ extension LoopCache {
             if other === loop { figures.counts = counts }
             figures.add(to: &sum)
         }
-        let now = NodeClock.now()
+        let now = clock.now()
         for stripe in cache.stripes { stripe.requestor.withLock { Self.add($0, to: &sum, now) } }
         sum.limitBytes = UInt64(cache.limitBytes)
         sum.leaseLosses = cache.leaseLosses.load(ordering: .relaxed)
@@ -150,8 +150,12 @@ extension LoopCache {
     }
 
     func randomCursor() -> UInt64 {
-        let shard = cache.stripes[.random(in: cache.stripes.indices)].shard
-        return ScanCursors(shards: cache.stripes.count).cursor(shard, .random(in: 0..<CacheQuery.backingStoreCursor))
+        let random = loop.context.directory.random
+        let shard = cache.stripe(random.next()).shard
+        return ScanCursors(shards: cache.stripes.count).cursor(
+            shard,
+            random.number(in: 0..<CacheQuery.backingStoreCursor)
+        )
     }
 
     /// Shard by shard.

@@ -2,6 +2,7 @@
 import Synchronization
 import SynclineCacheCore
 import SynclinePrimitives
+import SynclineStorage
 
 /// Writes of the mode `local`: in the owner's line already, and answered when the node's disk has them.
 extension LoopCache {
@@ -15,6 +16,11 @@ extension LoopCache {
     func journal(_ writes: [JournalledWrite], of stripe: CacheStripe) {
         for write in writes { unanswered[write.token] = write.deadline }
         cache.journal.write(writes, of: stripe, for: loop)
+        #if PLANTED_BUGS
+            if loop.context.configuration.plantedBug == .answeredBeforeJournal {
+                for write in writes { answer(write.token, write.result) }
+            }
+        #endif
     }
 
     /// - Parameter segment: of the journal; nil: its disk is full.
@@ -35,7 +41,7 @@ extension LoopCache {
         }
         guard segment == nil else { return }
         cache.journal.wasFull()
-        step(stripe) { $0.flush(now: NodeClock.now(), olderThan: .zero, into: &$1) }
+        step(stripe) { $0.flush(now: clock.now(), olderThan: .zero, into: &$1) }
     }
 
     func settle(_ settled: [(key: CacheKey, version: CacheVersion, isStored: Bool)]) {
@@ -60,7 +66,7 @@ extension LoopCache {
     func tickJournal(_ now: Instant) {
         if !unanswered.isEmpty {
             let reason = "the node's disk did not confirm the write in time"
-            for (token, deadline) in unanswered where deadline <= now {
+            for token in unanswered.filter({ $0.value <= now }).keys.sorted() {
                 answer(token, .failed(.unknown(reason: reason)))
             }
         }

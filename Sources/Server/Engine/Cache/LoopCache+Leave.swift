@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
-import SynclineCacheCore
+package import SynclineCacheCore
 import SynclinePlacementCore
 package import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 /// The end of a node in good order: it releases every line and gives its lease back, so that nobody who writes what it
 /// had copies of waits for the lease to run out.
@@ -13,7 +14,7 @@ extension NodeContext {
     package func leaveCache(within limit: Interval) async {
         await endTransactions(within: limit)
         guard map.nodes.count > 1, let first = loops.first,
-            let member = try? await first.loop.submit({ first.cache?.retire() }).get()
+            let member = try? await first.loop.submit({ first.cache.retire() }).get()
         else { return }
         // Every loop has heard of it, and answers nobody as a home any more.
         for loop in loops.dropFirst() { try? await loop.loop.submit {}.get() }
@@ -26,10 +27,10 @@ extension NodeContext {
 
     /// Other nodes would otherwise wait for keys that this one's transactions hold, until the homes have freed them.
     private func endTransactions(within limit: Interval) async {
-        let deadline = NodeClock.now() + limit
+        let deadline = clock.now() + limit
         for loop in loops {
-            while NodeClock.now() < deadline,
-                (try? await loop.loop.submit({ loop.cache?.coordinator.isIdle }).get()) == false
+            while clock.now() < deadline,
+                (try? await loop.loop.submit({ loop.cache.coordinator.isIdle }).get()) == false
             {
                 try? await Task.sleep(for: .milliseconds(5))
             }
@@ -40,7 +41,7 @@ extension NodeContext {
 extension LoopCache {
     /// Ends the node's lease for good.
     /// - Returns: whose lease it was; nil: there was none.
-    fileprivate func retire() -> CacheMember? {
+    package func retire() -> CacheMember? {
         let now = loop.leaseTime()
         // Without a lease the keeper must end too: it would get one later, and that would keep the node in the map.
         let member = keeper?.own(now: now)

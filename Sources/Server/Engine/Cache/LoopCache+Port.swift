@@ -7,6 +7,7 @@ import SynclinePorts
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
+import SynclineStorage
 import SynclineTelemetry
 
 /// What the front ends ask of the cache.
@@ -61,9 +62,9 @@ extension LoopCache: CachePort {
         if let read = held(key) { return completion(.found(read)) }
         let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
         counts.misses += 1
-        let begun = NodeClock.now()
+        let begun = clock.now()
         call(key, shard, .read, begun, options.timeout) { result in
-            self.loop.context.metrics.cache.fillTime.observe(NodeClock.now().since(begun).nanoseconds)
+            self.loop.context.metrics.cache.fillTime.observe(self.clock.now().since(begun).nanoseconds)
             switch result {
             case .read(let data, let state):
                 completion(.found(CacheRead(data, state)))
@@ -126,7 +127,7 @@ extension LoopCache: CachePort {
         let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
         let durability = cache.durability(options.durability, of: key)
         counts.writes += 1
-        let begun = NodeClock.now()
+        let begun = clock.now()
         let deadline = begun + (options.timeout ?? loop.router.configuration.requestTimeout)
         // With the cluster as backing store, what is committed is in the backing store.
         let mustBeStored = durability == .through && loop.backingStore != nil
@@ -135,7 +136,7 @@ extension LoopCache: CachePort {
             return gather(key, shard, kind, deadline, GatheredWriter(begun: begun, completion: completion))
         }
         call(key, shard, kind, begun, options.timeout) { result in
-            self.loop.context.metrics.cache.writeTime.observe(NodeClock.now().since(begun).nanoseconds)
+            self.loop.context.metrics.cache.writeTime.observe(self.clock.now().since(begun).nanoseconds)
             switch result {
             case .written(let answer, let version):
                 guard mustBeStored, answer.mayHaveChanged else {
@@ -157,7 +158,7 @@ extension LoopCache: CachePort {
         _ deadline: Instant,
         _ completion: @escaping (CacheWriteResult) -> Void
     ) {
-        let left = max(deadline.since(NodeClock.now()), .milliseconds(1))
+        let left = max(deadline.since(clock.now()), .milliseconds(1))
         loop.submit(.cache(.stored(key, version)), to: shard, timeout: left) { response in
             if case .cache(.done) = response { return completion(.answered(answer, version: version)) }
             let reason = "the write is committed in the cluster, but Redis did not confirm it in time"
@@ -181,9 +182,9 @@ extension LoopCache: CachePort {
         let home = loop
         owner.post(
             .perform { loop in
-                guard let cache = loop.cache else { return }
+                let cache = loop.cache
                 let remote = cache.callers.insert { result in
-                    home.post(.perform { $0.cache?.callers.remove(token)?(result) })
+                    home.post(.perform { $0.cache.callers.remove(token)?(result) })
                 }
                 cache.begin(key, shard, CacheCall(token: remote, kind: kind, deadline: deadline))
             }
@@ -191,7 +192,7 @@ extension LoopCache: CachePort {
     }
 
     private func begin(_ key: CacheKey, _ shard: ShardID, _ call: CacheCall) {
-        let now = NodeClock.now()
+        let now = clock.now()
         step(cache.stripes[Int(shard.rawValue)]) { requestor, effects in
             switch call.kind {
             case .read: requestor.read(key, call, now: now, into: &effects)
@@ -209,7 +210,7 @@ extension LoopCache: CachePort {
     /// The level follows within moments once every node has been met in a version that knows it.
     var hasDatabases: Bool {
         guard loop.map.level < ClusterMap.databaseLevel else { return true }
-        return (loop.map.canGrow || loop.context.replicas.isNewCluster)
+        return (loop.map.canGrow || loop.context.configuration.isNewCluster)
             && loop.map.nodes.allSatisfy {
                 $0.id == loop.context.node || loop.peerVersions.supports(.databases, at: $0.id)
             }

@@ -64,7 +64,7 @@ extension LoopCache {
 
     private func tellTrackers(_ news: [TrackerTable.Departure]) {
         for other in loop.context.loops where other !== loop {
-            other.post(.perform { for departure in news { $0.cache?.tellOwnTrackers(departure) } })
+            other.post(.perform { for departure in news { $0.cache.tellOwnTrackers(departure) } })
         }
         for departure in news { tellOwnTrackers(departure) }
     }

@@ -6,6 +6,7 @@ import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 import SynclineTelemetry
 
 /// Steps the loop's `TransactionCoordinator` for the front ends, and carries out what it wants.
@@ -114,7 +115,7 @@ extension LoopCache {
     }
 
     private func deadline(after timeout: Interval?) -> Instant {
-        NodeClock.now() + (timeout ?? loop.router.configuration.requestTimeout)
+        clock.now() + (timeout ?? loop.router.configuration.requestTimeout)
     }
 
     private func begin(
@@ -131,7 +132,7 @@ extension LoopCache {
     /// minutes in which it can go back to level 1.
     private var reach: TransactionCoordinator.Reach {
         guard loop.map.level < ClusterMap.transactionLevel else { return .full }
-        guard loop.map.canGrow || loop.context.replicas.isNewCluster else { return .oneKey }
+        guard loop.map.canGrow || loop.context.configuration.isNewCluster else { return .oneKey }
         let isKnown = loop.map.nodes.allSatisfy {
             $0.id == loop.context.node || $0.state == .down
                 || loop.peerVersions.supports(.transactions, at: $0.id)
@@ -142,7 +143,7 @@ extension LoopCache {
     /// A hit is answered at once, and a caller may come back from its completion. The outermost call carries out what
     /// such steps want, so the stack stays shallow.
     private func coordinate(_ body: (inout TransactionCoordinator, Instant, inout TransactionEffects) -> Void) {
-        let now = NodeClock.now()
+        let now = clock.now()
         body(&coordinator, now, &transactionEffects)
         guard !isCoordinating else { return }
         isCoordinating = true
@@ -156,7 +157,7 @@ extension LoopCache {
                 }
             }
             for (key, call) in effects.calls {
-                if case .read = call.kind, NodeClock.now() >= end { postpone(call, key) } else { carryOut(call, key) }
+                if case .read = call.kind, clock.now() >= end { postpone(call, key) } else { carryOut(call, key) }
             }
             for (token, result) in effects.completed {
                 if !readShares.isEmpty { readShares[token] = nil }
@@ -198,10 +199,10 @@ extension LoopCache {
             if let (data, state) = peek(key) { return complete(wanted.token, .read(data, state)) }
             time = loop.context.metrics.cache.fillTime
         }
-        let begun = NodeClock.now()
+        let begun = clock.now()
         let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
         call(key, shard, wanted.kind, begun, wanted.deadline.since(begun)) { [time] result in
-            time.observe(NodeClock.now().since(begun).nanoseconds)
+            time.observe(self.clock.now().since(begun).nanoseconds)
             self.complete(wanted.token, result)
         }
     }

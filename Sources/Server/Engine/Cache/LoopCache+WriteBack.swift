@@ -6,6 +6,7 @@ import SynclinePlacementCore
 package import SynclinePorts
 package import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 /// `CACHE.FLUSH` and `CACHE.EVICT`.
 extension LoopCache {
@@ -28,7 +29,7 @@ extension LoopCache {
     }
 
     func flushOwn(within limit: Interval, _ completion: @escaping (CacheFlushReport) -> Void) {
-        let now = NodeClock.now()
+        let now = clock.now()
         // What is written from now on is not waited for: writers that never rest would never let it end.
         let mark = CacheRequestor.flushMark(now)
         let lines = cache.stripes.reduce(0) { sum, stripe in sum + stripe.requestor.withLock { $0.unloggedCount } }
@@ -43,13 +44,13 @@ extension LoopCache {
     ) {
         let open = cache.stripes.filter { stripe in stripe.requestor.withLock { $0.hasUnlogged(through: mark) } }
         if open.isEmpty { return completion(CacheFlushReport(lines: lines, left: 0)) }
-        guard NodeClock.now() < deadline else {
+        guard clock.now() < deadline else {
             let left = open.reduce(0) { sum, stripe in sum + stripe.requestor.withLock { $0.unloggedCount } }
             return completion(CacheFlushReport(lines: max(lines, 1), left: max(1, min(left, lines))))
         }
         for stripe in open {
             onOwner(of: stripe) { cache in
-                cache.step(stripe) { $0.flush(now: NodeClock.now(), through: mark, into: &$1) }
+                cache.step(stripe) { $0.flush(now: cache.clock.now(), through: mark, into: &$1) }
             }
         }
         loop.loop.assumeIsolated().scheduleTask(in: Self.pollInterval) {
@@ -60,7 +61,7 @@ extension LoopCache {
     private func onOwner(of stripe: CacheStripe, _ body: @escaping @Sendable (LoopCache) -> Void) {
         let owner = owner(stripe.shard)
         if owner === loop { return body(self) }
-        owner.post(.perform { loop in if let cache = loop.cache { body(cache) } })
+        owner.post(.perform { body($0.cache) })
     }
 
     // MARK: Those of all nodes
@@ -70,7 +71,7 @@ extension LoopCache {
 
     private func flushEverywhere(within limit: Interval, _ completion: @escaping (Result<Int, CacheFailure>) -> Void) {
         let context = loop.context
-        let (members, deadline) = (context.map.nodes, NodeClock.now() + limit)
+        let (members, deadline) = (context.map.nodes, clock.now() + limit)
         let poll = NodePolls<CacheFlushReport>.Poll(waiting: Set(members.map(\.id)), deadline: deadline) { reports in
             completion(FlushQuery.result(members.map { (name: $0.name, report: reports[$0.id]) }))
         }
@@ -86,7 +87,7 @@ extension LoopCache {
     // MARK: Dropping a line
 
     func evict(_ key: CacheKey, completion: @escaping (Result<Bool, CacheFailure>) -> Void) {
-        evict(key, NodeClock.now() + loop.router.configuration.requestTimeout, completion)
+        evict(key, clock.now() + loop.router.configuration.requestTimeout, completion)
     }
 
     /// A line that is being written is not released in the middle: it is tried again.
@@ -100,7 +101,7 @@ extension LoopCache {
             case .written(let answer, _): return completion(.success(answer == .done))
             case .read, .run: invariantFailure("an eviction was answered as something else")
             case .failed(let failure):
-                guard NodeClock.now() < deadline else { return completion(.failure(CacheFailure(failure))) }
+                guard self.clock.now() < deadline else { return completion(.failure(CacheFailure(failure))) }
                 self.loop.loop.assumeIsolated().scheduleTask(in: Self.pollInterval) {
                     self.evict(key, deadline, completion)
                 }
@@ -113,7 +114,7 @@ extension LoopCache {
             if cache.loop === origin {
                 cache.callers.remove(token)?(result)
             } else {
-                origin.post(.perform { $0.cache?.callers.remove(token)?(result) })
+                origin.post(.perform { $0.cache.callers.remove(token)?(result) })
             }
         }
     }
@@ -127,7 +128,7 @@ extension LoopCache {
                 return
             }
             result = .written(.done, .zero)
-            requestor.evict(slot, now: NodeClock.now(), into: &effects)
+            requestor.evict(slot, now: clock.now(), into: &effects)
             requestor.sendHints(into: &effects)
         }
         return result

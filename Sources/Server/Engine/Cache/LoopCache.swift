@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import Synchronization
-import SynclineCacheCore
+package import SynclineCacheCore
 import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 /// One loop's entry point to the node's cache, and the loop's part in the protocol: it steps the requestors of its
 /// shards.
@@ -14,11 +15,12 @@ import SynclineReplica
 package final class LoopCache {
     unowned let loop: ShardLoop
     package let cache: NodeCache
+    let clock: NodeClock
     var effects = RequestorEffects()
     var callers = SlotTable<(CacheCallResult) -> Void>()
     var gathered: GatheredWrites
     var writers = SlotTable<GatheredWriter>()
-    var coordinator: TransactionCoordinator
+    package internal(set) var coordinator: TransactionCoordinator
     var transactionEffects = TransactionEffects()
     var transactionCallers = SlotTable<(TransactionResult) -> Void>()
     var isCoordinating = false
@@ -32,12 +34,14 @@ package final class LoopCache {
     var dissenter: NodeID?
     var inspections = NodePolls<LineInspection>()
     var flushes = NodePolls<CacheFlushReport>()
-    var keeper: LeaseKeeper?
+    package internal(set) var keeper: LeaseKeeper?
+    /// Whether a renewal was refused, and the links have not proved good enough for a new lease since.
+    var isOnProbation = false
     /// Who the node was when the loop last heard of its lease.
     private var member: CacheMember?
     /// A home greets a member as soon as the log has it, which is before the member has its lease. The newest greeting
     /// of each shard waits here until then, because the home would repeat it only after a quarter of a second.
-    private var greetings: [ShardID: (envelope: CacheNoticeEnvelope, from: NodeID)] = [:]
+    private var greetings = OrderedMap<ShardID, (envelope: CacheNoticeEnvelope, from: NodeID)>()
     var counts = LoopCacheCounts()
     var isShedding = false
     /// All requestors were idle, and none of their timers is so short that they must be looked at before then.
@@ -47,9 +51,10 @@ package final class LoopCache {
     /// Those of them that wait for the log, since the disk has no room.
     var unjournalled: [CacheKey: [Unjournalled]] = [:]
 
-    init(loop: ShardLoop, cache: NodeCache) {
+    init(loop: ShardLoop) {
         self.loop = loop
-        self.cache = cache
+        cache = loop.context.cache
+        clock = loop.clock
         gathered = GatheredWrites(shards: cache.stripes.count)
         tracking = TrackerTable(shards: cache.stripes.count)
         var transactions = TransactionConfiguration(
@@ -57,7 +62,27 @@ package final class LoopCache {
             shardCount: cache.stripes.count
         )
         transactions.consistentReadBytes = min(transactions.consistentReadBytes, loop.context.budget.limit)
+        #if PLANTED_BUGS
+            transactions.plantedTransactionBug = loop.context.configuration.replica.home.plantedTransactionBug
+        #endif
         coordinator = TransactionCoordinator(configuration: transactions)
+        guard loop.index == 0 else { return }
+        keeper = LeaseKeeper(
+            node: loop.context.node,
+            incarnation: loop.context.directory.identity.incarnation << 20,
+            duration: loop.context.configuration.cache.countedLease,
+            interval: loop.context.configuration.cache.renewalInterval
+        )
+    }
+
+    /// Drops the closures that hold this cache.
+    func dismantle() {
+        callers = SlotTable()
+        writers = SlotTable()
+        transactionCallers = SlotTable()
+        inspections = NodePolls()
+        flushes = NodePolls()
+        subscribing = []
     }
 
     func owner(_ shard: ShardID) -> ShardLoop { loop.context.loop(ofShard: shard) }
@@ -70,11 +95,11 @@ package final class LoopCache {
         var effects = RequestorEffects()
         swap(&effects, &self.effects)
         let (summary, from, epoch, home) = stripe.requestor.withLock { requestor in
-            requestor.tick = cache.clock.load(ordering: .relaxed)
+            requestor.tick = cache.uses.load(ordering: .relaxed)
             gathered.handOver(stripe.shard, to: &requestor, now: now, into: &effects)
             body(&requestor, &effects)
             let used = requestor.tick
-            if used > cache.clock.load(ordering: .relaxed) { cache.clock.store(used, ordering: .relaxed) }
+            if used > cache.uses.load(ordering: .relaxed) { cache.uses.store(used, ordering: .relaxed) }
             return (requestor.lines.summary, requestor.member, requestor.epoch, requestor.home)
         }
         if let from, let home, !effects.send.isEmpty {
@@ -85,6 +110,7 @@ package final class LoopCache {
         if !effects.journal.isEmpty { journal(effects.journal, of: stripe) }
         if !effects.settled.isEmpty { settle(effects.settled) }
         for (token, result) in effects.completed { answer(token, result, now) }
+        loop.observer?.changedLines(of: stripe.shard)
         // Whoever was answered may have come back: that step had effects of its own.
         effects.removeAll()
         swap(&effects, &self.effects)
@@ -125,7 +151,7 @@ package final class LoopCache {
                 let stripe = cache.stripes[order.table]
                 let owner = owner(stripe.shard)
                 guard owner === loop else {
-                    owner.post(.perform { $0.cache?.evict(order) })
+                    owner.post(.perform { $0.cache.evict(order) })
                     return
                 }
                 evict(order)
@@ -139,7 +165,7 @@ package final class LoopCache {
         step(stripe) { requestor, effects in
             guard let victim = requestor.lines.victim(order) else { return }
             evicted = true
-            requestor.evict(victim, now: NodeClock.now(), into: &effects)
+            requestor.evict(victim, now: clock.now(), into: &effects)
         }
         let summary = stripe.requestor.withLock { $0.lines.summary }
         cache.planner.withLock { $0.completed(order, evicted: evicted, summary) }
@@ -148,7 +174,7 @@ package final class LoopCache {
     /// Writes back all that this loop's lines alone hold. That makes room in memory and in the journal.
     func flushOwnStripes() {
         for stripe in cache.stripes where owner(stripe.shard) === loop {
-            step(stripe) { $0.flush(now: NodeClock.now(), olderThan: .zero, into: &$1) }
+            step(stripe) { $0.flush(now: clock.now(), olderThan: .zero, into: &$1) }
         }
     }
 
@@ -163,7 +189,7 @@ package final class LoopCache {
                 from: from,
                 epoch: envelope.epoch,
                 to: envelope.to,
-                now: NodeClock.now(),
+                now: clock.now(),
                 into: &effects
             )
         }
@@ -173,7 +199,7 @@ package final class LoopCache {
     func tick(_ now: Instant) {
         tickLease(now)
         if now >= restsUntil {
-            restsUntil = now + loop.context.tickInterval * 4
+            restsUntil = now + loop.context.configuration.tickInterval * 4
             for stripe in cache.stripes where owner(stripe.shard) === loop {
                 guard !stripe.requestor.withLock({ $0.isIdle }) else { continue }
                 restsUntil = .zero
@@ -193,7 +219,7 @@ package final class LoopCache {
         guard var keeper else { return }
         let before = (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses)
         let roundTrip = loop.router.leader(of: .system).flatMap { loop.upkeep?.links.roundTrip(to: $0) }
-        let request = keeper.tick(now: now, roundTrip: roundTrip ?? .zero)
+        let request = keeper.tick(now: now, roundTrip: isOnProbation ? keeper.duration : roundTrip ?? .zero)
         self.keeper = keeper
         if before != (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses) { announceLease(now) }
         guard let request else { return }
@@ -201,6 +227,10 @@ package final class LoopCache {
             var (granted, view): (Bool?, CacheView?) = (nil, nil)
             if case .cache(.lease(let isGranted, let known)) = response { (granted, view) = (isGranted, known) }
             let now = self.loop.leaseTime()
+            if granted == false, view?.contains(request.member) == true, !self.isOnProbation {
+                self.isOnProbation = true
+                self.tryLinks()
+            }
             self.keeper?.answered(request, isGranted: granted, view: view, now: now)
             self.announceLease(now)
         }
@@ -216,6 +246,7 @@ package final class LoopCache {
     /// Tells the requestors and the homes of all loops what the node's lease is.
     func announceLease(_ now: Instant) {
         guard let keeper else { return }
+        loop.observer?.announcesLease()
         let (view, own, end) = (keeper.view, keeper.own(now: now), keeper.leaseEnd)
         cache.leaseLosses.store(keeper.losses, ordering: .relaxed)
         let pauses = loop.context.pauses.load(ordering: .sequentiallyConsistent)
@@ -226,9 +257,14 @@ package final class LoopCache {
                 other.post(
                     .perform { other in
                         let now = other.leaseTime()
+                        #if PLANTED_BUGS
+                            if other.context.configuration.plantedBug == .pauseIgnored {
+                                return other.cache.membership(view, own, end, now)
+                            }
+                        #endif
                         // The machine has paused since: the first loop says anew what holds.
                         guard other.context.pauses.load(ordering: .sequentiallyConsistent) == pauses else { return }
-                        other.cache?.membership(view, own, end, now)
+                        other.cache.membership(view, own, end, now)
                     }
                 )
             }
@@ -242,8 +278,8 @@ package final class LoopCache {
         loop.context.loops[0].post(
             .perform { first in
                 first.log.warning("the machine was paused or its wall clock was set forward, so the cache starts over")
-                first.cache?.keeper?.giveUp()
-                first.cache?.announceLease(NodeClock.now())
+                first.cache.keeper?.giveUp()
+                first.cache.announceLease(first.clock.now())
             }
         )
     }
@@ -264,7 +300,9 @@ package final class LoopCache {
             loop.step(hosted.shard, .cache(.membership(view, own: own, leaseEnd: end)))
         }
         guard own != nil, !greetings.isEmpty else { return }
-        for (shard, early) in exchange(&greetings, with: [:]) { receive(early.envelope, shard, from: early.from) }
+        for (shard, early) in exchange(&greetings, with: OrderedMap()) {
+            receive(early.envelope, shard, from: early.from)
+        }
     }
 
 }

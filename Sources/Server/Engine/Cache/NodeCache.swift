@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-import Synchronization
-import SynclineCacheCore
+package import Synchronization
+package import SynclineCacheCore
+import SynclinePorts
 import SynclinePrimitives
-import SynclineSettings
 
 /// Holds a node's lines of one shard. Its messages are handled on the shard's loop; hits come from any loop, hence
 /// the lock.
-final class CacheStripe: Sendable {
+package final class CacheStripe: Sendable {
     let shard: ShardID
-    let requestor: Mutex<CacheRequestor>
+    package let requestor: Mutex<CacheRequestor>
 
     init(shard: ShardID, configuration: RequestorConfiguration) {
         self.shard = shard
@@ -18,34 +18,31 @@ final class CacheStripe: Sendable {
 
 /// The node's cache, shared by its loops.
 package final class NodeCache: Sendable {
-    let stripes: [CacheStripe]
+    package let stripes: [CacheStripe]
     let rules: DurabilityRules
     let limitBytes: Int
     let journal: CacheJournal
     /// Counts uses of lines: decides which was used least recently, over all stripes.
-    let clock = Atomic<UInt64>(1)
+    let uses = Atomic<UInt64>(1)
     let planner: Mutex<EvictionPlanner>
     /// Connections that keep copies, on all loops.
     let trackers = Atomic<Int>(0)
     /// The prefixes that the connections of each loop follow.
-    let followed = Mutex<[Int: [[UInt8]]]>([:])
+    let followed = Mutex(OrderedMap<Int, [[UInt8]]>())
     private let isClosing = Atomic<Bool>(false)
     let leaseLosses = Atomic<UInt64>(0)
 
-    init(_ settings: Settings, journal: CacheJournal) {
+    init(_ configuration: EngineConfiguration.Cache, shards: Int, origin: UInt64, journal: CacheJournal) {
         self.journal = journal
-        rules = settings.cacheRules
-        limitBytes = settings.cacheBytes
-        let policy = settings.cacheEviction
-        var configuration = RequestorConfiguration(origin: .random(in: 1 ... .max), policy: policy)
-        configuration.storePolicies = settings.cacheStorePolicies
-        configuration.flushInterval = settings.cacheFlush
-        configuration.resendInterval = .milliseconds(500)
-        stripes = (0..<settings.shards).map { CacheStripe(shard: ShardID(UInt16($0)), configuration: configuration) }
-        planner = Mutex(EvictionPlanner(policy: policy, tables: settings.shards, limitBytes: limitBytes))
+        rules = configuration.rules
+        limitBytes = configuration.limitBytes
+        var requestor = configuration.requestor
+        requestor.origin = origin
+        stripes = (0..<shards).map { CacheStripe(shard: ShardID(UInt16($0)), configuration: requestor) }
+        planner = Mutex(EvictionPlanner(policy: requestor.policy, tables: shards, limitBytes: limitBytes))
     }
 
-    func stripe(_ hash: UInt64) -> CacheStripe {
+    package func stripe(_ hash: UInt64) -> CacheStripe {
         stripes[Int(CacheKey.shard(hash: hash, count: stripes.count).rawValue)]
     }
 
@@ -64,5 +61,5 @@ package final class NodeCache: Sendable {
         key.bytes.withUnsafeBytes { durability(asked, of: $0) }
     }
 
-    func nextTick() -> UInt64 { clock.wrappingAdd(1, ordering: .relaxed).newValue }
+    func nextTick() -> UInt64 { uses.wrappingAdd(1, ordering: .relaxed).newValue }
 }

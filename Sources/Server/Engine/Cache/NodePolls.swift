@@ -32,6 +32,6 @@ struct NodePolls<Answer> {
     }
 
     mutating func takeExpired(_ now: Instant) -> [Poll] {
-        polls.filter { $0.value.deadline <= now }.keys.compactMap { polls.removeValue(forKey: $0) }
+        polls.filter { $0.value.deadline <= now }.keys.sorted().compactMap { polls.removeValue(forKey: $0) }
     }
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import NIOCore
-import SynclineBackingStore
 import SynclineCacheCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 /// What the state holds goes to Redis, and what Redis has may leave the state.
 extension ShardBackingStore {
@@ -68,7 +69,7 @@ extension ShardBackingStore {
     }
 
     private func stored(_ write: BackingStoreWrite, _ result: Result<Void, BackingStoreError>?, _ begun: Instant) {
-        let now = NodeClock.now()
+        let now = owner.loop.clock.now()
         let current = owner.state(shard)?.store.entry(write.key, hash: write.key.hash)
         var failure: WriteBackQueue.Failure?
         if case .failure(let error)? = result { failure = WriteBackQueue.Failure(error) }
@@ -151,7 +152,7 @@ extension ShardBackingStore {
     }
 
     private func cleared(_ result: Result<CacheVersion, BackingStoreError>) {
-        clearing = .waiting(until: NodeClock.now() + .milliseconds(500))
+        clearing = .waiting(until: owner.loop.clock.now() + .milliseconds(500))
         switch result {
         case .success(let version): owner.step(shard, .cleared(version))
         case .failure(let error):

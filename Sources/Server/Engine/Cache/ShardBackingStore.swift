@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import NIOCore
-import SynclineBackingStore
 import SynclineCacheCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 /// One shard's way to Redis, from when this node begins to lead the shard until it does no longer: the fence first,
 /// then reads of what the state does not hold, and writes of what Redis does not have.
@@ -64,10 +65,10 @@ final class ShardBackingStore {
         self.owner = owner
         self.shard = shard
         self.epoch = epoch
-        queue = WriteBackQueue(seed: .random(in: .min ... .max))
+        queue = WriteBackQueue(seed: owner.loop.context.directory.random.next())
     }
 
-    var redis: RedisBackingStore { owner.redis }
+    var redis: any BackingStore { owner.redis }
 
     // MARK: The fence
 
@@ -80,7 +81,7 @@ final class ShardBackingStore {
     }
 
     private func raised(_ result: Result<BackingStoreFence, BackingStoreError>) {
-        let now = NodeClock.now()
+        let now = owner.loop.clock.now()
         switch result {
         case .success(let met):
             fence = .raised
@@ -125,7 +126,7 @@ final class ShardBackingStore {
         // Raising the fence removes the evidence, and its answer may be lost on the way.
         isLossUnsaid = true
         fence = .failed(until: .zero)
-        raise(NodeClock.now())
+        raise(owner.loop.clock.now())
     }
 
     // MARK: Reading
@@ -135,7 +136,7 @@ final class ShardBackingStore {
         case .raised: fetch(fill)
         case .raising: fills.append(fill)
         case .failed(let until):
-            let now = NodeClock.now()
+            let now = owner.loop.clock.now()
             guard now >= until else { return answer(fill, .unreachable) }
             fills.append(fill)
             raise(now)
@@ -143,14 +144,14 @@ final class ShardBackingStore {
     }
 
     private func fetch(_ fill: CacheFill) {
-        let begun = NodeClock.now()
+        let begun = owner.loop.clock.now()
         redis.fetch(shard, fill.key) { [loop = owner.loop, shard, epoch] result in
             loop.later(shard, epoch) { $0.fetched(fill, result, begun) }
         }
     }
 
     private func fetched(_ fill: CacheFill, _ result: Result<BackingStoreEntry?, BackingStoreError>, _ begun: Instant) {
-        owner.fetched(result, NodeClock.now().since(begun))
+        owner.fetched(result, owner.loop.clock.now().since(begun))
         switch result {
         case .success(let entry):
             let data = entry.map { LineData(value: $0.value, version: $0.version, remaining: $0.remaining) }

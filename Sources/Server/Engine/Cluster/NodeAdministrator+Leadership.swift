@@ -39,9 +39,7 @@ extension NodeAdministrator {
     }
 
     func drainSelf(_ drains: Bool) async -> [ShardID] {
-        context.isDrained.store(drains, ordering: .relaxed)
-        context.log.notice(drains ? "this node is drained and declines leadership" : "this node accepts leadership")
-        for shard in context.map.shardIDs { decline(shard, false) }
+        context.setDrained(drains)
         for attempt in 0..<Self.attempts where context.isDrained.load(ordering: .relaxed) && !context.board.led.isEmpty
         {
             let connected = members(of: context.map).filter { $0.status.isConnected && !$0.status.isSelf }.map(\.id)
@@ -60,21 +58,15 @@ extension NodeAdministrator {
         guard Int(shard.rawValue) < context.map.shards.count, context.map[shard].lists(context.node) else {
             return false
         }
-        decline(shard, target != context.node && context.map[shard].holders.first == context.node)
+        context.decline(shard, target != context.node && context.map[shard].holders.first == context.node)
         for _ in 0..<Self.attempts {
             let leader = context.board.leader(of: shard)
             if leader == target { return true }
             if leader == context.node { begin(shard, target) }
             try? await Task.sleep(for: Self.attemptPause)
         }
-        decline(shard, false)
+        context.decline(shard, false)
         return false
     }
 
-    /// The replicas of a drained node always decline.
-    private func decline(_ shard: ShardID, _ declines: Bool) {
-        context.loop(ofShard: shard).post(
-            .perform { $0.step(shard, .declineLeadership(declines || self.context.isDrained.load(ordering: .relaxed))) }
-        )
-    }
 }

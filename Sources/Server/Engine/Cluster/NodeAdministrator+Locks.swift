@@ -5,6 +5,7 @@ import SynclinePlacementCore
 package import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 extension NodeAdministrator {
     /// The most time that one node spends on a search, and roughly the most bytes that it returns.
@@ -28,14 +29,15 @@ extension NodeAdministrator {
 
     /// Each page is a task of its own on the shard's loop, so that other work goes on between them.
     func findOwnLocks(_ search: LockSearch, in shards: [ShardID]) async -> FoundLocks {
-        let deadline = NodeClock.now() + Self.searchTime
+        let deadline = context.clock.now() + Self.searchTime
         var (found, bytes, seen) = (FoundLocks.vacant, 0, Set<[Name]>())
         found.staleShards = Array(Set(shards).subtracting(context.board.led))
         for contended in [true, false] {
             for shard in shards {
                 var cursor: UInt64 = 0
                 repeat {
-                    guard found.locks.count <= search.limit, bytes < Self.searchBytes, NodeClock.now() < deadline else {
+                    guard found.locks.count <= search.limit, bytes < Self.searchBytes, context.clock.now() < deadline
+                    else {
                         found.isTruncated = true
                         return found
                     }
@@ -60,7 +62,7 @@ extension NodeAdministrator {
                 contended: contended,
                 cursor: cursor,
                 limit: Self.locksPerPage,
-                stamp: hosted.isLeader ? hosted.replica.cacheStamp(NodeClock.now()) : hosted.replica.state.stamp,
+                stamp: hosted.isLeader ? hosted.replica.cacheStamp(loop.clock.now()) : hosted.replica.state.stamp,
                 matches: search.matches
             )
         }.get()

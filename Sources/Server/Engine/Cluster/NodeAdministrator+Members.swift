@@ -5,6 +5,7 @@ package import SynclinePorts
 package import SynclinePrimitives
 import SynclineRaftCore
 package import SynclineReplica
+import SynclineStorage
 
 extension NodeAdministrator {
     package var map: ClusterMap { context.map }
@@ -60,7 +61,7 @@ extension ShardLoop {
             )
             guard let driver = hosted.replica.driver else { return lead }
             lead.warnings = map.nodes.filter { $0.state == .active }.compactMap { node in
-                driver.unfitness(of: node.id, NodeClock.now()).map { "\(node.name) gets no copies, because \($0)." }
+                driver.unfitness(of: node.id, context.clock.now()).map { "\(node.name) gets no copies, because \($0)." }
             }
             return lead
         }

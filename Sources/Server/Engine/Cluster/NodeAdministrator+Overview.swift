@@ -30,7 +30,7 @@ extension NodeAdministrator {
 
     func report() async -> NodeReport {
         let (status, first) = (await status(), context.loops[0])
-        let local = try? await first.loop.submit { (cache: first.cache?.statistics, shortage: first.shortage) }.get()
+        let local = try? await first.loop.submit { (cache: first.cache.statistics, shortage: first.shortage) }.get()
         var report = NodeReport.vacant
         report.version = status.version
         report.isDrained = context.isDrained.load(ordering: .relaxed)

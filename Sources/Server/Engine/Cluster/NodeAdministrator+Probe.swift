@@ -6,6 +6,7 @@ import SynclinePlacementCore
 package import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 extension NodeAdministrator {
     package func probe() async -> [ShardProbe] {
@@ -29,9 +30,9 @@ extension NodeAdministrator {
 
 extension ShardLoop {
     fileprivate func probe(_ shard: ShardID, reading key: CacheKey) -> EventLoopFuture<ShardProbe> {
-        let began = NodeClock.now()
+        let began = context.clock.now()
         return tryCommit(in: shard).and(tryRead(of: key, in: shard)).map { commit, read in
-            let duration = NodeClock.now().since(began)
+            let duration = self.clock.now().since(began)
             return ShardProbe(shard: shard, milliseconds: duration.milliseconds, error: (commit ?? read)?.description)
         }
     }
@@ -46,9 +47,9 @@ extension ShardLoop {
     }
 
     private func tryRead(of key: CacheKey, in shard: ShardID) -> EventLoopFuture<CacheFailure?> {
-        guard let cache else { return loop.makeSucceededFuture(nil) }
+        let cache = cache
         let promise = loop.makePromise(of: CacheFailure?.self)
-        cache.call(key, shard, .read, NodeClock.now(), ShardProbe.timeout) { result in
+        cache.call(key, shard, .read, context.clock.now(), ShardProbe.timeout) { result in
             cache.step(cache.cache.stripe(key.hash)) { $0.discard(key, into: &$1) }
             if case .failed(let failure) = result {
                 promise.succeed(CacheFailure(failure))

@@ -17,12 +17,13 @@ import SynclineTelemetry
 package final class NodeAdministrator: NodeAdministration {
     let context: NodeContext
     private let directory: DataDirectory
-    private let startedAt = NodeClock.now()
+    private let startedAt: Instant
     private let addresses: MemberAddresses
     private let backups: BackupService
 
     package init(_ context: NodeContext, _ directory: DataDirectory, _ addresses: MemberAddresses) {
         self.context = context
+        startedAt = context.clock.now()
         self.directory = directory
         self.addresses = addresses
         backups = BackupService(context, directory.identity)
@@ -46,7 +47,7 @@ package final class NodeAdministrator: NodeAdministration {
             version: SynclineVersion.current,
             clusterID: identity.clusterText,
             incarnation: identity.incarnation,
-            uptimeMilliseconds: NodeClock.now().since(startedAt).milliseconds,
+            uptimeMilliseconds: context.clock.now().since(startedAt).milliseconds,
             dataDirectory: directory.path,
             members: members.map(\.status),
             shards: shards,
@@ -54,20 +55,20 @@ package final class NodeAdministrator: NodeAdministration {
         )
         let first = context.loops[0]
         if let (service, links) = try? await first.loop.submit({ first.upkeep.map { ($0.service, $0.links) } }).get() {
-            status.checks = Self.checks(status.checks, with: service, map, now: NodeClock.now())
+            status.checks = Self.checks(status.checks, with: service, map, now: context.clock.now())
             for (place, member) in members.enumerated() {
                 status.members[place].roundTripMilliseconds = links.roundTrip(to: member.id)?.milliseconds
             }
         }
         status.formats = .current
         status.map = map
-        status.unixMilliseconds = WallClock.milliseconds
+        status.unixMilliseconds = Int64(context.clock.unixMilliseconds)
         status.encryptedPrefixes = context.cipher?.prefixes.names ?? []
         status.cacheKeyIDs = context.cipher?.ring.ids ?? []
         return status
     }
 
-    package var stall: Interval { context.vitals.stall }
+    package var stall: Interval { context.vitals.stall(now: context.clock.now()) }
 
     package var clusterID: String { directory.identity.clusterText }
 
@@ -192,10 +193,10 @@ package final class NodeAdministrator: NodeAdministration {
 
     /// Hands over everything this node leads and waits until others lead, or the deadline has passed.
     package func handOver(within limit: Interval) async {
-        let deadline = NodeClock.now() + limit
+        let deadline = context.clock.now() + limit
         context.tellReplicas(.unable)
         _ = try? await transferLeadership(shard: nil, to: nil)
-        while !context.board.led.isEmpty && NodeClock.now() < deadline {
+        while !context.board.led.isEmpty && context.clock.now() < deadline {
             try? await Task.sleep(for: .milliseconds(10))
         }
     }
@@ -220,7 +221,7 @@ extension ShardLoop {
                 appliedIndex: replica.state.applied.rawValue,
                 sessions: replica.state.locks.sessionCount,
                 objects: replica.state.locks.objectCount,
-                keys: KeyFigures.all(replica.state.cache, stamp: replica.cacheStamp(NodeClock.now()))
+                keys: KeyFigures.all(replica.state.cache, stamp: replica.cacheStamp(context.clock.now()))
             )
             status.isUnfilled = raft.hasForgotten
             status.place(by: map, learners: raft.membership.learners.map(\.node))

@@ -18,10 +18,12 @@ enum PeerQuestion: Sendable, ByteCodable {
     case leads
     /// The answer has a `StoredMessage` or nil for each of these ids.
     case bodies(ShardID, [UInt64])
+    /// The answer is empty, as it is from an older program that does not know the question.
+    case echo
 
     var timeout: Interval {
         switch self {
-        case .report, .leads: .milliseconds(1_500)
+        case .report, .leads, .echo: .milliseconds(1_500)
         case .findLocks, .drain, .assignLeader, .bodies: .milliseconds(5_000)
         }
     }
@@ -29,7 +31,7 @@ enum PeerQuestion: Sendable, ByteCodable {
     /// What a peer must support to understand the question.
     var requiredFeature: PeerFeature {
         switch self {
-        case .report, .findLocks, .drain, .assignLeader: .questions
+        case .report, .findLocks, .drain, .assignLeader, .echo: .questions
         case .leads: .growth
         case .bodies: .bodyRepair
         }
@@ -43,6 +45,7 @@ enum PeerQuestion: Sendable, ByteCodable {
         case .assignLeader(let shard, let target): writer.put(Byte(4), shard, target)
         case .leads: writer.put(Byte(5))
         case .bodies(let shard, let ids): writer.put(Byte(6), shard, ids)
+        case .echo: writer.put(Byte(7))
         }
     }
 
@@ -54,6 +57,7 @@ enum PeerQuestion: Sendable, ByteCodable {
         case 4: self = try .assignLeader(reader.read(), reader.read())
         case 5: self = .leads
         case 6: self = try .bodies(reader.read(), reader.read())
+        case 7: self = .echo
         case let tag: throw .unknownTag(what: "peer question", value: UInt64(tag))
         }
     }

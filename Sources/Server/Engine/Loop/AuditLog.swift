@@ -12,24 +12,31 @@ extension Logger.Metadata {
 }
 
 extension Logger {
-    private var trail: Logger {
-        var trail = Logger.audit
-        trail[metadataKey: "loop"] = self[metadataKey: "loop"]
-        return trail
-    }
-
-    /// Expiries and deadlocks are nobody's act and can come by the thousand, so `log-level` may leave them out.
-    private var routine: Logger? { logLevel <= .notice ? trail : nil }
-
     package static func auditOpening(incarnation: UInt64, acceptsDataLoss: Bool) {
         var fields: Metadata = [LogKeys.incarnation: "\(incarnation)"]
         if acceptsDataLoss { fields[AuditChain.dataLossKey] = "true" }
         Logger.audit.notice("\(AuditChain.opening)", metadata: fields)
     }
 
+}
+
+/// A loop's part of the audit trail.
+struct AuditLog {
+    private let log: Logger
+    private var trail: Logger
+
+    init(trail: Logger, log: Logger) {
+        self.log = log
+        self.trail = trail
+        self.trail[metadataKey: "loop"] = log[metadataKey: "loop"]
+    }
+
+    /// Expiries and deadlocks are nobody's act and can come by the thousand, so `log-level` may leave them out.
+    private var routine: Logger? { log.logLevel <= .notice ? trail : nil }
+
     /// Writes down what an operator may be asked about later, once in the cluster: at the shard's leader. Watches and
     /// `/v1/events` tell the same as it happens.
-    func audit(_ events: [LockEvent], isLeader: Bool) {
+    func note(_ events: [LockEvent], isLeader: Bool) {
         guard isLeader else { return }
         for event in events {
             switch event {
@@ -54,7 +61,7 @@ extension Logger {
     }
 
     /// What was done to queues as a whole. Dead letters are in the queue for whoever looks: they are only debugged.
-    func audit(_ events: [QueueEvent], isLeader: Bool) {
+    func note(_ events: [QueueEvent], isLeader: Bool) {
         guard isLeader else { return }
         for event in events {
             switch event {
@@ -72,7 +79,7 @@ extension Logger {
                 let name = consumer.text.replacing("\0", with: "/")
                 routine?.notice("a consumer expired", metadata: ["consumer": "\(name)", "returned": "\(returned)"])
             case .deadLetter(let queue, let message, let cause, let reason):
-                debug(
+                log.debug(
                     "a message became a dead letter",
                     metadata: [
                         "queue": "\(queue)", "message": "\(message)", "cause": "\(cause)", "reason": "\(reason)",

@@ -14,6 +14,9 @@ struct CommitTimer {
     /// The replica had these counts at the end of its last turn.
     private(set) var seen = ReplicaStatistics()
 
+    /// The moment of the oldest proposal that still waits for a majority.
+    var oldest: Instant? { batches.first?.proposed }
+
     /// The replica is `inout` only because that is certain not to copy it.
     mutating func observe(_ replica: inout Replica, now: Instant, _ context: NodeContext) {
         let before = exchange(&seen, with: replica.statistics)

@@ -2,6 +2,7 @@
 import SynclineLockCore
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 import SynclineTelemetry
 
 extension SynclineMetrics {
@@ -25,9 +26,9 @@ extension SynclineMetrics {
 
 extension LockMetrics {
     /// Counts how a wait ended. The client's node does that, because only its clock has seen the whole wait.
-    func count(_ response: Response, ofWaitSince began: Instant) {
+    func count(_ response: Response, ofWaitSince began: Instant, clock: NodeClock) {
         switch response {
-        case .lock(.granted), .lock(.converted): waitTime.observe(NodeClock.now().since(began))
+        case .lock(.granted), .lock(.converted): waitTime.observe(clock.now().since(began))
         case .lock(.notAcquired): waitTimeouts.increment()
         default: break
         }

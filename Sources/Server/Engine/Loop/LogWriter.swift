@@ -8,10 +8,10 @@ import SynclineTelemetry
 /// The node's one log, as its loops see it: batches go in, each loop is told when its own are durable.
 ///
 /// A batch is synced by the loop itself, or by the log's thread while the loop goes on; `SyncPlan` says which.
-package final class LogWriter: Sendable {
+final class LogWriter: Sendable {
     let board: LogStatusBoard
     private let metrics: WriteAheadLogMetrics
-    private let onFailure: @Sendable (StorageError) -> Never
+    private let onFailure: @Sendable (StorageError) -> Void
     private let hasOneLoop: Bool
     private let thread: LogWriterThread
     /// Batches with the thread: whose has which of its numbers.
@@ -20,15 +20,16 @@ package final class LogWriter: Sendable {
     /// - Parameter hasOneLoop: several share the log's syncs, which only its thread can do for them.
     init(
         log: sending WriteAheadLog,
+        queue: (any TimedWorkQueue)?,
         hasOneLoop: Bool,
         metrics: WriteAheadLogMetrics,
-        onFailure: @escaping @Sendable (StorageError) -> Never
+        onFailure: @escaping @Sendable (StorageError) -> Void
     ) {
         board = log.board
         self.metrics = metrics
         self.onFailure = onFailure
         self.hasOneLoop = hasOneLoop
-        thread = LogWriterThread(log) { [outstanding] number, result in
+        thread = LogWriterThread(log, queue: queue) { [outstanding] number, result in
             switch result {
             case .failure(.short), .failure(.closed): return  // Only while stopping: what is left was never confirmed.
             case .failure(let error): onFailure(error)
@@ -48,7 +49,7 @@ package final class LogWriter: Sendable {
         if hasOneLoop, isFast, SyncPlan.isSmall(operations) {
             switch thread.writeHere(operations) {
             case .success: return loop.batchIsDurable(batch)
-            case .failure(let error): onFailure(error)
+            case .failure(let error): return onFailure(error)
             case nil: break
             }
         }
@@ -61,8 +62,10 @@ package final class LogWriter: Sendable {
 
     func abandon(segment number: UInt64) { thread.abandon(segment: number) }
 
+    func forgetWaiters() { _ = outstanding.take(through: .max - 1) }
+
     /// Writes what is left and closes the log. Nothing may be written afterwards.
-    package func close() { thread.shutdown() }
+    func close() { thread.shutdown() }
 }
 
 /// Where a batch is synced.

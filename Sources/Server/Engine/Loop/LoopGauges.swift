@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
-import SynclineBackingStore
 import SynclineCacheCore
 import SynclineLockCore
+import SynclinePorts
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRaftCore
@@ -21,29 +21,27 @@ struct LoopGauges {
     private var next = Instant.zero
 
     mutating func publish(_ loop: ShardLoop) {
-        let now = NodeClock.now()
+        let now = loop.clock.now()
         guard now >= next else { return }
         next = now + Self.interval
         let metrics = loop.context.metrics
         publish(loop.hosted.compactMap { $0 }, loop.copies.retired, to: metrics)
         loop.publishQueueAge(now: now)
-        loop.cache?.shareFigures(now)
-        if let transactions = loop.cache?.coordinator.statistics {
-            for figure in metrics.cache.transactions { figure.publish(transactions, after: lastTransactions) }
-            lastTransactions = transactions
-        }
+        loop.cache.shareFigures(now)
+        let transactions = loop.cache.coordinator.statistics
+        for figure in metrics.cache.transactions { figure.publish(transactions, after: lastTransactions) }
+        lastTransactions = transactions
         guard loop.index == 0 else { return }
         loop.context.movePacer.withLock { $0.observe(applied: Int(metrics.raft.committed.value), now: now) }
         let segments = loop.context.writer.board.current.segments
         metrics.wal.segments.set(segments)
-        metrics.wal.segmentBytes.set(segments * loop.context.segmentBytes)
-        if let cache = loop.cache?.statistics {
-            for figure in metrics.cache.figures { figure.publish(cache, after: lastCache) }
-            lastCache = cache
-        }
-        if let state = loop.backingStore?.redis.state {
-            set(metrics.cache.losses, [Int(clamping: state.counts.losses)])
-            metrics.cache.connected.set(state.isConnected ? 1 : 0)
+        metrics.wal.segmentBytes.set(segments * loop.context.configuration.log.segmentBytes)
+        let cache = loop.cache.statistics
+        for figure in metrics.cache.figures { figure.publish(cache, after: lastCache) }
+        lastCache = cache
+        if let redis = loop.backingStore?.redis {
+            set(metrics.cache.losses, [Int(clamping: redis.lossCount)])
+            metrics.cache.connected.set(redis.isConnected ? 1 : 0)
         }
     }
 

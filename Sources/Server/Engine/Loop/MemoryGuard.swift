@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-import Glibc
-import Logging
 import Synchronization
 import SynclinePrimitives
-import SynclineSettings
-import SynclineTelemetry
 
 /// Holds what the process keeps in memory against what it may keep, so that work is refused before the kernel ends the
 /// process.
@@ -21,19 +17,11 @@ package final class MemoryGuard: Sendable {
     package let limit: Int?
     private let level = Atomic<Pressure>(.none)
 
-    /// Says when what the operator has set cannot fit.
-    init(settings: Settings, logger: Logger) {
-        limit = settings.memoryLimit
-        let bytes = settings.cacheBytes + settings.decryptedBytes + settings.cacheStoreBytes
-        guard let limit, bytes > limit - Self.reserve(of: limit) else { return }
-        logger.warning(
-            "cache-bytes and cache-store-bytes together exceed what the memory limit allows: writes may be refused",
-            metadata: [
-                "cache-bytes": "\(SettingKind.bytesText(settings.cacheBytes))",
-                "cache-store-bytes": "\(SettingKind.bytesText(settings.cacheStoreBytes))",
-                "memory-limit": "\(SettingKind.bytesText(limit))",
-            ]
-        )
+    private let process: ProcessCalls
+
+    init(limit: Int?, process: ProcessCalls) {
+        self.limit = limit
+        self.process = process
     }
 
     var pressure: Pressure { level.load(ordering: .relaxed) }
@@ -42,14 +30,14 @@ package final class MemoryGuard: Sendable {
 
     /// Looks at the process, and returns whether clients could reach the limit between two rare looks.
     func look() -> Bool {
-        guard let limit, let used = ProcessStatistics.anonymousBytes() else { return false }
+        guard let limit, let used = process.usedMemory() else { return false }
         level.store(Self.pressure(used: used, of: limit, before: pressure), ordering: .relaxed)
         return limit - used < 2 * Self.reserve(of: limit) + (1 << 30)
     }
 
     /// What is kept free for work that is under way: requests that have come, answers, a snapshot in the making. Where
     /// the limit is low these take a larger part of it.
-    static func reserve(of limit: Int) -> Int { max(limit / 100 * 15, min(32 << 20, limit / 4)) }
+    package static func reserve(of limit: Int) -> Int { max(limit / 100 * 15, min(32 << 20, limit / 4)) }
 
     /// Lines give way before the reserve is reached, and what was refused stays refused until more than it is free.
     static func pressure(used: Int, of limit: Int, before: Pressure) -> Pressure {
@@ -58,11 +46,6 @@ package final class MemoryGuard: Sendable {
         return free <= reserve * 5 / 3 ? .lines : .none
     }
 
-    /// Swift's view of the C library lacks it.
-    private static let mallocTrim = dlsym(nil, "malloc_trim").map {
-        unsafeBitCast($0, to: (@convention(c) (Int) -> Int32).self)
-    }
-
     /// Gives what the allocator keeps for later back to the system. Takes a while: not on a loop.
-    func trim() { _ = Self.mallocTrim?(0) }
+    func trim() { process.trimMemory() }
 }

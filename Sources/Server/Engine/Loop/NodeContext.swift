@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Logging
 package import NIOCore
-package import NIOPosix
 package import Synchronization
 package import SynclineLoopSupport
 package import SynclinePlacementCore
@@ -9,16 +8,17 @@ package import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
 package import SynclineSecrets
-package import SynclineSettings
-import SynclineStorage
+package import SynclineStorage
 package import SynclineTelemetry
-package import SynclineTransport
 
 /// What the loops of one node share. It is written before they start and read-only afterwards, except for parts that
 /// guard themselves; hence unchecked.
 package final class NodeContext: @unchecked Sendable {
     package let node: NodeID
-    let zone: Zone?
+    package let directory: DataDirectory
+    package let clock: NodeClock
+    let configuration: EngineConfiguration
+    package let cache: NodeCache
     /// The newest map. Each loop has its own copy, which needs no lock.
     package var map: ClusterMap {
         get { newestMap.withLock { $0 } }
@@ -29,7 +29,7 @@ package final class NodeContext: @unchecked Sendable {
     package let addresses = MemberAddresses()
     let replicas: ReplicaFactory
     /// Each loop keeps here how far the shards that it leads have moved.
-    let moves = Mutex<[Int: [MoveReport]]>([:])
+    let moves = Mutex(OrderedMap<Int, [MoveReport]>())
     let movePacer = Mutex(MovePacer())
     package let departure = Departure()
     let vitals = Vitals()
@@ -42,59 +42,72 @@ package final class NodeContext: @unchecked Sendable {
     package let metrics: SynclineMetrics
     package let log: Logger
     let board: StatusBoard
-    package let writer: LogWriter
+    let writer: LogWriter
     let snapshots: SnapshotDirectory
     package let budget: RequestBudget
     package let memoryGuard: MemoryGuard
-    let tickInterval: Interval
-    let electionMin: Interval
-    let segmentBytes: Int
+    /// The shards in whose snapshots damage was found, until their loops begin the repair.
+    let damaged: Shared<[ShardID]>
+    /// The number of loops with replicas that a leader has still to fill after a loss of data.
+    let unfilledLoops: Atomic<Int>
     /// With more segments than this the shards that hold the oldest one are snapshotted.
     let maxSegments = 8
-    private let pool: NIOThreadPool
-    /// Another thread, so that whoever reads an old message does not wait for a snapshot to be written.
-    private let readers: NIOThreadPool
+    let workers: Workers
+    let audit: Logger
     private let watchers = Atomic<Int>(0)
     /// How often a loop has found that the machine paused: what was said of leases before is void.
-    let pauses = Atomic<Int>(0)
+    package let pauses = Atomic<Int>(0)
     /// Each loop keeps the age of its oldest ready message here, in seconds, because ages do not add up.
     let queueAges = Mutex<[Int: Int]>([:])
     private var nextRelease = Instant.zero
     /// The node's loops, set once, before anything runs.
-    package var loops: [ShardLoop] = []
-    package var transport: PeerTransport!
+    package private(set) var loops: [ShardLoop] = []
+    /// The links, which only the first loop may use.
+    package let links: any PeerLinks
     package var cipher: ValueCipher?
     /// The receiver of what the script stores of other nodes send.
     package var onScripts: @Sendable ([UInt8], NodeID) -> Void = { _, _ in }
     private var loopOfOrigin: [UInt64: ShardLoop] = [:]
 
-    package init(
-        _ settings: Settings,
-        _ store: NodeStore,
-        pools: (helper: NIOThreadPool, readers: NIOThreadPool),
-        metrics: SynclineMetrics,
-        log: Logger
-    ) {
-        (node, zone) = (store.directory.node, store.zone)
-        newestMap = Mutex(store.map)
-        shardCount = store.map.shards.count
-        replicas = ReplicaFactory(store)
-        self.metrics = metrics
-        self.log = log
+    init(_ configuration: EngineConfiguration, _ environment: NodeEnvironment, store: NodeStore) {
+        self.configuration = configuration
+        directory = environment.directory
+        node = directory.node
+        clock = directory.clock
+        links = environment.links
+        workers = environment.workers
+        metrics = environment.metrics
+        log = environment.log
+        audit = environment.audit
         writer = store.writer
-        (snapshots, seals) = (store.snapshots, store.seals)
-        memoryGuard = MemoryGuard(settings: settings, logger: log)
-        tickInterval = min(.milliseconds(10), settings.heartbeat / 4)
-        electionMin = settings.electionMin
-        segmentBytes = settings.walSegmentBytes
-        (pool, readers) = pools
+        snapshots = store.snapshots
+        damaged = store.damaged
+        seals = store.seals
+        newestMap = Mutex(configuration.map)
+        shardCount = configuration.map.shards.count
+        replicas = ReplicaFactory(configuration, directory: directory, arena: store.arena)
+        unfilledLoops = Atomic(environment.loops.count)
+        memoryGuard = MemoryGuard(limit: configuration.memoryLimit, process: environment.process)
         board = StatusBoard(shards: shardCount, metrics: metrics.raft)
         budget = RequestBudget(memoryLimit: memoryGuard.limit)
+        cache = NodeCache(
+            configuration.cache,
+            shards: shardCount,
+            origin: directory.newOrigin(),
+            journal: store.journal
+        )
+        let own = configuration.registration
+        addresses.note(node, client: own.clientAddress, http: own.httpAddress, served: own.served)
+        adopt(
+            environment.loops.enumerated().map {
+                ShardLoop(loop: $1, index: $0, context: self, observer: environment.observer)
+            }
+        )
     }
 
-    package func adopt(_ loops: [ShardLoop]) {
+    func adopt(_ loops: [ShardLoop]) {
         self.loops = loops
-        for loop in loops { loopOfOrigin[loop.router.configuration.origin] = loop }
+        loopOfOrigin = Dictionary(uniqueKeysWithValues: loops.map { ($0.router.configuration.origin, $0) })
     }
 
     func loop(ofOrigin origin: UInt64) -> ShardLoop? { loopOfOrigin[origin] }
@@ -109,7 +122,7 @@ package final class NodeContext: @unchecked Sendable {
 
     /// Returns the loop that handles the node's replica and its lines of a shard, whether or not the node has either at
     /// present.
-    func loop(ofShard shard: ShardID) -> ShardLoop { loops[Int(shard.rawValue) % loops.count] }
+    package func loop(ofShard shard: ShardID) -> ShardLoop { loops[Int(shard.rawValue) % loops.count] }
 
     func loop(for message: PeerMessage) -> ShardLoop? {
         switch message {
@@ -131,21 +144,13 @@ package final class NodeContext: @unchecked Sendable {
     /// The links live on the first loop.
     func send(_ messages: [PeerMessage], to node: NodeID, from loop: ShardLoop) {
         if loop === loops[0] {
-            transport.send(messages, to: node)
+            links.send(messages, to: node)
         } else {
             loops[0].post(.outbox(node, messages))
         }
     }
 
-    func background(_ work: @escaping @Sendable () -> Void) {
-        pool.submit { state in
-            if case .active = state { work() }
-        }
-    }
-
-    func inBackground<Result: Sendable>(_ work: @escaping @Sendable () -> Result) async throws -> Result {
-        try await pool.runIfActive(work)
-    }
+    func background(_ work: @escaping @Sendable () -> Void) { workers.helper.submit(work) }
 
     /// Frees large tables on the helper thread. The loop must not hold the last reference, so they travel in a box.
     func discard(_ values: inout [any Sendable]) {
@@ -156,12 +161,6 @@ package final class NodeContext: @unchecked Sendable {
         background {
             box.withLock { $0 = [] }
             large.withLock { $0 = [] }
-        }
-    }
-
-    func readInBackground(_ work: @escaping @Sendable () -> Void) {
-        readers.submit { state in
-            if case .active = state { work() }
         }
     }
 
@@ -186,4 +185,9 @@ package final class NodeContext: @unchecked Sendable {
             }
         }
     }
+}
+
+extension DataDirectory {
+    /// Request ids must never repeat, also not after a disk was replaced, so nothing on a disk decides their origin.
+    func newOrigin() -> UInt64 { random.number(in: 1 ..< .max) }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePrimitives
+package import SynclineStorage
 
 /// Notices that the machine paused and the node's clock with it: a host that pauses a virtual machine, or restores it
 /// from its memory, stops the clock that leases are counted by, and sets the wall clock right afterwards. A wall clock

@@ -23,7 +23,7 @@ extension ShardLoop {
     private func load(_ blocks: [BodyBlockRef], _ lookup: BodyLookup, _ hosted: HostedReplica) {
         let store = hosted.bodies
         let shard = hosted.shard
-        context.readInBackground { [self] in
+        context.workers.reader.submit { [self] in
             do throws(StorageError) {
                 var loaded: [(BodyBlockKey, BodyBlock)] = []
                 for block in blocks { loaded.append((block.key, try store.read(block))) }
@@ -54,7 +54,7 @@ extension ShardLoop {
             id: lookup.read.id,
             reply: .answer(.queue(lookup.read.answer))
         )
-        deliver(envelope, shard, NodeClock.now())
+        deliver(envelope, shard, clock.now())
     }
 
     /// The caller's node asks again, because the error may pass, as too many open files do, or be mended meanwhile.
@@ -66,7 +66,7 @@ extension ShardLoop {
             return bodiesAreDamaged(shard, "\(error)")
         }
         loop.assumeIsolated().scheduleTask(in: .milliseconds(50)) { [self] in
-            deliver(ReplyEnvelope(to: lookup.read.to, id: lookup.read.id, reply: .interrupted), shard, NodeClock.now())
+            deliver(ReplyEnvelope(to: lookup.read.to, id: lookup.read.id, reply: .interrupted), shard, clock.now())
             scheduleTurn()
         }
     }

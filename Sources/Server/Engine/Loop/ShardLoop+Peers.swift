@@ -4,11 +4,12 @@ import SynclineLockCore
 package import SynclinePrimitives
 import SynclineRaftCore
 package import SynclineReplica
+import SynclineStorage
 
 /// Handles what arrives from other nodes, on the loop that owns the links.
 extension ShardLoop {
     package func peerMessages(_ messages: [PeerMessage], from node: NodeID) {
-        var elsewhere: [ObjectIdentifier: (ShardLoop, [PeerMessage])] = [:]
+        var elsewhere: [[PeerMessage]] = []
         arrival = leaseTime()
         defer { arrival = nil }
         for message in messages {
@@ -16,10 +17,13 @@ extension ShardLoop {
             if owner === self {
                 receive(message, from: node)
             } else {
-                elsewhere[ObjectIdentifier(owner), default: (owner, [])].1.append(message)
+                if elsewhere.isEmpty { elsewhere = Array(repeating: [], count: context.loops.count) }
+                elsewhere[owner.index].append(message)
             }
         }
-        for (owner, messages) in elsewhere.values { owner.post(.peer(messages, from: node)) }
+        for (place, messages) in elsewhere.enumerated() where !messages.isEmpty {
+            context.loops[place].post(.peer(messages, from: node))
+        }
     }
 
     private func receive(_ message: PeerMessage, from node: NodeID) {
@@ -27,7 +31,7 @@ extension ShardLoop {
         case .raft(let shard, let message): receive(message, of: shard, from: ReplicaID(node), to: .zero)
         case .member(let shard, let from, let to, let message):
             receive(message, of: shard, from: ReplicaID(node, from), to: to)
-        case .map(let map): upkeep?.membership?.offer(map)
+        case .map(let map): upkeep?.membership.offer(map)
         case .report(let report): step(.system, .cluster(.report(from: node, report)))
         case .digest(let shard, let index, let hash): step(shard, .digest(from: node, index: index, hash: hash))
         case .note(let shard, let note): step(shard, .note(from: node, note))
@@ -41,7 +45,7 @@ extension ShardLoop {
                 shard: shard,
                 id: id,
                 from: node,
-                now: arrival ?? NodeClock.now(),
+                now: arrival ?? clock.now(),
                 into: &routerEffects
             )
             scheduleTurn()
@@ -59,15 +63,14 @@ extension ShardLoop {
             if member.node == node { step(shard, .cache(.request(from: member, epoch, request))) }
         case .cacheNotice(let shard, let envelope):
             if case .synchronise = envelope.notice { noteLeader(node, of: shard) }
-            cache?.receive(envelope, shard, from: node)
-        case .cacheView(let view): cache?.learn(view)
+            cache.receive(envelope, shard, from: node)
+        case .cacheView(let view): cache.learn(view)
         case .inspectLine(let ticket, let key):
-            guard let cache else { return }
             enqueue(.lineInspected(ticket: ticket, cache.look(key)), to: node)
             scheduleTurn()
-        case .lineInspected(let ticket, let inspection): cache?.inspections.note(inspection, ticket, from: node)?.end()
+        case .lineInspected(let ticket, let inspection): cache.inspections.note(inspection, ticket, from: node)?.end()
         case .flushLines(let ticket, let milliseconds): flushLines(ticket, milliseconds, for: node)
-        case .linesFlushed(let ticket, let report): cache?.flushes.note(report, ticket, from: node)?.end()
+        case .linesFlushed(let ticket, let report): cache.flushes.note(report, ticket, from: node)?.end()
         case .question(let ticket, let payload): upkeep?.answerQuestion(payload, ticket: ticket, from: node)
         case .answer(let ticket, let payload): upkeep?.questions.finish(ticket, with: payload)
         case .scripts(let message): context.onScripts(message, node)
@@ -88,8 +91,6 @@ extension ShardLoop {
             self.enqueue(.linesFlushed(ticket: ticket, report), to: node)
             self.scheduleTurn()
         }
-        // A node that does not serve the cache has nothing to write back.
-        guard let cache else { return answer(CacheFlushReport(lines: 0, left: 0)) }
         let limit = min(.milliseconds(milliseconds), router.configuration.requestTimeout)
         cache.flushOwn(within: limit, answer)
     }
@@ -99,7 +100,7 @@ extension ShardLoop {
             // The shard has moved away or is not here yet, and the asker must not wait for an answer that never comes.
             let hint = router.leader(of: request.shard)
             let envelope = ReplyEnvelope(to: node, id: request.id, reply: .notLeader(hint: hint == node ? nil : hint))
-            deliver(envelope, request.shard, NodeClock.now())
+            deliver(envelope, request.shard, clock.now())
             return scheduleTurn()
         }
         step(request.shard, .request(from: node, request))
@@ -141,13 +142,13 @@ extension ShardLoop {
 
     private func subscribe(_ node: NodeID, to shard: ShardID, _ isOn: Bool) {
         guard Int(shard.rawValue) < hosted.count, let replica = hosted[Int(shard.rawValue)] else { return }
-        replica.subscribers[node] = isOn ? NodeClock.now() + Self.subscriptionLifetime : nil
+        replica.subscribers[node] = isOn ? clock.now() + Self.subscriptionLifetime : nil
     }
 
     func publish(_ events: [LockEvent], of hosted: HostedReplica, _ now: Instant) {
         let shard = hosted.shard
         context.metrics.count(events, isLeader: hosted.effects.isLeading)
-        log.audit(events, isLeader: hosted.effects.isLeading)
+        audit.note(events, isLeader: hosted.effects.isLeading)
         for loop in context.loops {
             if loop === self {
                 tellWatchers(events, of: shard, from: context.node)

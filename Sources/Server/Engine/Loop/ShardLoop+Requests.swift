@@ -5,6 +5,7 @@ package import SynclinePorts
 package import SynclinePrimitives
 import SynclineQueueCore
 package import SynclineReplica
+import SynclineStorage
 import SynclineTelemetry
 
 /// The front ends' entry point.
@@ -19,7 +20,7 @@ extension ShardLoop: RequestPort {
         loop.preconditionInEventLoop()
         let token = callers.insert(completion)
         let handle = RequestHandle(token)
-        let now = NodeClock.now()
+        let now = clock.now()
         if case .renew = request { context.metrics.locks.renewals.increment() }
         let route = router.submit(
             request,
@@ -29,6 +30,7 @@ extension ShardLoop: RequestPort {
             now: now,
             into: &routerEffects
         )
+        observer?.submitted(request, route: route)
         if let route, request.mayWait {
             let isQueue = if case .queue = request { true } else { false }
             routes[handle] = WaitRoute(shard: route.0, request: route.1, isQueue: isQueue, began: now)
@@ -46,7 +48,7 @@ extension ShardLoop: RequestPort {
             to: route.shard,
             caller: CallerToken(token),
             timeout: nil,
-            now: NodeClock.now(),
+            now: clock.now(),
             into: &routerEffects
         )
         scheduleTurn()
@@ -81,9 +83,9 @@ extension ShardLoop: RequestPort {
 
     /// Carries out what the router wants. Completions may submit again, so each pass works on what it took.
     func drainRouter(until end: Instant) {
-        while hasRouterWork, NodeClock.now() < end {
+        while hasRouterWork, clock.now() < end {
             if Self.hasGathered(&router) {
-                router.flush(now: NodeClock.now(), into: &routerEffects) { shard, publish in
+                router.flush(now: clock.now(), into: &routerEffects) { shard, publish in
                     hosted[Int(shard.rawValue)]?.replica.surelyTakes(publish) ?? false
                 }
             }
@@ -93,7 +95,7 @@ extension ShardLoop: RequestPort {
             for (caller, response) in effects.completed {
                 if !routes.isEmpty, let wait = routes.removeValue(forKey: RequestHandle(caller.rawValue)), !wait.isQueue
                 {
-                    context.metrics.locks.count(response, ofWaitSince: wait.began)
+                    context.metrics.locks.count(response, ofWaitSince: wait.began, clock: clock)
                 }
                 callers.remove(caller.rawValue)?(response)
             }
@@ -113,7 +115,7 @@ extension ShardLoop: RequestPort {
                     shard: request.shard,
                     id: request.id,
                     from: node,
-                    now: NodeClock.now(),
+                    now: clock.now(),
                     into: &routerEffects
                 )
             }

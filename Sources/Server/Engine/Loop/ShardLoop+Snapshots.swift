@@ -5,7 +5,7 @@ import Synchronization
 import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRaftCore
-import SynclineReplica
+package import SynclineReplica
 import SynclineStorage
 import SynclineTelemetry
 
@@ -27,6 +27,11 @@ extension ShardLoop {
                     SnapshotContents(job)
                 )
                 context.metrics.raft.snapshotsTaken.increment()
+                #if PLANTED_BUGS
+                    if context.configuration.plantedBug == .snapshotRemovedEarly {
+                        try context.snapshots.removeOlder(shard, than: written.metadata)
+                    }
+                #endif
                 post(.perform { $0.snapshotIsWritten(written.metadata, written.bodies, shard) })
             } catch {
                 log.error("a snapshot could not be written", metadata: .failure(error, in: shard))
@@ -61,7 +66,7 @@ extension ShardLoop {
             map.missingCopies(of: shard) > 0
             ? .repair : replica.firstFill?.snapshot == read.snapshot.index ? .background : .catchingUp
         let delay = context.movePacer.withLock {
-            $0.delay(for: read.limit, perSecond: map[.moveBytes], priority, now: NodeClock.now())
+            $0.delay(for: read.limit, perSecond: map[.moveBytes], priority, now: clock.now())
         }
         replica.pacedReads.append(read)
         loop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(delay.nanoseconds))) {
@@ -133,7 +138,7 @@ extension ShardLoop {
 }
 
 extension SnapshotContents {
-    init(_ job: SnapshotJob) {
+    package init(_ job: SnapshotJob) {
         self.init(
             state: job.encode(),
             forEachFresh: { (take) throws(StorageError) in

@@ -24,23 +24,23 @@ extension ShardLoop {
         loop.preconditionInEventLoop()
         turnIsScheduled = false
         isInTurn = true
-        let began = NodeClock.now()
+        let began = clock.now()
         let end = began + Self.slice
         var rounds = 0
         repeat {
             drainRouter(until: end)
-            cache?.sendGathered()
+            cache.sendGathered()
             let batch = collect(until: end)
             drainRouter(until: end)
             transmit()
             if let (operations, batch) = consume batch { write(operations, batch) }
             rounds += 1
-        } while !dirty.isEmpty && rounds < Self.maxRounds && NodeClock.now() < end
+        } while !dirty.isEmpty && rounds < Self.maxRounds && clock.now() < end
         drainRouter(until: end)
-        cache?.sendGathered()
+        cache.sendGathered()
         transmit()
         isInTurn = false
-        busyTime = busyTime + NodeClock.now().since(began)
+        busyTime = busyTime + clock.now().since(began)
         if !dirty.isEmpty || hasRouterWork { scheduleTurn() }
     }
 
@@ -48,19 +48,20 @@ extension ShardLoop {
     /// callers, records to one batch. It flushes at least one, however late it is.
     private func collect(until end: Instant) -> (operations: [ShardPersist], batch: LogBatch)? {
         guard !dirty.isEmpty else { return nil }
-        let now = NodeClock.now()
+        let now = clock.now()
         swap(&dirty, &spare.dirty)
         defer { spare.dirty.clear() }
         var operations: [ShardPersist] = []
         var batch = exchange(&spare.batch, with: LogBatch())
         batch.began = now
         for (place, hosted) in spare.dirty.enumerated() {
-            guard place == 0 || NodeClock.now() < end else {
+            guard place == 0 || clock.now() < end else {
                 dirty.insert(contentsOf: spare.dirty[place...], at: 0)
                 break
             }
             hosted.isDirty = false
             hosted.replica.flush(now: now, into: &hosted.gathered)
+            observer?.flushed(hosted)
             hosted.commits.observe(&hosted.replica, now: now, context)
             // Carrying out may step the same shard: what comes of that is for the next round.
             swap(&hosted.gathered, &hosted.effects)
@@ -106,6 +107,11 @@ extension ShardLoop {
             enqueue(PeerMessage(envelope, of: shard, from: hosted.number), to: envelope.to)
         }
         for envelope in hosted.effects.sendAfterPersist {
+            #if PLANTED_BUGS
+                if context.configuration.plantedBug == .sentBeforeSync {
+                    enqueue(PeerMessage(envelope, of: shard, from: hosted.number), to: envelope.to)
+                }
+            #endif
             batch.messages.append((envelope.to, PeerMessage(envelope, of: shard, from: hosted.number)))
         }
     }
@@ -116,7 +122,7 @@ extension ShardLoop {
         for read in hosted.effects.bodyReads { completeAnswer(read, hosted) }
         if !hosted.effects.events.isEmpty { publish(hosted.effects.events, of: hosted, now) }
         if !hosted.effects.queueEvents.isEmpty {
-            log.audit(hosted.effects.queueEvents, isLeader: hosted.effects.isLeading)
+            audit.note(hosted.effects.queueEvents, isLeader: hosted.effects.isLeading)
         }
         for (index, hash) in hosted.effects.digests {
             for node in hosted.replica.raft.membership.members.map(\.node) where node != context.node {
@@ -137,7 +143,7 @@ extension ShardLoop {
             hosted.electedAt = nil
             context.metrics.cache.epochTime.observe(now.since(elected))
         }
-        if !hosted.effects.uninformed.isEmpty { upkeep?.membership?.sendMap(to: hosted.effects.uninformed) }
+        if !hosted.effects.uninformed.isEmpty { upkeep?.membership.sendMap(to: hosted.effects.uninformed) }
         if !hosted.effects.discarded.isEmpty { context.discard(&hosted.effects.discarded) }
         if let job = hosted.effects.snapshotJob { takeSnapshot(job, shard) }
         for read in hosted.effects.snapshotReads { readSnapshot(read, shard) }
@@ -178,7 +184,7 @@ extension ShardLoop {
     private func carryCache(_ hosted: HostedReplica, _ shard: ShardID) {
         for envelope in hosted.effects.cacheNotices {
             if envelope.to.node == context.node {
-                cache?.receive(envelope, shard, from: context.node)
+                cache.receive(envelope, shard, from: context.node)
             } else {
                 enqueue(.cacheNotice(shard, envelope), to: envelope.to.node)
             }
@@ -196,7 +202,7 @@ extension ShardLoop {
             for member in map.nodes where member.id != context.node {
                 enqueue(.cacheView(view), to: member.id)
             }
-            context.loops[0].post(.perform { $0.cache?.learn(view) })
+            context.loops[0].post(.perform { $0.cache.learn(view) })
         }
     }
 
@@ -236,7 +242,7 @@ extension ShardLoop {
         context.board.roleChanged(shard, change)
         for other in context.loops {
             if other === self {
-                router.leaderChanged(shard, to: change.leader, now: NodeClock.now(), into: &routerEffects)
+                router.leaderChanged(shard, to: change.leader, now: clock.now(), into: &routerEffects)
             } else {
                 other.post(.leader(shard, change.leader))
             }

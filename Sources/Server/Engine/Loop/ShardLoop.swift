@@ -11,7 +11,6 @@ import SynclineQueueCore
 import SynclineRaftCore
 import SynclineReplica
 import SynclineStorage
-import SynclineTransport
 
 /// One event loop with the shards that live on it, the router of the connections that live on it, and the order in
 /// which a turn's work is carried out.
@@ -27,6 +26,9 @@ package final class ShardLoop: @unchecked Sendable {
     /// The figures that other loops read to sum up the node's statistics.
     let cacheFigures = Mutex(LoopCacheFigures())
     let log: Logger
+    let audit: AuditLog
+    let clock: NodeClock
+    let observer: (any EngineObserver)?
 
     /// By shard number; nil for shards of other loops or other nodes.
     var hosted: [HostedReplica?]
@@ -60,31 +62,41 @@ package final class ShardLoop: @unchecked Sendable {
     private var nextLook = Instant.zero
     /// The time for all steps of the messages that have just been read together.
     var arrival: Instant?
-    private var pauses = PauseWatch(NodeClock.reading)
+    private var pauses: PauseWatch
     var ticks: RepeatedTask?
     var pace: TurnPace
     var gauges = LoopGauges()
     var bodyCache = BodyCache()
-    /// Nil: the node does not serve the cache.
-    package var cache: LoopCache?
+    var repairs = OrderedMap<ShardID, SnapshotRepair>()
+    /// Whether leaders have still to fill replicas of this loop after a loss of data.
+    var isRefilling: Bool
+    package private(set) lazy var cache = LoopCache(loop: self)
     /// Nil: the backing store of the cache is the cluster itself.
     var backingStore: LoopBackingStore?
 
-    init(loop: any EventLoop, index: Int, context: NodeContext, router: Router) {
+    init(loop: any EventLoop, index: Int, context: NodeContext, observer: (any EngineObserver)?) {
         self.loop = loop
         self.index = index
         self.context = context
-        self.router = router
-        pace = TurnPace(interval: context.tickInterval)
+        self.observer = observer
+        clock = context.clock
+        pauses = PauseWatch(context.clock.reading)
+        isRefilling = context.replicas.hasForgotten
+        var routing = context.configuration.router
+        routing.origin = context.directory.newOrigin()
+        router = Router(configuration: routing)
+        pace = TurnPace(interval: context.configuration.tickInterval)
         var log = context.log
         log[metadataKey: "loop"] = "\(index)"
         self.log = log
+        audit = AuditLog(trail: context.audit, log: log)
         map = context.map
         hosted = Array(repeating: nil, count: map.shards.count)
         if index == 0 { upkeep = NodeUpkeep(on: self) }
     }
 
     package var eventLoop: any EventLoop { loop }
+    var isRunning: Bool { ticks != nil }
 
     /// From any thread.
     package func post(_ mail: Mail) {
@@ -93,9 +105,9 @@ package final class ShardLoop: @unchecked Sendable {
 
     package func start() {
         loop.preconditionInEventLoop()
-        ThreadSlice.shorten()
+        upkeep?.membership.start()
         if map.canGrow { follow(map) }
-        let interval = TimeAmount.nanoseconds(Int64(context.tickInterval.nanoseconds))
+        let interval = TimeAmount.nanoseconds(Int64(context.configuration.tickInterval.nanoseconds))
         ticks = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in self.tick() }
     }
 
@@ -105,11 +117,38 @@ package final class ShardLoop: @unchecked Sendable {
         ticks = nil
     }
 
+    /// Drops the closures that hold this loop.
+    func dismantle() {
+        ticks = nil
+        _ = mailbox.takeAll()
+        callers = SlotTable()
+        watches = WatchTable()
+        turns = LoopTurns(loop)
+        upkeep = nil
+        cache.dismantle()
+    }
+
+    /// Runs `work` on the helper thread, and then `completion` on this loop.
+    func inBackground<Value: Sendable>(
+        _ work: @escaping @Sendable () -> Value,
+        then completion: @escaping (Value) -> Void
+    ) {
+        let finish = onThisLoop(completion)
+        context.background { finish(work()) }
+    }
+
+    /// Returns a form of `completion` that any thread may call.
+    func onThisLoop<Value: Sendable>(_ completion: @escaping (Value) -> Void) -> @Sendable (Value) -> Void {
+        let bound = NIOLoopBound(completion, eventLoop: loop)
+        return { value in self.post(.perform { _ in bound.value(value) }) }
+    }
+
     /// Feeds one input to a shard of this loop and makes sure that a turn will carry out what follows.
     func step(_ shard: ShardID, _ input: ReplicaInput) {
         guard Int(shard.rawValue) < hosted.count, let replica = hosted[Int(shard.rawValue)] else { return }
         let now = arrival ?? leaseTime()
         replica.replica.step(input, now: now, into: &replica.gathered)
+        observer?.stepped(replica)
         replica.restsUntil = .zero
         markDirty(replica)
     }
@@ -117,11 +156,11 @@ package final class ShardLoop: @unchecked Sendable {
     /// The time, for whatever a lease may decide: leases under which the machine has paused are given up first.
     @discardableResult
     func leaseTime() -> Instant {
-        let (now, paused) = pauses.look(NodeClock.reading)
+        let (now, paused) = pauses.look { clock.reading() }
         guard paused else { return now }
         context.pauses.wrappingAdd(1, ordering: .sequentiallyConsistent)
         for case .some(let replica) in hosted { step(replica.shard, .paused) }
-        cache?.giveUpLease()
+        cache.giveUpLease()
         return now
     }
 
@@ -145,8 +184,8 @@ package final class ShardLoop: @unchecked Sendable {
     private func tick() {
         let now = leaseTime()
         let timersMayFire = pace.tick(now)
-        let date = UInt64(max(0, WallClock.milliseconds))
-        let longestRest = context.electionMin
+        let date = clock.unixMilliseconds
+        let longestRest = context.configuration.replica.raft.electionMin
         for case .some(let replica) in hosted where timersMayFire || replica.isLeader {
             guard now >= replica.restsUntil else { continue }
             let due = replica.replica.nextTick(now: now)
@@ -154,35 +193,39 @@ package final class ShardLoop: @unchecked Sendable {
                 if !replica.isDirty { replica.restsUntil = min(due, now + longestRest) }
                 continue
             }
-            let moment = NodeClock.now()
+            let moment = clock.now()
             replica.replica.step(.date(date), now: moment, into: &replica.gathered)
             replica.replica.step(.tick, now: moment, into: &replica.gathered)
+            observer?.stepped(replica)
             markDirty(replica)
         }
-        router.tick(now: NodeClock.now(), into: &routerEffects)
+        router.tick(now: clock.now(), into: &routerEffects)
         watches.tick(self)
         if !copies.moving.isEmpty { shareMoves() }
-        upkeep?.membership?.tick(NodeClock.now())
-        cache?.tick(NodeClock.now())
-        backingStore?.tick(NodeClock.now())
-        upkeep?.watchMemory(NodeClock.now())
+        upkeep?.membership.tick(clock.now())
+        cache.tick(clock.now())
+        backingStore?.tick(clock.now())
+        upkeep?.watchMemory(clock.now())
         watchShortage()
         reportProgress(now)
         upkeep?.watchHealth(now)
-        if now >= nextLook { lookAtLeaders(now) }
+        upkeep?.scrubber.tick(now)
+        if now >= nextLook { lookAround(now) }
         gauges.publish(self)
         isGathering = false
         scheduleTurn()
-        pace.tickEnded(NodeClock.now())
+        pace.tickEnded(clock.now())
     }
 
     /// Does what would cost an idle node too much on every tick.
-    private func lookAtLeaders(_ now: Instant) {
+    private func lookAround(_ now: Instant) {
         nextLook = now + .milliseconds(100)
         let leaders = hosted.compactMap { $0?.isLeader == true ? $0 : nil }
         shareCatchUpWindow(among: leaders)
         watchService(of: leaders, now)
         upkeep?.sendPulses(now)
+        watchRepairs(now)
+        if isRefilling { watchRefilling() }
     }
 
     /// A full disk or memory, and shards whose old entries keep the log long.
@@ -219,13 +262,13 @@ package final class ShardLoop: @unchecked Sendable {
         case .step(let shard, let input): step(shard, input)
         case .peer(let messages, let from): peerMessages(messages, from: from)
         case .reply(let shard, let id, let reply, let from):
-            router.receive(reply, shard: shard, id: id, from: from, now: NodeClock.now(), into: &routerEffects)
+            router.receive(reply, shard: shard, id: id, from: from, now: clock.now(), into: &routerEffects)
             scheduleTurn()
         case .leader(let shard, let leader):
-            router.leaderChanged(shard, to: leader, now: NodeClock.now(), into: &routerEffects)
+            router.leaderChanged(shard, to: leader, now: clock.now(), into: &routerEffects)
             scheduleTurn()
         case .events(let shard, let events, let source): tellWatchers(events, of: shard, from: source)
-        case .outbox(let node, let messages): context.transport.send(messages, to: node)
+        case .outbox(let node, let messages): context.links.send(messages, to: node)
         case .peerConnected(let node, let version): peerConnected(node, version: version)
         case .peerDisconnected(let node): peerDisconnected(node)
         case .durable(let batch): batchIsDurable(batch)
@@ -246,63 +289,9 @@ package final class ShardLoop: @unchecked Sendable {
         peerVersions[node] = nil
         upkeep?.peerDisconnected(node)
         for case .some(let replica) in hosted { step(replica.shard, .peerDisconnected(node)) }
-        router.peerDisconnected(node, now: NodeClock.now(), into: &routerEffects)
+        router.peerDisconnected(node, now: clock.now(), into: &routerEffects)
         WatchTable.review(on: self)
         scheduleTurn()
-    }
-}
-
-/// A replica with the effects that its steps of this turn have gathered. A class, so that both can be changed in one
-/// call without copying either.
-final class HostedReplica {
-    /// Kept here too, because reading it through `replica` copies the whole value.
-    let shard: ShardID
-    let number: ReplicaNumber
-    var replica: Replica
-    /// Of the steps since the last turn.
-    var gathered = ReplicaEffects()
-    /// Of the turn that is being carried out.
-    var effects = ReplicaEffects()
-    var isDirty = false
-    var isLeader = false
-    /// A replica whose only inputs are heartbeats is not asked before then whether it wants a tick. A heartbeat puts
-    /// the next election off by at least the shortest timeout, so no rest is longer than that.
-    var restsUntil = Instant.zero
-    /// Messages that have left the log.
-    let bodies: BodyStore
-    /// The snapshot that `bodies` belongs to.
-    var bodiesIndex: LogIndex
-    /// The queue counts at the last look.
-    var queueTotals: QueueTotals
-    var queueAge = QueueAgeScan()
-    var commits = CommitTimer()
-    /// The replica was elected then, and its home of lines does not serve yet.
-    var electedAt: Instant?
-    /// The pieces of a snapshot that wait for their turn to be sent to a learner.
-    var pacedReads: [SnapshotRead] = []
-    /// The first snapshot that the latest learner was sent.
-    var firstFill: (learner: ReplicaID, snapshot: LogIndex)?
-    /// A received snapshot is being checked and given its place on the helper thread. Until that is done its file
-    /// must not change, so chunks are not taken: the leader asks again.
-    var isInstalling = false
-    /// Nodes without a replica that watch this shard, and until when.
-    var subscribers: [NodeID: Instant] = [:]
-
-    init(_ replica: Replica, _ bodies: BodyStore) {
-        shard = replica.shard
-        number = replica.configuration.raft.number
-        self.replica = replica
-        self.bodies = bodies
-        bodiesIndex = replica.raft.snapshotIndex
-        queueTotals = replica.state.queues.totals
-    }
-
-    /// A snapshot with these bodies is complete on disk. Called before the replica hears of it and releases the log: at
-    /// no time is a message in neither.
-    func adopt(_ manifest: BodyManifest, at index: LogIndex) {
-        guard index > bodiesIndex else { return }
-        bodiesIndex = index
-        bodies.adopt(manifest)
     }
 }
 

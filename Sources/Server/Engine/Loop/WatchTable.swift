@@ -4,6 +4,7 @@ import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 /// The watches of one loop's connections, by shard. Each shard's events come from one replica: this node's own if it is
 /// a voter, and otherwise another's, which is asked again and again, since it forgets after a while. A learner is never
@@ -60,10 +61,10 @@ struct WatchTable {
 
     mutating func tick(_ loop: ShardLoop) {
         guard !shards.isEmpty else { return }
-        let now = NodeClock.now()
+        let now = loop.clock.now()
         guard now >= renewAt else { return }
         renewAt = now + Self.renewalInterval
-        for shard in shards.keys { subscribe(shard, loop) }
+        for shard in shards.keys.sorted() { subscribe(shard, loop) }
     }
 
     /// The map or a link has changed, so the next tick chooses the sources again.

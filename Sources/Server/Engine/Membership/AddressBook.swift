@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineFormats
 import SynclinePlacementCore
 import SynclinePrimitives
-import SynclineSettings
-import SynclineTransport
+import SynclineWire
 
 /// Decides where each peer is dialled, from the map, from what nodes say about themselves, and from `peers`.
 struct AddressBook {
@@ -34,7 +34,7 @@ struct AddressBook {
     mutating func peers(in map: ClusterMap) -> [PeerAddress] {
         let members = Set(map.nodes.map(\.id))
         announced = announced.filter { members.contains($0.key) || $0.value.mapVersion > map.version }
-        let strangers = announced.filter { !members.contains($0.key) }
+        let strangers = announced.filter { !members.contains($0.key) }.sorted { $0.key < $1.key }
         return map.nodes.flatMap(addresses)
             + strangers.compactMap { Self.peer($0.key, $0.value.name, $0.value.address) }
     }

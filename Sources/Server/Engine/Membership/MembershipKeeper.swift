@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-import Dispatch
 import Logging
 import NIOCore
 import Synchronization
 package import SynclinePlacementCore
 package import SynclinePrimitives
 import SynclineReplica
-package import SynclineStorage
+import SynclineStorage
 import SynclineTelemetry
-package import SynclineTransport
 import SynclineWire
 
 /// Keeps this node in step with the cluster map: it stores each newer map and hands it to the links and the loops,
@@ -19,10 +17,6 @@ package final class MembershipKeeper {
     private static let broadcastInterval = Interval.milliseconds(200)
 
     private unowned let loop: ShardLoop
-    private let directory: DataDirectory
-    private let registration: Registration
-    /// Snapshots can occupy the helper thread for many seconds, and a map must not wait for them.
-    private let disk = DispatchQueue(label: "map")
     private var addresses: AddressBook
     private var journal: MapJournal
     /// The newest map that is not stored yet waits here while another is being written.
@@ -38,16 +32,18 @@ package final class MembershipKeeper {
 
     private var context: NodeContext { loop.context }
 
-    package init(_ loop: ShardLoop, directory: DataDirectory, registration: Registration, peers: [PeerAddress]) {
-        (self.loop, self.directory, self.registration) = (loop, directory, registration)
-        addresses = AddressBook(configured: peers)
+    private var registration: Registration { context.configuration.registration }
+
+    init(on loop: ShardLoop) {
+        self.loop = loop
+        addresses = AddressBook(configured: loop.context.configuration.peers)
         journal = MapJournal(loop.map, metrics: loop.context.metrics.cluster, log: loop.context.log)
         offeredVersion = loop.map.version
     }
 
-    /// Runs once, when the transport exists.
-    package func start() {
-        context.transport.onHello = { [unowned self] hello in
+    /// Runs once, before the links are opened.
+    func start() {
+        context.links.onHello = { [unowned self] hello in
             let told = AddressBook.Announcement(
                 name: hello.nodeName,
                 incarnation: hello.incarnation,
@@ -70,10 +66,10 @@ package final class MembershipKeeper {
     private func storeNext() {
         guard !isStoring, let map = waiting.take() else { return }
         isStoring = true
-        disk.async { [directory, loop] in
+        context.workers.map.submit { [directory = context.directory, loop] in
             var failure: StorageError?
             do throws(StorageError) { try directory.store(map) } catch { failure = error }
-            loop.post(.perform { [failure] in $0.upkeep?.membership?.stored(map, failure) })
+            loop.post(.perform { [failure] in $0.upkeep?.membership.stored(map, failure) })
         }
     }
 
@@ -101,7 +97,7 @@ package final class MembershipKeeper {
         loop.follow(map)
         for other in context.loops.dropFirst() { other.post(.perform { $0.follow(map) }) }
         actOnMap()
-        journal.note(old, map, now: NodeClock.now())
+        journal.note(old, map, now: context.clock.now())
         context.mapWatchers.tell(old, map)
         // The driver waits for the first report of a node that joins or starts.
         if map.node(context.node)?.registration != registration { nextReport = .zero }
@@ -109,8 +105,8 @@ package final class MembershipKeeper {
 
     private func actOnMap() {
         let map = loop.map
-        context.transport.follow(map)
-        context.transport.setPeers(addresses.peers(in: map))
+        context.links.follow(map)
+        context.links.setPeers(addresses.peers(in: map))
         if map.removed.contains(context.node) {
             context.departure.note(.removed)
         } else if map.node(context.node)?.state == .draining, map.holdsNothing(context.node) {
@@ -123,7 +119,7 @@ package final class MembershipKeeper {
     /// At level 1 the links follow `peers` alone, unless the other node is at level 2 already.
     private func note(_ told: AddressBook.Announcement, of node: NodeID) {
         guard addresses.note(told, of: node), loop.map.canGrow || told.mapVersion > 0 else { return }
-        context.transport.setPeers(addresses.peers(in: loop.map))
+        context.links.setPeers(addresses.peers(in: loop.map))
     }
 
     /// A seed has answered as a member, with its map.
@@ -171,19 +167,22 @@ package final class MembershipKeeper {
 
     /// A snapshot that arrives could take the room of the log's next segment long before the log notices.
     private var hasRoom: Bool {
-        loop.shortage == nil && CapacityMetrics.disk(directory.path)?.free ?? .infinity >= Double(context.segmentBytes)
+        loop.shortage == nil
+            && context.directory.freeBytes ?? .max >= context.configuration.log.segmentBytes
     }
 
     /// Every replica of the system shard is told, so that this node need not know which of them leads.
     private func report(_ moves: [MoveReport], _ now: Instant) {
         var report = MemberReport()
-        (report.mapVersion, report.registration, report.zone) = (loop.map.version, registration, context.zone)
+        (report.mapVersion, report.registration, report.zone) = (
+            loop.map.version, registration, context.configuration.zone
+        )
         (report.hasRoom, report.isDone, report.moves) = (hasRoom, isDone, moves)
         reportedMoves = moves
-        nextReport = now + MemberReport.interval
+        nextReport = now + context.configuration.reportInterval
         loop.step(.system, .cluster(.report(from: context.node, report)))
         for node in loop.map[.system].holders + loop.map[.system].leaving {
-            report.zone = loop.peerVersions.supports(.zones, at: node) ? context.zone : nil
+            report.zone = loop.peerVersions.supports(.zones, at: node) ? context.configuration.zone : nil
             send(.report(report), to: node)
         }
     }

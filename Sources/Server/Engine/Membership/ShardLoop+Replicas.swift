@@ -22,23 +22,22 @@ struct ReplicaTable {
 
 /// Replicas of shards begin and end while the node runs, each on its own loop. `ReplicaDecision` has the rules.
 extension ShardLoop {
-    func host(_ replica: Replica, _ record: ReplicaRecord, _ bodies: BodyStore, damage: StorageError? = nil) {
-        copies.records[replica.shard] = record
-        hosted[Int(replica.shard.rawValue)] = HostedReplica(replica, bodies)
-        hosted[Int(replica.shard.rawValue)]?.replica.limitCatchUp(toBytes: firstCatchUpWindow)
-        context.board.hosts(replica.shard, true)
-        guard let damage, let hosted = hosted[Int(replica.shard.rawValue)] else { return }
-        context.metrics.damage.found.increment()
-        hosted.replica.step(.bodiesDamaged("\(damage)"), now: NodeClock.now(), into: &hosted.gathered)
+    func host(_ replica: Replica, _ record: ReplicaRecord, _ bodies: BodyStore) -> HostedReplica {
+        let made = HostedReplica(replica, bodies)
+        made.replica.limitCatchUp(toBytes: firstCatchUpWindow)
+        copies.records[made.shard] = record
+        hosted[Int(made.shard.rawValue)] = made
+        context.board.hosts(made.shard, true)
+        return made
     }
 
     func follow(_ newer: ClusterMap) {
         let old = exchange(&map, with: newer)
-        router.place(newer.placement, now: NodeClock.now())
+        router.place(newer.placement, now: clock.now())
         copies.moving = newer.shardIDs.filter { context.loop(ofShard: $0) === self && !newer[$0].isSettled }
         for case .some(let replica) in hosted {
             let shard = replica.shard
-            if let record = ReplicaDecision.deletion(copies.records[shard], of: shard, node: context.node, newer) {
+            if let record = deletion(of: shard) {
                 delete(shard, record)
             } else if old[shard] != newer[shard] || !old.canGrow || old.version == newer.version {
                 step(shard, .cluster(.map(newer)))
@@ -49,8 +48,32 @@ extension ShardLoop {
         scheduleTurn()
     }
 
+    private func deletion(of shard: ShardID) -> ReplicaRecord? {
+        #if PLANTED_BUGS
+            if let bug = context.configuration.replica.limits.plantedBug {
+                return ReplicaDecision.deletion(copies.records[shard], of: shard, node: context.node, map, planted: bug)
+            }
+        #endif
+        return ReplicaDecision.deletion(copies.records[shard], of: shard, node: context.node, map)
+    }
+
+    /// Tells a directory that has lost data when leaders have filled all its replicas, so that they vote after a
+    /// restart.
+    func watchRefilling() {
+        isRefilling = lacksForgottenData
+        guard !isRefilling, context.unfilledLoops.subtract(1, ordering: .relaxed).newValue == 0 else { return }
+        context.workers.map.submit { [context] in
+            do {
+                try context.directory.noteFilled()
+                context.log.notice("all copies of this node have been filled, and they vote again")
+            } catch {
+                context.log.warning("the end of the refill could not be stored", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
     /// Whether the cluster counts on a replica here that a leader has still to fill.
-    var lacksForgottenData: Bool {
+    private var lacksForgottenData: Bool {
         map.shardIDs.contains { shard in
             context.loop(ofShard: shard) === self && map[shard].voters.contains(context.node)
                 && hosted[Int(shard.rawValue)]?.replica.raft.hasForgotten != false
@@ -70,6 +93,11 @@ extension ShardLoop {
         to number: ReplicaNumber
     ) {
         let input = ReplicaInput.message(from: sender.node, message, number: sender.number)
+        #if PLANTED_BUGS
+            if context.configuration.replica.limits.plantedBug == .numberIgnored, hosted[Int(shard.rawValue)] != nil {
+                return step(shard, input)
+            }
+        #endif
         if let replica = hosted[Int(shard.rawValue)], replica.number == number {
             let rest = replica.restsUntil
             step(shard, input)
@@ -99,14 +127,15 @@ extension ShardLoop {
         guard let replica = try? context.replicas.make(shard, record.number, map[shard], from: nil) else {
             invariantFailure("settings that started a node cannot make an empty replica")
         }
-        host(replica, record, BodyStore())
-        hosted[Int(shard.rawValue)]?.gathered.persist.append(.replica(record))
+        let begun = host(replica, record, BodyStore())
+        begun.gathered.persist.append(.replica(record))
+        observer?.hosts(begun, record: record, isEmpty: true)
         for (node, version) in peerVersions { step(shard, .peerConnected(node, version: version)) }
         step(shard, .cluster(.map(map)))
         step(shard, .declineLeadership(context.isDrained.load(ordering: .relaxed)))
         step(shard, .hindered(context.vitals.reluctance))
         // The home of the shard's lines needs the node's lease as soon as it leads.
-        context.loops[0].post(.perform { $0.cache?.announceLease(NodeClock.now()) })
+        context.loops[0].post(.perform { $0.cache.announceLease($0.clock.now()) })
         log.info("a copy begins", metadata: ["shard": "\(shard.rawValue)", "number": "\(record.number)"])
     }
 
@@ -117,6 +146,7 @@ extension ShardLoop {
             context.metrics.raft.halted.add(-1)
             context.metrics.damage.repairs.increment()
         }
+        observer?.deletes(replica, record: record)
         step(shard, .cluster(.retire))
         replica.gathered.persist.append(.replica(record))
         hosted[Int(shard.rawValue)] = nil

@@ -26,8 +26,8 @@ final class Vitals: Sendable {
         set { state.withLock { $0.reluctance = newValue } }
     }
 
-    /// The longest time for which a loop or its oldest write has been paused by now.
-    var stall: Interval { state.withLock { $0.done.values.min().map(NodeClock.now().since) ?? .zero } }
+    /// Returns the longest time for which a loop or its oldest write has been paused by now.
+    func stall(now: Instant) -> Interval { state.withLock { $0.done.values.min().map(now.since) ?? .zero } }
 
     func note(loop: Int, doneUpTo moment: Instant, now: Instant) {
         state.withLock { state in
@@ -35,6 +35,8 @@ final class Vitals: Sendable {
             state.longestDelay = max(state.longestDelay, now.since(before))
         }
     }
+
+    func note(delay: Interval) { state.withLock { $0.longestDelay = max($0.longestDelay, delay) } }
 
     func note(loop: Int, serves shards: [ShardID], now: Instant) { state.withLock { $0.served[loop] = (shards, now) } }
 
@@ -70,7 +72,7 @@ extension NodeUpkeep {
             )
         case .slow(let milliseconds):
             log.warning(
-                "this node hands over its shards, because its loops or its disk are far slower than its peers'",
+                "this node hands over its shards, because its loops, disk or commits are far slower than its peers'",
                 metadata: ["delay_ms": "\(milliseconds)"]
             )
         case .distant: log.warning("this node hands over its shards, because it has more slow links than a peer")
@@ -81,6 +83,20 @@ extension NodeUpkeep {
 }
 
 extension NodeContext {
+    /// Makes all replicas decline leadership, or accept it again.
+    package func setDrained(_ drains: Bool) {
+        isDrained.store(drains, ordering: .relaxed)
+        log.notice(drains ? "this node is drained and declines leadership" : "this node accepts leadership")
+        for shard in map.shardIDs { decline(shard, false) }
+    }
+
+    /// The replicas of a drained node always decline.
+    func decline(_ shard: ShardID, _ declines: Bool) {
+        loop(ofShard: shard).post(
+            .perform { $0.step(shard, .declineLeadership(declines || self.isDrained.load(ordering: .relaxed))) }
+        )
+    }
+
     func tellReplicas(_ reluctance: Reluctance) {
         vitals.reluctance = reluctance
         for loop in loops {

@@ -12,7 +12,7 @@ extension NodeUpkeep {
         guard now >= nextRelief else { return }
         nextRelief = now + .milliseconds(100)
         let isPressed = memory.pressure != .none
-        loop.cache?.fitLines(isPressed: isPressed)
+        loop.cache.fitLines(isPressed: isPressed)
         guard isPressed, now >= nextTrim else { return }
         nextTrim = now + .milliseconds(2_000)
         context.background { memory.trim() }

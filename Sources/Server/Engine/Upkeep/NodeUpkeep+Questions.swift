@@ -2,17 +2,20 @@
 import NIOCore
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 /// The first loop carries questions and answers between nodes. Each open question belongs to an HTTP request, so the
 /// limit of connections bounds them.
 struct OpenQuestions {
     /// It starts anywhere, so that an answer meant for the process before a restart fits no question.
-    fileprivate var ticket = UInt64.random(in: 0..<1 << 48)
-    fileprivate var waiting: [UInt64: EventLoopPromise<[UInt8]>] = [:]
+    fileprivate var ticket: UInt64
+    fileprivate var waiting: [UInt64: @Sendable ([UInt8]) -> Void] = [:]
     weak var administrator: NodeAdministrator?
 
+    init(random: RandomSource) { ticket = random.number(in: 0..<1 << 48) }
+
     mutating func finish(_ ticket: UInt64, with payload: [UInt8]) {
-        waiting.removeValue(forKey: ticket)?.succeed(payload)
+        waiting.removeValue(forKey: ticket)?(payload)
     }
 }
 
@@ -22,36 +25,37 @@ extension ShardLoop {
         node == context.node || peerVersions.supports(.questions, at: node)
     }
 
-    /// The answer is empty if the peer is gone, too old or too slow.
-    func ask(_ node: NodeID, _ question: PeerQuestion) -> EventLoopFuture<[UInt8]> {
-        guard let upkeep, peerVersions.supports(question.requiredFeature, at: node) else {
-            return loop.makeSucceededFuture([])
-        }
-        return upkeep.send(question, to: node)
+}
+
+extension NodeContext {
+    /// Any thread may call it. The answer is empty if the peer is gone, too old or too slow.
+    func ask(_ node: NodeID, _ question: PeerQuestion, completion: @escaping @Sendable ([UInt8]) -> Void) {
+        loops[0].post(.perform { $0.upkeep?.send(question, to: node, completion: completion) })
     }
 }
 
 extension NodeUpkeep {
-    fileprivate func send(_ question: PeerQuestion, to node: NodeID) -> EventLoopFuture<[UInt8]> {
+    fileprivate func send(_ question: PeerQuestion, to node: NodeID, completion: @escaping @Sendable ([UInt8]) -> Void)
+    {
+        guard loop.peerVersions.supports(question.requiredFeature, at: node) else { return completion([]) }
         questions.ticket += 1
         let ticket = questions.ticket
-        let promise = loop.eventLoop.makePromise(of: [UInt8].self)
-        questions.waiting[ticket] = promise
+        questions.waiting[ticket] = completion
         loop.eventLoop.scheduleTask(in: .nanoseconds(Int64(question.timeout.nanoseconds))) {}
             .futureResult.whenComplete { [loop] _ in loop.upkeep?.questions.finish(ticket, with: []) }
         loop.enqueue(.question(ticket: ticket, question.payload), to: node)
         loop.scheduleTurn()
-        return promise.futureResult
     }
 
     func answerQuestion(_ payload: [UInt8], ticket: UInt64, from node: NodeID) {
-        guard let administrator = questions.administrator, let question = PeerQuestion(payload: payload) else {
-            return sendAnswer([], ticket: ticket, to: node)
+        let reply = loop.onThisLoop { self.sendAnswer($0, ticket: ticket, to: node) }
+        guard let question = PeerQuestion(payload: payload) else { return reply([]) }
+        if case .echo = question { return reply([]) }
+        if case .bodies(let shard, let ids) = question {
+            return context.loop(ofShard: shard).post(.perform { $0.readBodies(ids, of: shard) { reply($0.payload) } })
         }
-        Task { [loop] in
-            let answer = await administrator.answer(question)
-            loop.post(.perform { $0.upkeep?.sendAnswer(answer, ticket: ticket, to: node) })
-        }
+        guard let administrator = questions.administrator else { return reply([]) }
+        Task { reply(await administrator.answer(question)) }
     }
 
     private func sendAnswer(_ payload: [UInt8], ticket: UInt64, to node: NodeID) {
@@ -66,7 +70,9 @@ extension NodeAdministrator {
     func ask<Answer: ByteCodable>(_ questions: [(NodeID, PeerQuestion)]) async -> [NodeID: Answer] {
         let first = context.loops[0]
         let pending = questions.filter { $0.0 != context.node }.map { node, question in
-            (node, first.loop.flatSubmit { first.ask(node, question) })
+            let promise = first.loop.makePromise(of: [UInt8].self)
+            context.ask(node, question) { promise.succeed($0) }
+            return (node, promise.futureResult)
         }
         var payloads: [NodeID: [UInt8]] = [:]
         for (node, question) in questions where node == context.node { payloads[node] = await answer(question) }
@@ -81,7 +87,8 @@ extension NodeAdministrator {
         case .drain(let isDrained): await drainSelf(isDrained).payload
         case .assignLeader(let shard, let target): await yieldLeadership(of: shard, to: target).payload
         case .leads: await ownLeads().payload
-        case .bodies(let shard, let ids): (try? await Healer(context: context).bodies(ids, of: shard))?.payload ?? []
+        // Only peers ask for these, and the loops answer them.
+        case .bodies, .echo: []
         }
     }
 }

@@ -4,15 +4,16 @@ import SynclineCacheCore
 import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 /// The work that a node does once, however many loops it has: health, memory, membership and questions to peers.
 ///
 /// It is confined to the first loop, where the links and the system shard live.
 package final class NodeUpkeep {
     unowned let loop: ShardLoop
-    /// The keeper of the map, once the links exist.
-    package var membership: MembershipKeeper?
-    var questions = OpenQuestions()
+    package let membership: MembershipKeeper
+    let scrubber: Scrubber
+    var questions: OpenQuestions
     var health: HealthWatch
     var hindrance: HealthWatch.Hindrance?
     private(set) var links = LinkWatch()
@@ -28,6 +29,9 @@ package final class NodeUpkeep {
 
     init(on loop: ShardLoop) {
         self.loop = loop
+        membership = MembershipKeeper(on: loop)
+        scrubber = Scrubber(on: loop)
+        questions = OpenQuestions(random: loop.context.directory.random)
         health = HealthWatch(node: loop.context.node)
         service = ServiceWatch(shards: loop.router.shardCount, patience: loop.router.configuration.requestTimeout)
     }
@@ -47,16 +51,16 @@ package final class NodeUpkeep {
     /// Nodes tell each other which shards they serve, and time their links by those messages.
     func sendPulses(_ now: Instant) {
         var state = PulseState()
-        state.served = context.vitals.served(now: now)
+        state.served = context.vitals.served(now: now).sorted()
         let needsProof = links.hasPeer(whoseRedisIs: .unreachable)
         state.redis = loop.backingStore?.access(needsProof: needsProof, now: now) ?? .untried
         for (peer, pulse) in links.tick(state, now: now) { loop.enqueue(.pulse(pulse), to: peer) }
-        let hasLease = loop.cache?.keeper?.own(now: now) != nil
+        let hasLease = loop.cache.keeper?.own(now: now) != nil
         service.note(served: links.served + shardsOfOlderPeers, hasLease: hasLease, now: now)
     }
 
     func receive(_ pulse: Pulse, from node: NodeID) {
-        guard let answer = links.heard(pulse, from: node, now: NodeClock.now()) else { return }
+        guard let answer = links.heard(pulse, from: node, now: context.clock.now()) else { return }
         loop.enqueue(.pulse(answer), to: node)
         loop.scheduleTurn()
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import NIOCore
 package import SynclineFormats
-import SynclineTLS
 
 /// The address by which a client is counted and logged.
 package struct ClientAddress: Sendable {

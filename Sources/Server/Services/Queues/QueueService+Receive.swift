@@ -176,7 +176,7 @@ final class Receiving {
     }
 
     private func endWaits() {
-        let handles = waits.values
+        let handles = waits.sorted { $0.key < $1.key }.map(\.value)
         waits = [:]
         for handle in handles { service.port.cancel(handle) }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineCacheCore
 import SynclineLoopSupport
 package import SynclineScriptCore
 
@@ -12,6 +13,11 @@ package final class ScriptLoop {
     private var seed = UInt64.random(in: 0 ... .max)
 
     init(_ turns: LoopTurns) { self.turns = turns }
+
+    package var convoyTable: ConvoyTable {
+        get { convoys.table }
+        set { convoys.table = newValue }
+    }
 
     package func takeMachine() -> ScriptMachine { machines.popLast() ?? ScriptMachine() }
 

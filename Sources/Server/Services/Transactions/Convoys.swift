@@ -54,6 +54,11 @@ final class Convoys {
             return end(convoy, members, .committed([], []), service)
         }
         let options = CacheWriteOptions(timeout: convoy.commitTime(now: Instant(service.loop.now)))
+        #if PLANTED_BUGS
+            if table.plantedTransactionBug == .answeredBeforeCommit {
+                for member in exchange(&members, with: []) { member.run.end(member.answer) }
+            }
+        #endif
         service.port.commit(CacheTransaction(steps), through: hold, options) { [self, convoy, members] in
             switch $0 {
             case .committed(let outcomes): end(convoy, members, .committed(steps, outcomes), service)

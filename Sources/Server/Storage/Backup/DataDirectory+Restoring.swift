@@ -15,7 +15,9 @@ extension DataDirectory {
     }
 
     private static func checkUnused(_ path: String) throws {
-        guard isRestoreUnfinished(path) || (contents + ["restoring"]).allSatisfy({ access("\(path)/\($0)", F_OK) != 0 })
+        guard
+            isRestoreUnfinished(path)
+                || (contents + ["restoring"]).allSatisfy({ !FileSystem(.system).exists("\(path)/\($0)") })
         else {
             throw BackupError(
                 "\(path) holds a node's data, which is never overwritten",
@@ -44,7 +46,7 @@ extension DataDirectory {
         } catch {
             guard error.code == EISDIR else { throw error }
             for name in try files.list(path) { try removeTree("\(path)/\(name)", files) }
-            _ = try retrying("remove", path) { rmdir(path) }
+            _ = try retrying("remove", path) { files.calls.rmdir(path) }
         }
     }
 }

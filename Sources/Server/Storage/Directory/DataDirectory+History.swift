@@ -14,21 +14,19 @@ extension DataDirectory {
 
     /// A start that is missing only makes peers fall back on the count of starts, so a full disk does not stop it.
     ///
+    /// - Parameter born: The present date if the directory is new.
     /// - Parameter forgets: The operator has accepted a loss, so the earlier starts are no evidence against this one.
     static func extendLineage(
         _ path: String,
         _ files: FileSystem,
         by identity: NodeIdentity,
         inventory: InventoryFile,
-        isNew: Bool,
+        born: UInt64?,
         forgets: Bool
     )
         throws(StorageError) -> Lineage
     {
-        var now = timespec()
-        clock_gettime(CLOCK_REALTIME, &now)
-        var lineage = Lineage(born: UInt64(max(0, now.tv_sec)) * 1_000 + UInt64(now.tv_nsec) / 1_000_000)
-        if !isNew { lineage = try readLineage(path, files).lineage }
+        var lineage = if let born { Lineage(born: born) } else { try readLineage(path, files).lineage }
         if forgets { lineage = Lineage(born: lineage.born) }
         lineage.add(incarnation: identity.incarnation, nonce: identity.nonce)
         do throws(StorageError) {

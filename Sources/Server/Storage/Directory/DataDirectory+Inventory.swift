@@ -25,7 +25,9 @@ extension DataDirectory {
         guard identity.incarnation > 0, !acceptsLoss else { return found }
         found[.lineage] = try readLineage(path, files).revision
         if let stored, stored.owner == found.owner {
-            guard stored[.identity] <= identity.incarnation else { throw .missingOrOlder(path + "/identity") }
+            guard stored[.identity] <= identity.incarnation else {
+                throw .missingOrOlder(path + "/identity", in: files)
+            }
             // The log's end moves only forward, whichever program has had the directory since.
             found.logEnd = stored.logEnd
         }
@@ -33,11 +35,11 @@ extension DataDirectory {
             // The lineage tells whether the last start kept an inventory, which that of an older program does not.
             guard found[.lineage] == identity.incarnation else { return found }
             let file = "\(path)/\(InventoryFile.name)"
-            let isDamaged = stored == nil && access(file, F_OK) == 0
-            throw isDamaged ? .lostData(path: file, finding: "is damaged") : .missingOrOlder(file)
+            let isDamaged = stored == nil && files.exists(file)
+            throw isDamaged ? .lostData(path: file, finding: "is damaged") : .missingOrOlder(file, in: files)
         }
         for file in Inventory.SmallFile.allCases where found[file] < stored[file] {
-            throw .missingOrOlder(file.path(in: path))
+            throw .missingOrOlder(file.path(in: path), in: files)
         }
         found.hasForgotten = stored.hasForgotten
         found.firstLogSegment = stored.firstLogSegment

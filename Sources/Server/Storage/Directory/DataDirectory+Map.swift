@@ -14,7 +14,7 @@ extension DataDirectory {
 
     /// Whether the directory began with this program, in a first start or a restore, and is still at level 1. Nobody
     /// will want to take such a cluster back to an older program.
-    package var isNewCluster: Bool { storedMap == nil && access(path + "/new", F_OK) == 0 }
+    package var isNewCluster: Bool { storedMap == nil && files.exists(path + "/new") }
 
     /// The map is durable on return, unless a newer one is there already. From the first map on, the programs of
     /// level 1 refuse the directory.
@@ -36,8 +36,10 @@ extension DataDirectory {
     }
 
     /// Reads the map without taking the lock. Returns nil at level 1.
-    package static func map(at path: String, of identity: NodeIdentity) throws(StorageError) -> ClusterMap? {
-        let map = try mapFormat.read(path + "/map", FileSystem(.system), ClusterMap.init(decoding:))
+    package static func map(at path: String, of identity: NodeIdentity, calls: FileSystemCalls = .system)
+        throws(StorageError) -> ClusterMap?
+    {
+        let map = try mapFormat.read(path + "/map", FileSystem(calls), ClusterMap.init(decoding:))
         guard map != nil || identity.member == nil else {
             throw .damagedIdentity(path: path + "/map", reason: "it is missing")
         }

@@ -33,12 +33,16 @@ package final class DataDirectory: Sendable {
     package let lineage: Lineage
     let inventory: InventoryFile
     let files: FileSystem
+    package let clock: NodeClock
+    package let random: RandomSource
     /// The source of segment names. It is a separate object, so that whoever names segments does not keep the directory
     /// locked.
     let segmentNames: BodySegmentNames
 
     package var identity: NodeIdentity { currentIdentity.withLock { $0 } }
     package var node: NodeID { identity.node }
+    /// The bytes that are free on the disk, if that is known.
+    package var freeBytes: Int? { files.calls.freeBytes(lock.descriptor) }
     var logPath: String { path + "/wal" }
     var snapshotPath: String { path + "/snapshots" }
     var journalPath: String { path + "/journal" }
@@ -64,7 +68,9 @@ package final class DataDirectory: Sendable {
         configuration: ClusterConfiguration? = nil,
         member: (node: NodeID, map: ClusterMap)? = nil,
         acceptsLoss: Bool = false,
-        calls: FileSystemCalls = .system
+        calls: FileSystemCalls = .system,
+        clock: NodeClock = .system,
+        random: RandomSource = .system
     ) throws(StorageError) -> DataDirectory {
         invariant(clusterID.map { $0.count == 16 } ?? true, "a cluster id has sixteen bytes")
         let files = FileSystem(calls)
@@ -73,19 +79,19 @@ package final class DataDirectory: Sendable {
         let configuration = configuration ?? ClusterConfiguration(names: [nodeName], copies: 1)
         var identity: NodeIdentity
         var map = member?.map
-        if let stored = try Self.identity(at: path) {
+        if let stored = try Self.identity(at: path, calls: calls) {
             guard !stored.isRemoved else { throw .removed(path: path) }
             if let rival = try Rival.read(path, files) { throw .younger(path: path, thanThatOf: rival.member) }
-            guard acceptsLoss || access(path + "/copy", F_OK) != 0 else { throw .copy(path: path) }
+            guard acceptsLoss || !files.exists(path + "/copy") else { throw .copy(path: path) }
             identity = stored
-            map = try Self.map(at: path, of: stored)
+            map = try Self.map(at: path, of: stored, calls: calls)
             // A crash may have come between the first map and the identity's new form.
             if map != nil { identity.member = identity.node }
             try identity.expect(nodeName, clusterID, shardCount, configuration, path: identityPath)
         } else {
             try expectNoLog(path, files)
             identity = NodeIdentity(
-                clusterID: clusterID ?? (0..<16).map { _ in .random(in: .min ... .max) },
+                clusterID: clusterID ?? (0..<16).map { _ in UInt8(truncatingIfNeeded: random.next()) },
                 nodeName: nodeName,
                 shardCount: shardCount,
                 incarnation: 0,
@@ -97,7 +103,16 @@ package final class DataDirectory: Sendable {
             )
             try prepare(path, files, map: map, isNewCluster: !acceptsLoss)
         }
-        return try start(after: identity, in: path, lock: lock, map: map, acceptsLoss: acceptsLoss, files: files)
+        return try start(
+            after: identity,
+            in: path,
+            lock: lock,
+            map: map,
+            acceptsLoss: acceptsLoss,
+            files: files,
+            clock: clock,
+            random: random
+        )
     }
 
     /// Writes the identity, the inventory and the lineage of a new incarnation. Each vouches for the one before it.
@@ -107,17 +122,19 @@ package final class DataDirectory: Sendable {
         lock: consuming File,
         map: ClusterMap?,
         acceptsLoss: Bool,
-        files: FileSystem
+        files: FileSystem,
+        clock: NodeClock,
+        random: RandomSource
     ) throws(StorageError) -> DataDirectory {
         var identity = last
         let isNew = identity.incarnation == 0
         var found = try checkedInventory(path, files, identity: identity, map: map, acceptsLoss: acceptsLoss)
         if acceptsLoss || found.hasForgotten { try noteLoss(path, files) }
-        found.hasForgotten = access(path + "/forgot", F_OK) == 0
+        found.hasForgotten = files.exists(path + "/forgot")
         identity.incarnation &+= 1
         // Nobody has opened a directory once for every second since 1970, so this is above what any peer has met.
-        if acceptsLoss { identity.incarnation = max(identity.incarnation, UInt64(max(0, time(nil)))) }
-        identity.nonce = .random(in: .min ... .max)
+        if acceptsLoss { identity.incarnation = max(identity.incarnation, clock.unixMilliseconds / 1_000) }
+        identity.nonce = random.next()
         try begin(identity, in: path, files)
         found[.identity] = identity.incarnation
         found.nonce = identity.nonce
@@ -127,7 +144,7 @@ package final class DataDirectory: Sendable {
             files,
             by: identity,
             inventory: inventory,
-            isNew: isNew,
+            born: isNew ? clock.unixMilliseconds : nil,
             forgets: acceptsLoss
         )
         let peers = KnownPeers(try KnownPeers.read(in: path, files).memory, inventory: inventory)
@@ -139,7 +156,9 @@ package final class DataDirectory: Sendable {
             map: map,
             peers: peers,
             inventory: inventory,
-            files: files
+            files: files,
+            clock: clock,
+            random: random
         )
     }
 
@@ -156,7 +175,7 @@ package final class DataDirectory: Sendable {
                 try files.replaceFile(path + "/identity", with: bytes)
             }
             // Its ticket must not bring a directory that is emptied by hand back as the same node.
-            if access(path + "/founding", F_OK) == 0 { try files.removeDurably(path + "/founding") }
+            if files.exists(path + "/founding") { try files.removeDurably(path + "/founding") }
             try files.makeDirectories(path + "/wal")
             try files.makeDirectories(path + "/snapshots")
             try files.makeDirectories(path + "/journal")
@@ -171,7 +190,9 @@ package final class DataDirectory: Sendable {
         map: ClusterMap?,
         peers: KnownPeers,
         inventory: InventoryFile,
-        files: FileSystem
+        files: FileSystem,
+        clock: NodeClock,
+        random: RandomSource
     ) {
         (self.path, self.peers, self.lineage) = (path, peers, lineage)
         self.lock = lock
@@ -180,6 +201,8 @@ package final class DataDirectory: Sendable {
         currentMap = Mutex(map)
         segmentNames = BodySegmentNames(node: identity.node.rawValue, nonce: identity.nonce)
         self.files = files
+        self.clock = clock
+        self.random = random
     }
 
     /// Notes that the log exists from now on.
@@ -211,7 +234,7 @@ package final class DataDirectory: Sendable {
 
     static func take(_ lock: borrowing File) throws(StorageError) {
         var tries = 0
-        while flock(lock.descriptor, LOCK_EX | LOCK_NB) != 0 {
+        while !lock.tryLock() {
             switch errno {
             case EINTR:
                 continue
@@ -255,10 +278,12 @@ extension NodeIdentity {
 
 extension DataDirectory {
     /// Tells whether the directory belongs to a node already; false when it does not exist.
-    package static func isBound(_ path: String) -> Bool { access(path + "/identity", F_OK) == 0 }
+    package static func isBound(_ path: String) -> Bool { FileSystemCalls.system.exists(path + "/identity") }
 
     /// Reads the identity without taking the lock. Returns nil if the directory belongs to no node.
-    package static func identity(at path: String) throws(StorageError) -> NodeIdentity? {
-        try NodeIdentity.format.read(path + "/identity", FileSystem(.system), NodeIdentity.init(decoding:))
+    package static func identity(at path: String, calls: FileSystemCalls = .system) throws(StorageError)
+        -> NodeIdentity?
+    {
+        try NodeIdentity.format.read(path + "/identity", FileSystem(calls), NodeIdentity.init(decoding:))
     }
 }

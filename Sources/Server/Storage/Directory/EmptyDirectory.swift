@@ -35,14 +35,16 @@ package final class EmptyDirectory: Sendable {
         let files = FileSystem(calls)
         let lock = try DataDirectory.lock(path, files)
         let fresh = BootstrapAcceptor(ticket: (0..<ClusterNode.ticketBytes).map { _ in .random(in: .min ... .max) })
-        guard let identity = try DataDirectory.identity(at: path) else {
+        guard let identity = try DataDirectory.identity(at: path, calls: calls) else {
             try DataDirectory.expectNoLog(path, files)
             let stored = try format.read(path + "/founding", files, decode)
             return EmptyDirectory(path, files, lock, stored?.acceptor ?? fresh, stored?.former)
         }
         let rival = try Rival.read(path, files).flatMap { $0.isToBeJoined ? $0 : nil }
         guard rival != nil || identity.isRemoved && recycles else { return nil }
-        let others = (try? DataDirectory.map(at: path, of: identity))?.nodes.filter { $0.id != identity.node } ?? []
+        let others =
+            (try? DataDirectory.map(at: path, of: identity, calls: calls))?.nodes.filter { $0.id != identity.node }
+            ?? []
         let former = Former(
             clusterID: rival?.clusterID ?? identity.clusterID,
             addresses: others.map(\.registration.peerAddress)

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import Glibc
 import SynclinePrimitives
 import SynclineWire
 
@@ -79,9 +78,12 @@ extension SegmentEnd {
     }
 
     /// Throws if `found` is the same segment and does not reach this point.
-    func check(_ found: SegmentEnd, path: String) throws(StorageError) {
+    func check(_ found: SegmentEnd, path: String, in files: FileSystem) throws(StorageError) {
+        #if PLANTED_BUGS
+            if files.calls.plantedBug == .lossTakenForTear { return }
+        #endif
         guard found.number == number else { return }
-        guard found.salt == salt else { throw .missingOrOlder(path) }
+        guard found.salt == salt else { throw .missingOrOlder(path, in: files) }
         guard found.nextSequence < nextSequence else { return }
         let finding = "is valid only up to record \(found.nextSequence - 1) of \(nextSequence - 1)"
         throw .lostData(path: path, finding: finding)
@@ -89,8 +91,8 @@ extension SegmentEnd {
 }
 
 extension StorageError {
-    static func missingOrOlder(_ path: String) -> StorageError {
-        .lostData(path: path, finding: access(path, F_OK) == 0 ? "is an older copy" : "is missing")
+    static func missingOrOlder(_ path: String, in files: FileSystem) -> StorageError {
+        .lostData(path: path, finding: files.exists(path) ? "is an older copy" : "is missing")
     }
 }
 

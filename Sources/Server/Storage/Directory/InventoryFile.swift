@@ -40,7 +40,7 @@ final class InventoryFile: Sendable {
     {
         let page = encode(first) + [UInt8](repeating: 0, count: pageBytes - FileSystem.sectorBytes)
         do throws(FileFailure) {
-            if access(path, F_OK) != 0 { try files.replaceFile(path, with: page + page) }
+            if !files.exists(path) { try files.replaceFile(path, with: page + page) }
             let file = try File(path, O_WRONLY, calls: files.calls)
             try file.write(page + page, at: 0)
             try file.sync()

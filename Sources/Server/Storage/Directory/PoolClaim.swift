@@ -24,7 +24,7 @@ package final class PoolClaim: Sendable {
                 try files.makeDirectories("\(pool)/\(name)")
                 return try File("\(pool)/\(name)/CLAIM", O_RDWR | O_CREAT, calls: files.calls)
             }
-            if flock(file.descriptor, LOCK_EX | LOCK_NB) == 0 {
+            if file.tryLock() {
                 self.name = name
                 lock = file
                 return

@@ -2,30 +2,6 @@
 import Glibc
 import SynclinePrimitives
 
-/// The system calls whose failure matters for durability, as values so that a test can make one fail. Each returns
-/// what the call of the same name in libc does, with `errno` set.
-package struct FileSystemCalls: Sendable {
-    /// File, bytes, offset in the file.
-    package var pwrite: @Sendable (Int32, UnsafeRawBufferPointer, Int) -> Int
-    package var fdatasync: @Sendable (Int32) -> Int32
-    package var fsync: @Sendable (Int32) -> Int32
-    /// File, offset, bytes. Returns the error itself, 0 for none, as posix_fallocate(3) does; libc writes
-    /// to every block where the filesystem cannot reserve.
-    package var fallocate: @Sendable (Int32, Int, Int) -> Int32
-    /// From, to.
-    package var rename: @Sendable (String, String) -> Int32
-    package var unlink: @Sendable (String) -> Int32
-
-    package static let system = FileSystemCalls(
-        pwrite: { Glibc.pwrite($0, $1.baseAddress, $1.count, off_t($2)) },
-        fdatasync: { Glibc.fdatasync($0) },
-        fsync: { Glibc.fsync($0) },
-        fallocate: { Glibc.posix_fallocate($0, off_t($1), off_t($2)) },
-        rename: { Glibc.rename($0, $1) },
-        unlink: { Glibc.unlink($0) }
-    )
-}
-
 /// An open file; closed when it goes out of scope.
 struct File: ~Copyable, Sendable {
     /// Messages name the file by this path.
@@ -37,10 +13,10 @@ struct File: ~Copyable, Sendable {
     init(_ path: String, _ flags: Int32, mode: mode_t = 0o600, calls: FileSystemCalls) throws(FileFailure) {
         self.path = path
         self.calls = calls
-        descriptor = try retrying("open", path) { open(path, flags | O_CLOEXEC, mode) }
+        descriptor = try retrying("open", path) { calls.open(path, flags | O_CLOEXEC, mode) }
     }
 
-    deinit { close(descriptor) }
+    deinit { calls.close(descriptor) }
 
     /// Renames the open file and makes its new name durable.
     mutating func renameDurably(to newPath: String) throws(FileFailure) {
@@ -78,7 +54,7 @@ struct File: ~Copyable, Sendable {
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
             while filled < count {
                 let room = UnsafeMutableRawBufferPointer(rebasing: UnsafeMutableRawBufferPointer(buffer)[filled...])
-                let got = pread(descriptor, room.baseAddress, room.count, off_t(offset + filled))
+                let got = calls.pread(descriptor, room, offset + filled)
                 if got > 0 {
                     filled += got
                 } else if got == 0 {
@@ -94,22 +70,17 @@ struct File: ~Copyable, Sendable {
     }
 
     func size() throws(FileFailure) -> Int {
-        var status = stat()
-        try check("stat", fstat(descriptor, &status))
-        return Int(status.st_size)
+        let size = calls.size(descriptor)
+        try check("stat", size < 0 ? -1 : 0)
+        return size
     }
 
     func truncate(to bytes: Int) throws(FileFailure) {
-        _ = try retrying("truncate", path) { ftruncate(descriptor, off_t(bytes)) }
+        _ = try retrying("truncate", path) { calls.ftruncate(descriptor, bytes) }
     }
 
     /// Bytes that are free on the file's disk for everybody; zero when that cannot be found out.
-    func freeBytes() -> Int {
-        var facts = statvfs()
-        guard fstatvfs(descriptor, &facts) == 0 else { return 0 }
-        let (bytes, overflow) = UInt64(facts.f_bavail).multipliedReportingOverflow(by: UInt64(facts.f_frsize))
-        return overflow ? .max : Int(clamping: bytes)
-    }
+    func freeBytes() -> Int { calls.freeBytes(descriptor) ?? 0 }
 
     /// Reserves blocks, so that later writes below `offset + bytes` cannot run out of space.
     func allocate(_ bytes: Int, from offset: Int = 0) throws(FileFailure) {
@@ -122,13 +93,13 @@ struct File: ~Copyable, Sendable {
 
     /// Has btrfs overwrite the blocks of a new file in their place, as other filesystems do. By itself it writes all to
     /// new ones, and a full disk then has none even for a file that does not grow.
-    func keepBlocks() {
-        let (getFlags, setFlags, noCopyOnWrite): (UInt, UInt, Int) = (0x8008_6601, 0x4008_6602, 0x80_0000)
-        var flags = 0
-        guard ioctl(descriptor, getFlags, &flags) == 0 else { return }
-        flags |= noCopyOnWrite
-        _ = ioctl(descriptor, setFlags, &flags)
-    }
+    func keepBlocks() { calls.keepBlocks(descriptor) }
+
+    /// The next read then shows what the disk has, and not what memory remembers of it.
+    func uncache(_ length: Int = 0, at offset: Int = 0) { calls.uncache(descriptor, offset, length) }
+
+    /// Returns false, with `errno` set, if the lock cannot be had at once.
+    func tryLock() -> Bool { calls.lock(descriptor) == 0 }
 
     /// Never retries, even after EINTR: a sync that failed once may "succeed" again with the pages lost.
     func syncData() throws(FileFailure) { try check("fdatasync", calls.fdatasync(descriptor)) }
@@ -149,10 +120,12 @@ func retrying(_ operation: String, _ path: String, _ call: () -> Int32) throws(F
 }
 
 /// Whole-file and directory operations.
-struct FileSystem: Sendable {
+final class FileSystem: Sendable {
     let calls: FileSystemCalls
 
     init(_ calls: FileSystemCalls) { self.calls = calls }
+
+    func exists(_ path: String) -> Bool { calls.exists(path) }
 
     /// Returns nil when there is no such file.
     func readFile(_ path: String) throws(FileFailure) -> [UInt8]? { try readStart(of: path, nil) }
@@ -191,7 +164,7 @@ struct FileSystem: Sendable {
     /// - Returns: false when the file is missing or too long, or has another length, which would not change in the same
     ///   moment as the bytes.
     private func overwriteSector(_ path: String, with bytes: [UInt8]) throws(FileFailure) -> Bool {
-        guard bytes.count <= Self.sectorBytes, access(path, F_OK) == 0 else { return false }
+        guard bytes.count <= Self.sectorBytes, exists(path) else { return false }
         let file = try File(path, O_WRONLY, calls: calls)
         guard try file.size() == bytes.count else { return false }
         try file.write(bytes, at: 0)
@@ -204,6 +177,9 @@ struct FileSystem: Sendable {
         // Opened first: without a descriptor nothing has happened yet.
         let directory = try File(parent(of: path), O_RDONLY | O_DIRECTORY, calls: calls)
         try rename(from, to: path)
+        #if PLANTED_BUGS
+            if calls.plantedBug == .folderNotSynced { return }
+        #endif
         try directory.sync()
     }
 
@@ -232,13 +208,13 @@ struct FileSystem: Sendable {
 
     /// Makes `path` and what is missing above it, each durable in its parent.
     func makeDirectories(_ path: String) throws(FileFailure) {
-        if mkdir(path, 0o700) == 0 { return try syncDirectory(parent(of: path)) }
+        if calls.mkdir(path) == 0 { return try syncDirectory(parent(of: path)) }
         switch errno {
         case EEXIST:
             return
         case ENOENT where parent(of: path) != path:
             try makeDirectories(parent(of: path))
-            guard mkdir(path, 0o700) == 0 || errno == EEXIST else {
+            guard calls.mkdir(path) == 0 || errno == EEXIST else {
                 throw FileFailure(operation: "make directory", path: path, code: errno)
             }
             try syncDirectory(parent(of: path))
@@ -249,15 +225,7 @@ struct FileSystem: Sendable {
 
     /// Names of the entries, in byte order, without `.` and `..`.
     func list(_ path: String) throws(FileFailure) -> [String] {
-        guard let stream = opendir(path) else { throw FileFailure(operation: "list", path: path, code: errno) }
-        defer { closedir(stream) }
-        var names: [String] = []
-        while let entry = readdir(stream) {
-            let name = withUnsafeBytes(of: &entry.pointee.d_name) { bytes in
-                String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
-            }
-            if name != ".", name != ".." { names.append(name) }
-        }
+        guard let names = calls.list(path) else { throw FileFailure(operation: "list", path: path, code: errno) }
         return names.sorted()
     }
 

@@ -34,7 +34,7 @@ extension Journal {
         let names = try io { () throws(FileFailure) in try files.list(directory.journalPath) }
         let numbers = SegmentKind.journal.numbers(among: names)
         for end in directory.inventory.current.journal where !numbers.contains(end.number) {
-            throw .missingOrOlder(SegmentKind.journal.path(end.number, in: directory))
+            throw .missingOrOlder(SegmentKind.journal.path(end.number, in: directory), in: directory.files)
         }
         var recovery = JournalRecovery()
         for number in numbers {
@@ -71,7 +71,7 @@ extension Journal {
         recovery.segments.append(segment)
         let tail = try reader.tail(of: path, isLast: isLast)
         let found = SegmentEnd(reader.header, nextSequence: reader.nextSequence)
-        for end in directory.inventory.current.journal { try end.check(found, path: path) }
+        for end in directory.inventory.current.journal { try end.check(found, path: path, in: directory.files) }
         // The name of a file without records may not be durable yet.
         if !segment.bodies.isEmpty { recovery.ends.append(found) }
         if case .torn(let count) = tail {

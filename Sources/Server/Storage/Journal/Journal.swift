@@ -4,8 +4,10 @@ import SynclinePrimitives
 import SynclineWire
 
 package struct JournalSettings: Sendable {
+    package static let usualSegmentBytes = 4 << 20
+
     /// The length at which a segment is followed by another one.
-    package var segmentBytes = 4 << 20
+    package var segmentBytes = Self.usualSegmentBytes
     /// The first record of each new segment.
     package var opening: @Sendable () -> [UInt8]
     /// The observer of every sync: its time in nanoseconds, the write included, and its bytes.
@@ -72,7 +74,7 @@ package final class Journal {
     ///   failed, now or before.
     package func append(_ bodies: [[UInt8]]) throws(StorageError) -> UInt64 {
         if let failure { throw failure }
-        let begun = MonotonicClock.nanoseconds()
+        let begun = directory.clock.now().nanoseconds
         if let active, active.offset >= settings.segmentBytes { self.active = nil }
         let segment: ActiveSegment
         if let active { segment = active } else { segment = try begin() }
@@ -93,7 +95,7 @@ package final class Journal {
         directory.inventory.note { $0.noteJournal(SegmentEnd(segment.header, nextSequence: sequence)) }
         sizes[segment.number] = segment.offset
         counts[segment.number, default: 0] += bodies.count
-        settings.onSync?(MonotonicClock.nanoseconds() &- begun, writer.count)
+        settings.onSync?(directory.clock.now().nanoseconds &- begun, writer.count)
         return segment.number
     }
 
@@ -113,7 +115,7 @@ package final class Journal {
     /// A new file gets its name when its header is durable: one that has its name has a header.
     private func begin() throws(StorageError) -> ActiveSegment {
         let number = lastNumber + 1
-        let header = SegmentKind.journal.newHeader(number, firstSequence: 1, directory.identity)
+        let header = SegmentKind.journal.newHeader(number, firstSequence: 1, in: directory)
         let path = SegmentKind.journal.path(number, in: directory)
         do throws(FileFailure) {
             let bytes = header.encoded()

@@ -24,6 +24,14 @@ package final class JournalThread: Sendable {
         var batches = BatchQueue<[UInt8]>()
         var removals: [Removal] = []
         var isStopping = false
+        /// Whether the queue has been given work that it has not done yet.
+        var isQueued = false
+
+        mutating func takeWork() -> Work? {
+            // First, since under steady writes there is always a batch.
+            guard removals.isEmpty else { return .removals(exchange(&removals, with: [])) }
+            return batches.isEmpty ? nil : .group(batches.takeGroup(limit: JournalThread.maxGroupBytes))
+        }
     }
 
     private enum Work: Sendable {
@@ -37,12 +45,15 @@ package final class JournalThread: Sendable {
     private let journal: Mutex<Journal>
     private let mailbox = Monitor(Mailbox())
     private let thread = WorkerThread()
+    private let queue: (any WorkQueue)?
     private let completion: Completion
     private let onRemoval: Removed
     private let size: Atomic<Int>
 
+    /// - Parameter queue: What does the work in place of a thread, if anything.
     package init(
         _ journal: sending Journal,
+        queue: (any WorkQueue)? = nil,
         onRemoval: @escaping Removed = { _, _ in },
         completion: @escaping Completion
     ) {
@@ -50,19 +61,22 @@ package final class JournalThread: Sendable {
         self.journal = Mutex(journal)
         self.completion = completion
         self.onRemoval = onRemoval
-        thread.start { [self] in run() }
+        self.queue = queue
+        if queue == nil { thread.start { [self] in while let work = next() { perform(work) } } }
     }
 
     /// Hands over records that belong together and returns their number; numbers rise by one. From any thread.
     @discardableResult
     package func submit(_ bodies: [[UInt8]]) -> UInt64 {
         let bytes = bodies.reduce(0) { $0 + $1.count }
+        defer { queueNextWork() }
         return mailbox.update { $0.batches.append(bodies, bytes: bytes) }
     }
 
     /// Has the segment removed, unless it has other records than the caller knows of.
     package func remove(_ segment: UInt64, records: Int) {
         mailbox.update { $0.removals.append(Removal(segment: segment, records: records)) }
+        queueNextWork()
     }
 
     /// Bytes handed over and not yet written.
@@ -77,20 +91,28 @@ package final class JournalThread: Sendable {
         thread.join()
     }
 
-    private func run() {
-        while let work = next() {
-            switch work {
-            case .group(let group):
-                let result = change { journal throws(StorageError) in try journal.append(group.flatMap(\.items)) }
-                mailbox.update { $0.batches.finished(group) }
-                if let last = group.last { completion(last.number, result) }
-            case .removals(let removals):
-                for removal in removals {
-                    let result = change { journal throws(StorageError) in
-                        try journal.remove(removal.segment, records: removal.records)
-                    }
-                    onRemoval(removal.segment, result)
+    private func queueNextWork() {
+        guard let queue, let work = mailbox.exchange({ $0.isQueued ? nil : $0.takeWork() }) else { return }
+        mailbox.exchange { $0.isQueued = true }
+        queue.submit { [self] in
+            perform(work)
+            mailbox.exchange { $0.isQueued = false }
+            queueNextWork()
+        }
+    }
+
+    private func perform(_ work: Work) {
+        switch work {
+        case .group(let group):
+            let result = change { journal throws(StorageError) in try journal.append(group.flatMap(\.items)) }
+            mailbox.update { $0.batches.finished(group) }
+            if let last = group.last { completion(last.number, result) }
+        case .removals(let removals):
+            for removal in removals {
+                let result = change { journal throws(StorageError) in
+                    try journal.remove(removal.segment, records: removal.records)
                 }
+                onRemoval(removal.segment, result)
             }
         }
     }
@@ -107,9 +129,7 @@ package final class JournalThread: Sendable {
     /// Waits for work. Returns nil when there is none and none will come.
     private func next() -> Work? {
         let taken: Work?? = mailbox.wait { mailbox in
-            // First, since under steady writes there is always a batch.
-            guard mailbox.removals.isEmpty else { return .removals(exchange(&mailbox.removals, with: [])) }
-            guard mailbox.batches.isEmpty else { return .group(mailbox.batches.takeGroup(limit: Self.maxGroupBytes)) }
+            if let work = mailbox.takeWork() { return work }
             return mailbox.isStopping ? .some(nil) : nil
         }
         return taken ?? nil

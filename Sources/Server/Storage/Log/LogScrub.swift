@@ -22,7 +22,7 @@ package struct LogScrub: Sendable {
     /// Whether a start would neither read nor miss the damaged segments.
     package var isMended: Bool {
         let first = directory.inventory.current.firstLogSegment ?? 0
-        return damage.allSatisfy { $0.segment < first && access(path(of: $0.segment), F_OK) != 0 }
+        return damage.allSatisfy { $0.segment < first && !directory.files.exists(path(of: $0.segment)) }
     }
 
     /// Returns the bytes that it has checked, or nil at the end. It waits for the disk.

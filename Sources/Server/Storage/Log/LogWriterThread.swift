@@ -36,8 +36,16 @@ package final class LogWriterThread: Sendable {
         var isStopping = false
         /// The segment that the log is to abandon before the next group.
         var damagedSegment: UInt64?
+        /// The first failure, which is the result of all later groups too.
+        var failure: StorageError?
 
         var isIdle: Bool { batches.isEmpty && !isWriting && !isStopping }
+
+        mutating func takeGroup(limit: Int) -> [Batch]? {
+            guard !isWriting, !batches.isEmpty else { return nil }
+            isWriting = true
+            return batches.takeGroup(limit: limit)
+        }
     }
 
     /// Batches of one group, at most, in bytes: one sync must not grow without bound, nor span three segments.
@@ -45,23 +53,27 @@ package final class LogWriterThread: Sendable {
     private let log: Mutex<WriteAheadLog>
     let mailbox = Monitor(Mailbox())
     private let thread = WorkerThread()
+    private let queue: (any TimedWorkQueue)?
     private let completion: Completion
     package let board: LogStatusBoard
 
     private static let retryNanoseconds: UInt64 = 100_000_000
 
-    package init(_ log: sending WriteAheadLog, completion: @escaping Completion) {
+    /// - Parameter queue: What does the work in place of a thread, if anything.
+    package init(_ log: sending WriteAheadLog, queue: (any TimedWorkQueue)? = nil, completion: @escaping Completion) {
         board = log.board
         maxGroupBytes = log.settings.segmentBytes / 4
         self.log = Mutex(log)
         self.completion = completion
-        thread.start { [self] in run() }
+        self.queue = queue
+        if queue == nil { thread.start { [self] in run() } } else { keepRetrying() }
     }
 
     /// Hands over a batch and returns its number; numbers rise by one. From any thread.
     @discardableResult
     package func submit(_ writes: [ShardPersist]) -> UInt64 {
         let bytes = writes.reduce(0) { $0 + WriteAheadLog.estimate($1.operations) }
+        defer { queueNextGroup() }
         return mailbox.update { $0.batches.append(writes, bytes: bytes) }
     }
 
@@ -97,6 +109,7 @@ package final class LogWriterThread: Sendable {
             mailbox.damagedSegment = number
             if mailbox.batches.isEmpty { _ = mailbox.batches.append([], bytes: 0) }
         }
+        queueNextGroup()
     }
 
     /// Bytes handed over and not yet taken to disk. What bounds them is the caller: Raft's window of uncommitted
@@ -111,46 +124,63 @@ package final class LogWriterThread: Sendable {
 
     private func run() {
         ThreadSlice.shorten()
-        var failure: StorageError?
-        while let group = nextGroup() {
-            let result: Result<Void, StorageError> = failure.map { .failure($0) } ?? write(group)
-            if case .failure(let error) = result { failure = error }
-            mailbox.update { mailbox in
-                mailbox.batches.finished(group)
-                mailbox.isWriting = false
-            }
-            if let last = group.last { completion(last.number, result) }
+        while let group = awaitGroup() {
+            while !write(group) { _ = mailbox.wait(atMost: Self.retryNanoseconds) { $0.isStopping ? true : nil } }
         }
         // Nothing can be done about a failure here that the batches' own results did not say.
         log.withLock { log in try? log.close() }
     }
 
-    /// The batches that are there, waiting for one; nil when there are none and there will be none.
-    private func nextGroup() -> [Batch]? {
+    /// Returns nil when there are no batches and there will be none.
+    private func awaitGroup() -> [Batch]? {
         let taken: [Batch]?? = mailbox.wait { [maxGroupBytes] mailbox in
-            guard !mailbox.isWriting else { return nil }
-            guard !mailbox.batches.isEmpty else { return mailbox.isStopping ? .some(nil) : nil }
-            mailbox.isWriting = true
-            return mailbox.batches.takeGroup(limit: maxGroupBytes)
+            if let group = mailbox.takeGroup(limit: maxGroupBytes) { return group }
+            return mailbox.isStopping && !mailbox.isWriting ? .some(nil) : nil
         }
         return taken ?? nil
     }
 
-    private func write(_ group: [Batch]) -> Result<Void, StorageError> {
-        let bytes = group.reduce(0) { $0 + $1.bytes }
-        if let damaged = mailbox.exchange({ $0.damagedSegment.take() }) {
+    private func queueNextGroup() {
+        guard queue != nil, let group = mailbox.exchange({ $0.takeGroup(limit: maxGroupBytes) }) else { return }
+        enqueue(group, after: .zero)
+    }
+
+    private func enqueue(_ group: [Batch], after delay: Interval) {
+        queue?.submit(after: delay) { [self] in
+            if write(group) { return queueNextGroup() }
+            enqueue(group, after: Interval(nanoseconds: Self.retryNanoseconds))
+        }
+    }
+
+    private func keepRetrying() {
+        queue?.submit(after: Interval(nanoseconds: SegmentPreparer.inventoryNanoseconds)) { [self] in
+            log.withLock { $0.preparer.retry() }
+            keepRetrying()
+        }
+    }
+
+    /// Writes the group and reports its result. Returns false if the disk has no room, and it is to be tried again.
+    private func write(_ group: [Batch]) -> Bool {
+        let before = mailbox.exchange {
+            (damaged: $0.damagedSegment.take(), failure: $0.failure, isStopping: $0.isStopping)
+        }
+        let result = log.withLock { log -> Result<Void, StorageError> in
+            if let failure = before.failure { return .failure(failure) }
             // A failure that ends the log is thrown again by the write below.
-            log.withLock { try? $0.abandon(segment: damaged) }
-        }
-        while true {
-            let result = log.withLock { log -> Result<Void, StorageError> in
-                do throws(StorageError) { try log.ensureRoom(bytes) } catch { return .failure(error) }
-                return Self.write(group.lazy.flatMap(\.items), to: log)
+            if let damaged = before.damaged { try? log.abandon(segment: damaged) }
+            do throws(StorageError) { try log.ensureRoom(group.reduce(0) { $0 + $1.bytes }) } catch {
+                return .failure(error)
             }
-            guard case .failure(.short) = result else { return result }
-            let isStopping: Bool? = mailbox.wait(atMost: Self.retryNanoseconds) { $0.isStopping ? true : nil }
-            if isStopping == true { return result }
+            return Self.write(group.lazy.flatMap(\.items), to: log)
         }
+        if case .failure(.short) = result, !before.isStopping { return false }
+        mailbox.update { mailbox in
+            mailbox.batches.finished(group)
+            mailbox.isWriting = false
+            if case .failure(let error) = result { mailbox.failure = error }
+        }
+        if let last = group.last { completion(last.number, result) }
+        return true
     }
 
     private static func write(

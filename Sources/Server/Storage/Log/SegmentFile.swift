@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
 import SynclinePrimitives
-import SynclineWire
+package import SynclineWire
 
 /// Writing continues at this position.
 struct LogPosition: ~Copyable {
@@ -18,7 +18,7 @@ extension SegmentKind {
     private static let digits = 16
     private var suffix: String { self == .log ? ".log" : ".journal" }
 
-    func fileName(_ number: UInt64) -> String { padded(number, to: Self.digits) + suffix }
+    package func fileName(_ number: UInt64) -> String { padded(number, to: Self.digits) + suffix }
 
     func path(_ number: UInt64, in directory: DataDirectory) -> String {
         (self == .log ? directory.logPath : directory.journalPath) + "/" + fileName(number)
@@ -30,14 +30,14 @@ extension SegmentKind {
             .compactMap { UInt64($0.dropLast(suffix.utf8.count)) }.sorted()
     }
 
-    func newHeader(_ number: UInt64, firstSequence: UInt64, _ identity: NodeIdentity) -> SegmentHeader {
+    func newHeader(_ number: UInt64, firstSequence: UInt64, in directory: DataDirectory) -> SegmentHeader {
         SegmentHeader(
             kind: self,
             number: number,
             firstSequence: firstSequence,
-            node: identity.node,
-            clusterID: identity.clusterID,
-            salt: .random(in: .min ... .max)
+            node: directory.node,
+            clusterID: directory.identity.clusterID,
+            salt: directory.random.next()
         )
     }
 }
@@ -53,7 +53,7 @@ enum SegmentFile {
         checkpoint: LogRecord,
         in directory: DataDirectory
     ) throws(FileFailure) -> LogPosition {
-        let header = SegmentKind.log.newHeader(number, firstSequence: firstSequence, directory.identity)
+        let header = SegmentKind.log.newHeader(number, firstSequence: firstSequence, in: directory)
         var writer = ByteWriter(capacity: 4096)
         writer.raw(header.encoded())
         do throws(WireError) {

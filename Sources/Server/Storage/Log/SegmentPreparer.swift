@@ -33,7 +33,7 @@ final class SegmentPreparer: Sendable {
 
     private static let retryNanoseconds: UInt64 = 500_000_000
     /// The pause between syncs of the inventory, and so about the most by which a power cut sets it back.
-    private static let inventoryNanoseconds: UInt64 = 1_000_000_000
+    static let inventoryNanoseconds: UInt64 = 1_000_000_000
     private static let chunkBytes = 1 << 20
     /// The size of one write. Linux caches it as one piece, which each later sync of a part of it has to walk.
     private static let pieceBytes = 16 << 10
@@ -169,6 +169,13 @@ final class SegmentPreparer: Sendable {
         if isNeeded { prepare() }
     }
 
+    /// Does for a log without threads what this one's does after each pause.
+    func retry() {
+        remove([])
+        try? inventory.sync()
+        poll()
+    }
+
     /// Makes the file and says how that went. A failure stays visible while it is tried again.
     ///
     /// The board never says that there is room while the slot says `.failed`: who is refused finds the reason on the
@@ -181,7 +188,7 @@ final class SegmentPreparer: Sendable {
             board.update { $0.unprepared = nil }
         } catch {
             // A start after an orderly stop goes on with the file.
-            if error.code != ECANCELED { unlink(workPath) }
+            if error.code != ECANCELED { _ = files.calls.unlink(workPath) }
             board.update { $0.unprepared = error }
             state.update { $0.slot = .failed(error) }
         }

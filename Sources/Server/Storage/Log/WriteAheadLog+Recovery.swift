@@ -122,10 +122,10 @@ struct LogScan {
         guard let first = numbers.first, let last = numbers.last else { return [] }
         let inventory = directory.inventory.current
         if let expected = inventory.firstLogSegment, expected < first {
-            throw .missingOrOlder(SegmentKind.log.path(expected, in: directory))
+            throw .missingOrOlder(SegmentKind.log.path(expected, in: directory), in: directory.files)
         }
         if let expected = inventory.logEnd?.number, expected > last {
-            throw .missingOrOlder(SegmentKind.log.path(expected, in: directory))
+            throw .missingOrOlder(SegmentKind.log.path(expected, in: directory), in: directory.files)
         }
         return numbers
     }
@@ -151,7 +151,7 @@ struct LogScan {
             throw .damaged(path: path, offset: reader.offset, reason: "the segment's first record is not valid")
         }
         let found = SegmentEnd(reader.header, nextSequence: reader.nextSequence)
-        try directory.inventory.current.logEnd?.check(found, path: path)
+        try directory.inventory.current.logEnd?.check(found, path: path, in: directory.files)
         written.append(WrittenSegment(header: reader.header, bytes: reader.offset))
         last = End(
             path: path,

@@ -95,7 +95,7 @@ package final class WriteAheadLog {
         try ensureUsable()
         guard pending.count > 0 else { return preparer.poll() }
         let (bytes, records) = (pending.count, nextSequence - batchStart)
-        let began = MonotonicClock.nanoseconds()
+        let began = directory.clock.now().nanoseconds
         do throws(FileFailure) {
             try file.write(pending.bytes, at: offset)
         } catch {
@@ -115,7 +115,7 @@ package final class WriteAheadLog {
             isShort = false
             preparer.request()
         }
-        let took = MonotonicClock.nanoseconds() - began
+        let took = directory.clock.now().nanoseconds - began
         settings.onSync?(took, bytes, records)
         board.update { status in
             status.unwritten = nil
@@ -248,7 +248,7 @@ package final class WriteAheadLog {
             file = next.file
         } catch {
             // Under its first name the file is no part of the log.
-            guard error.shortage != nil, access(prepared.path, F_OK) == 0 else { throw fail(error) }
+            guard error.shortage != nil, directory.files.exists(prepared.path) else { throw fail(error) }
             defer { preparer.request() }
             throw noteShortage(error)
         }

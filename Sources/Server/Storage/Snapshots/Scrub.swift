@@ -72,10 +72,3 @@ extension StorageError {
         if case .io(let failure) = self { failure.code == EIO || failure.code == ENOENT } else { true }
     }
 }
-
-extension File {
-    /// The next read then shows what the disk has, and not what memory remembers of it.
-    func uncache(_ length: Int = 0, at offset: Int = 0) {
-        _ = posix_fadvise(descriptor, offset, length, POSIX_FADV_DONTNEED)
-    }
-}

@@ -185,7 +185,7 @@ extension SnapshotDirectory {
             return ([], 0)
         } catch {
             // Its segments go right after the snapshot itself.
-            if case .damagedSnapshot = error, access(folder(shard).snapshot(metadata), F_OK) != 0 { return ([], 0) }
+            if case .damagedSnapshot = error, !bodies.files.exists(folder(shard).snapshot(metadata)) { return ([], 0) }
             if case .damagedSnapshot = error { settings.onDamage(shard, error) }
             throw error
         }

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclinePorts
+import SynclinePrimitives
+import SynclineScriptCore
+import SynclineServices
+
+/// One job as a request to the services. It also stands in for Lua, as a script that reads and writes whole values.
+final class JobCall: ScriptRun {
+    /// Its number in the history.
+    let number: Int
+    /// The number of times that the script has run to its end.
+    private(set) var runs = 0
+    /// Whether the script has seen a write that the log lacked, as the later members of a convoy do.
+    private(set) var hasFollowedOthers = false
+    private let job: ClientJob
+    private let transactions: SimTransactions
+    private let keys: [CacheKey]
+    private let hasOldNodes: Bool
+    /// What the script's last run has read.
+    private var seen: [[Int]?] = []
+
+    init(_ job: ClientJob, _ transactions: SimTransactions, hasOldNodes: Bool) {
+        self.job = job
+        self.transactions = transactions
+        self.hasOldNodes = hasOldNodes
+        keys = job.steps.map { transactions.keys[$0.key].key }
+        number = transactions.order.begin(job.steps)
+    }
+
+    func makeRequest() -> CacheRequest {
+        switch job.kind {
+        case .read: return .read(keys[0])
+        case .append: return .write(keys[0], .append(SerialOrder.value([number])), CacheWriteOptions())
+        case .evict: return .evict(keys[0])
+        case .flush: return .clear(DatabaseSet(only: keys[0].database))
+        // Beside old nodes MGET may go key by key.
+        case .consistentRead where !hasOldNodes: return .readMany(keys)
+        case .consistentRead, .transaction:
+            var transaction = RequestTransaction(requests: job.steps.flatMap { requests(for: $0, having: nil) })
+            transaction.readsOnlyValues = transactions.random.chance(3, in: 4)
+            return .transaction(transaction)
+        case .script:
+            // Some scripts use keys that they have not declared.
+            let declared = keys.filter { $0.database == .zero && transactions.random.chance(9, in: 10) }
+            return .script(
+                ScriptCall(
+                    body: .source(Array("return".utf8)),
+                    keys: declared.map { Array($0.name) },
+                    arguments: [],
+                    isReadOnly: false
+                )
+            )
+        }
+    }
+
+    private func requests(for step: SerialOrder.Step, having old: LineData?) -> [CacheRequest] {
+        let key = transactions.keys[step.key].key
+        return transactions.operations(step, of: number, old: old).map {
+            $0 == .get ? .read(key) : .write(key, $0, CacheWriteOptions())
+        }
+    }
+
+    func outcome(of result: CacheResult) -> SerialOrder.Outcome {
+        switch result {
+        case .read(let read): return .done(seen: [SerialOrder.list(read.value)])
+        case .reads(let reads): return .done(seen: reads.map { SerialOrder.list($0.value) })
+        case .written: return .done(seen: [])
+        case .transacted where job.kind == .script: return .done(seen: seen)
+        case .transacted(let done):
+            let lists: [[Int]?] = keys.map { key in
+                guard let place = done.requests.firstIndex(of: .read(key)), case .read(let read) = done.results[place]
+                else { return nil }
+                return SerialOrder.list(read.value)
+            }
+            return .done(seen: lists)
+        case .failed(let problem) where problem.kind == .unknown: return .unknown
+        default: return .notDone
+        }
+    }
+
+    // MARK: The script
+
+    var usedMemory: Int { 0 }
+    var calls: Int { keys.count }
+
+    func advance(on overlay: inout TransactionOverlay) -> ScriptProgress {
+        let missing = overlay.missing(for: .readMany(keys))
+        guard missing.isEmpty else { return .needs(missing) }
+        runs += 1
+        seen = []
+        for (step, key) in zip(job.steps, keys) {
+            guard case .read(let old) = overlay.perform(.read(key)) else { invariantFailure("a known key can be read") }
+            seen.append(SerialOrder.list(old.value))
+            if transactions.swarm.hasConvoys, old.value?.count ?? 0 > transactions.keys[step.key].logged?.count ?? 0 {
+                hasFollowedOthers = true
+            }
+            for request in requests(for: step, having: LineData(value: old.value, version: old.version)) {
+                _ = overlay.perform(request)
+            }
+        }
+        return .ended(.null)
+    }
+
+    func takeUsedSteps() -> Int { ScriptProgress.stepsPerCall }
+
+    func answer(_ result: CacheResult) { invariantFailure("this script asks for no list of keys") }
+
+    func abort(_ message: String, on overlay: inout TransactionOverlay) -> ScriptReply {
+        invariantFailure("nobody kills this script")
+    }
+}
