@@ -105,7 +105,8 @@ extension Simulation {
         )
         host.shadow.role = role
         host.shadow.term = term
-        if role == .preCandidate || role == .follower { host.shadow.hasMissedLeader = role == .preCandidate }
+        // Only the target of a handover stands without a round of PreVote.
+        if role == .candidate { host.shadow.hasMissedLeader = old.role == .preCandidate }
         trace.note(8, UInt64(node.index) << 16 | UInt64(shard) << 8 | UInt64(role.rawValue), term.rawValue)
         note(node.index, "shard \(shard): \(role) in term \(term)")
         if old.role == .leader && role != .leader { probes.hit(.leaderDeposed) }
