@@ -171,11 +171,11 @@ struct ScenarioTests {
 
     @Test("commits are whole and have one order, whatever befalls them between their steps", .slow)
     func transactions() throws {
-        let probes = try run("commits", seeds: 1..<21)
+        let probes = try run("commits", seeds: 1..<47)
         let expected: [Probe] = [
             .commitDone, .commitConflict, .commitUnknown, .commitSnapshot, .commitKeysHeld, .commitCrowded,
             .commitDecided, .commitAbandoned, .commitOutcomeTold, .commitAmbushed, .commitFlushed, .cacheExpired,
-            .recoveredFromSnapshot,
+            .snapshotInstalled, .recoveredFromSnapshot,
         ]
         for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
     }
@@ -291,6 +291,12 @@ struct ScenarioTests {
     func lasting(_ name: String, _ expected: [Probe]) throws {
         let probes = try run(name, seeds: 1..<9)
         for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
+    }
+
+    @Test("a leader behind narrow links counts as hindered, and the others serve", .slow)
+    func narrowLeader() throws {
+        let probes = try run("narrow-links", seeds: 18..<19)
+        #expect(probes[.nodeHindered] > 0 && probes[.servedInTrouble] > 0)
     }
 
     @Test("every scenario has a test")
