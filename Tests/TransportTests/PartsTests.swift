@@ -3,6 +3,7 @@ import NIOCore
 import SynclineCacheCore
 import SynclinePorts
 import SynclinePrimitives
+import SynclineRaftCore
 import SynclineReplica
 import SynclineWire
 import Testing
@@ -76,7 +77,7 @@ struct PartsTests {
         #expect((0..<9).map { _ in queue.popFirst()?.bytes[0] } == [1, 0, 2, 3, 4, 0, 5, 6, 7])
     }
 
-    @Test("heartbeats and renewals are urgent; what changes something or is large keeps its place")
+    @Test("heartbeats, confirmations and renewals are urgent; what changes something or is large keeps its place")
     func urgency() {
         func request(_ request: Request) -> PeerMessage {
             let id = RequestID(origin: 1, number: 1)
@@ -85,6 +86,8 @@ struct PartsTests {
         #expect(heartbeat(1).lane == .urgent && request(.renewConsumer("c")).lane == .urgent)
         #expect(digest(1).lane == .requests && request(.cache(.removeAll(.zero))).lane == .requests)
         #expect(append(1, bytes: 1).lane == .replication)
+        let stored = AppendReply(term: Term(1), accepted: true, index: LogIndex(1))
+        #expect(PeerMessage.raft(ShardID(1), .appendReply(stored)).lane == .urgent)
     }
 
     @Test("silence is met with a ping, then with the end of the link; a stalled loop blames no one")

@@ -7,8 +7,8 @@ package import SynclineReplica
 /// Frames that wait until the socket takes them, in three lanes. Each lane keeps its order.
 package struct OutboundQueue {
     package enum Lane: CaseIterable, Sendable {
-        /// Small messages whose delay costs an election, a lease or a session. They overtake all others, and Raft is
-        /// safe under any reordering.
+        /// Small messages whose delay costs an election, a commit, a lease or a session. They overtake all others, and
+        /// Raft is safe under any reordering.
         case urgent
         /// Requests, replies and the cache's messages, for which a client waits.
         case requests
@@ -33,20 +33,12 @@ package struct OutboundQueue {
     private var replicationLead = 0
     package private(set) var bytes = 0
 
-    #if PLANTED_BUGS
-        /// The planted bug by which requests wait behind all that a peer has to catch up on.
-        package var hasOneLane = false
-    #endif
-
     package init() {}
 
     package var isEmpty: Bool { bytes == 0 }
 
     package mutating func append(_ frame: Frame, to lane: Lane) {
         bytes += frame.bytes.count
-        #if PLANTED_BUGS
-            if hasOneLane, lane == .requests { return replication.append(frame) }
-        #endif
         switch lane {
         case .urgent: urgent.append(frame)
         case .requests: requests.append(frame)
@@ -86,7 +78,8 @@ extension PeerMessage {
         case .raft(_, let message), .member(_, _, _, let message):
             switch message {
             case .heartbeat, .heartbeatReply, .preVote, .preVoteReply, .vote, .voteReply, .timeoutNow: .urgent
-            case .appendReply, .snapshotReply: .requests
+            // Behind the requests that wait for them, they would stop the commits and the handover of a slow leader.
+            case .appendReply, .snapshotReply: .urgent
             case .append, .snapshotChunk: .replication
             }
         default: .requests

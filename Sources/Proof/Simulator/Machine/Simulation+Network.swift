@@ -16,11 +16,8 @@ extension Simulation {
         guard network.isUp(node.index, peer) else { return }
         let link = network.position(node.index, peer)
         if network.links[link].isBusy || node.bandwidth ?? nodes[peer].bandwidth != nil {
-            #if PLANTED_BUGS
-                network.links[link].backlog.hasOneLane = options.planted == "requests-behind-catch-up"
-            #endif
             for message in messages {
-                network.links[link].backlog.append(.init(bytes: encode([message]), messages: 1), to: message.lane)
+                network.links[link].backlog.append(.init(bytes: encode([message]), messages: 1), to: lane(of: message))
             }
             if !network.links[link].isBusy { carryBacklog(from: node.index, to: peer) }
             return
@@ -298,5 +295,17 @@ extension Simulation {
         for frame in frames {
             queue.schedule(.deliver(from: from, to: to, generation: generation, frame: frame), at: now)
         }
+    }
+
+    private func lane(of message: PeerMessage) -> OutboundQueue.Lane {
+        #if PLANTED_BUGS
+            if options.planted == "requests-behind-catch-up" {
+                switch message {
+                case .raft(_, .appendReply), .member(_, _, _, .appendReply): return .replication
+                default: return message.lane == .urgent ? .urgent : .replication
+                }
+            }
+        #endif
+        return message.lane
     }
 }

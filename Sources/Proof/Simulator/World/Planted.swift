@@ -191,10 +191,10 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 166),
         PlantedBug(
             name: "requests-behind-catch-up",
-            scenario: "narrow-links",
+            scenario: "trouble",
             checker: .service,
-            seeds: 200,
-            knownSeed: 17
+            seeds: 1_200,
+            knownSeed: 1_102
         ),
         PlantedBug(name: "slow-commits-ignored", scenario: "narrow-links", checker: .service, seeds: 60, knownSeed: 18),
         PlantedBug(name: "no-probation", scenario: "narrow-links", checker: .service, seeds: 100, knownSeed: 18),
