@@ -39,6 +39,20 @@ struct LeaseKeeperTests {
         #expect(electionMax * (patience + 1) + LeaseKeeper.interval + .milliseconds(250) > lease)
     }
 
+    @Test("a member that was refused a renewal has no lease and asks for none until its probation ends")
+    mutating func probation() throws {
+        grant(try ask(), version: 1)
+        now = now + keeper.interval
+        let renewal = try ask()
+        keeper.answered(renewal, isGranted: false, view: keeper.view, now: now)
+        now = now + keeper.duration
+        let early = keeper.tick(now: now)
+        #expect(early == nil && keeper.own(now: now) == nil)
+        keeper.endProbation()
+        grant(try ask(), version: 2)
+        #expect(keeper.own(now: now) != nil)
+    }
+
     @Test("given up, it is over at once, and the node comes back as another")
     mutating func givenUp() throws {
         let first = try ask()

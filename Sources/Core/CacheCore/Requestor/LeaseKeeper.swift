@@ -18,6 +18,8 @@ package struct LeaseKeeper: Sendable {
     package private(set) var view = CacheView()
     package private(set) var leaseEnd = Instant.zero
     package private(set) var losses: UInt64 = 0
+    /// Whether a renewal was refused, and the links have not proved good enough for a new lease since.
+    package private(set) var isOnProbation = false
     private var nextRequest = Instant.zero
     /// The number of requests without an answer. They overlap, or a slow link would have to carry two within a lease.
     private var open = 0
@@ -64,7 +66,7 @@ package struct LeaseKeeper: Sendable {
     /// - Parameter roundTrip: that of the link to the leader which grants leases.
     package mutating func tick(now: Instant, roundTrip: Interval = .zero) -> Request? {
         if leaseEnd != .zero, now >= leaseEnd { lose() }
-        guard now >= nextRequest, open < maxOpen, roundTrip <= duration - interval else { return nil }
+        guard now >= nextRequest, open < maxOpen, !isOnProbation, roundTrip <= duration - interval else { return nil }
         open += 1
         nextRequest = now + interval
         return Request(member: member, sent: now)
@@ -73,6 +75,7 @@ package struct LeaseKeeper: Sendable {
     /// What became of a request. - Parameter isGranted: nil when nobody answered.
     package mutating func answered(_ request: Request, isGranted: Bool?, view newer: CacheView?, now: Instant) {
         open -= 1
+        if isGranted == false, newer?.contains(request.member) == true { isOnProbation = true }
         if leaseEnd != .zero, now >= leaseEnd { lose() }
         if let newer { learn(newer, now: now) }
         guard request.member == member, isGranted == true, view.contains(member) else {
@@ -82,6 +85,8 @@ package struct LeaseKeeper: Sendable {
         let end = request.sent + duration
         if end > now { leaseEnd = max(leaseEnd, end) }
     }
+
+    package mutating func endProbation() { isOnProbation = false }
 
     /// A view from whoever has it.
     package mutating func learn(_ newer: CacheView, now: Instant) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineReplica
@@ -10,7 +11,10 @@ extension LoopCache {
     /// Ends the probation once all leaders answer in time behind the messages that wait on their links.
     func tryLinks() {
         #if PLANTED_BUGS
-            if loop.context.configuration.plantedBug == .noProbation { return isOnProbation = false }
+            if loop.context.configuration.plantedBug == .noProbation {
+                keeper?.endProbation()
+                return
+            }
         #endif
         let began = clock.now()
         let leaders = Set(loop.map.shardIDs.compactMap { loop.router.leader(of: $0) } + [loop.context.node]).sorted()
@@ -18,8 +22,8 @@ extension LoopCache {
         let answered = loop.onThisLoop { [self] (_: [UInt8]) in
             open -= 1
             guard open == 0, loop.isRunning else { return }
-            isOnProbation = clock.now().since(began) > Self.promptAnswer
-            if isOnProbation { tryLinks() }
+            guard clock.now().since(began) <= Self.promptAnswer else { return tryLinks() }
+            keeper?.endProbation()
         }
         for leader in leaders { loop.context.ask(leader, .echo, completion: answered) }
     }

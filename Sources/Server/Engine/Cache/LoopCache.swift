@@ -35,8 +35,6 @@ package final class LoopCache {
     var inspections = NodePolls<LineInspection>()
     var flushes = NodePolls<CacheFlushReport>()
     package internal(set) var keeper: LeaseKeeper?
-    /// Whether a renewal was refused, and the links have not proved good enough for a new lease since.
-    var isOnProbation = false
     /// Who the node was when the loop last heard of its lease.
     private var member: CacheMember?
     /// A home greets a member as soon as the log has it, which is before the member has its lease. The newest greeting
@@ -219,7 +217,7 @@ package final class LoopCache {
         guard var keeper else { return }
         let before = (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses)
         let roundTrip = loop.router.leader(of: .system).flatMap { loop.upkeep?.links.roundTrip(to: $0) }
-        let request = keeper.tick(now: now, roundTrip: isOnProbation ? keeper.duration : roundTrip ?? .zero)
+        let request = keeper.tick(now: now, roundTrip: roundTrip ?? .zero)
         self.keeper = keeper
         if before != (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses) { announceLease(now) }
         guard let request else { return }
@@ -227,11 +225,9 @@ package final class LoopCache {
             var (granted, view): (Bool?, CacheView?) = (nil, nil)
             if case .cache(.lease(let isGranted, let known)) = response { (granted, view) = (isGranted, known) }
             let now = self.loop.leaseTime()
-            if granted == false, view?.contains(request.member) == true, !self.isOnProbation {
-                self.isOnProbation = true
-                self.tryLinks()
-            }
+            let wasOnProbation = self.keeper?.isOnProbation == true
             self.keeper?.answered(request, isGranted: granted, view: view, now: now)
+            if self.keeper?.isOnProbation == true, !wasOnProbation { self.tryLinks() }
             self.announceLease(now)
         }
     }
