@@ -16,8 +16,8 @@ package struct CacheState: Sendable {
     /// How often it was found changed.
     package private(set) var backingStoreChanges: UInt64 = 0
     package private(set) var clearings = Clearings()
-    /// The first entry since this state was loaded that has left keys to the backing store alone. It is not replicated.
-    private var firstRelease: UInt64?
+    /// An index before which no key was left to the backing store alone. Only scans read it, so replicas may differ.
+    private var firstRelease = UInt64.max
     package internal(set) var transactions = TransactionLedger()
     /// The history, from rule set 4 on.
     var history: TransactionHistory?
@@ -108,7 +108,7 @@ package struct CacheState: Sendable {
         case .flushed(let entries):
             for entry in entries { store.markFlushed(entry.key, hash: entry.key.hash, version: entry.version) }
         case .released(let entries):
-            firstRelease = firstRelease ?? index.rawValue
+            firstRelease = min(firstRelease, index.rawValue)
             for entry in entries {
                 let expiring = store.expiringCount
                 store.release(entry.key, hash: entry.key.hash, version: entry.version)
@@ -309,6 +309,7 @@ extension CacheState {
         backingStore = try BackingStoreMark(decoding: &reader)
         backingStoreChanges = try reader.varint()
         clearings = try reader.read()
+        firstRelease = 0
     }
 }
 
@@ -316,9 +317,8 @@ extension CacheState {
     /// Returns those keys of a page from the backing store that a scan may not have met among the held ones. A key that
     /// had left the state may have been written again behind the scan, so it is better named twice than not at all.
     package func keysToName(among page: [CacheKey]) -> [CacheKey] {
-        let since = firstRelease ?? (page.allSatisfy(holds) ? .max : 0)
-        return page.filter { key in
-            store.entry(key, hash: key.hash).map { $0.value != nil && $0.version.index > since } ?? true
+        page.filter { key in
+            store.entry(key, hash: key.hash).map { $0.value != nil && $0.version.index > firstRelease } ?? true
         }
     }
 }
