@@ -177,7 +177,11 @@ extension Simulation {
             index,
             term,
             by: host.replica.raft.membership,
-            isDurable: { durableLog(of: $0, host.shard)?.contains(index, term) ?? false },
+            // A disk may be emptied between its node's confirmation, which has a check of its own, and the commit.
+            isDurable: { replica in
+                durableLog(of: replica, host.shard)?.contains(index, term) == true
+                    || nodes.contains { $0.id == replica.node && $0.hasForgotten }
+            },
             shard: host.shard,
             &violations
         )
