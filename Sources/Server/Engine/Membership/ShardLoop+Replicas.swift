@@ -67,7 +67,10 @@ extension ShardLoop {
                 try context.directory.noteFilled()
                 context.log.notice("all copies of this node have been filled, and they vote again")
             } catch {
-                context.log.warning("the end of the refill could not be stored", metadata: ["error": "\(error)"])
+                context.log.warning(
+                    "the end of the refill could not be stored, so repair the disk before this node restarts",
+                    metadata: ["error": "\(error)"]
+                )
             }
         }
     }
