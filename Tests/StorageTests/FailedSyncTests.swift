@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
+import Synchronization
 import SynclinePrimitives
 import SynclineRaftCore
 import Testing
@@ -164,5 +165,20 @@ import Testing
         let found = try Journal.open(try copy.open(calls: .unsynced), settings: settings).recovery.segments
         withExtendedLifetime(copy) {}
         #expect(found.map { $0.bodies.dropFirst() } == [[[1], [2], [3]], [[4]]])
+    }
+
+    @Test("a folder whose name could not be synced is synced by the next attempt")
+    func folder() throws {
+        let directory = TestDirectory()
+        let syncs = Atomic(0)
+        var calls = FileSystemCalls.tested
+        calls.fsync = { _ in
+            errno = EIO
+            return syncs.add(1, ordering: .relaxed).oldValue == 0 ? -1 : 0
+        }
+        #expect(throws: FileFailure.self) { try FileSystem(calls).makeDirectories(directory.data) }
+        try FileSystem(calls).makeDirectories(directory.data)
+        let count = syncs.load(ordering: .relaxed)
+        #expect(count == 2)
     }
 }

@@ -211,7 +211,10 @@ final class FileSystem: Sendable {
         if calls.mkdir(path) == 0 { return try syncDirectory(parent(of: path)) }
         switch errno {
         case EEXIST:
-            return
+            // Whoever made it may have failed or died before the sync. A parent that is not ours had no such attempt.
+            do { try syncDirectory(parent(of: path)) } catch {
+                guard [EACCES, EPERM, EINVAL, EROFS].contains(error.code) else { throw error }
+            }
         case ENOENT where parent(of: path) != path:
             try makeDirectories(parent(of: path))
             guard calls.mkdir(path) == 0 || errno == EEXIST else {
