@@ -25,6 +25,8 @@ extension ShardLoop {
     func host(_ replica: Replica, _ record: ReplicaRecord, _ bodies: BodyStore) -> HostedReplica {
         let made = HostedReplica(replica, bodies)
         made.replica.limitCatchUp(toBytes: firstCatchUpWindow)
+        // An election may come before the first tick, and an outage counts only if the voters know the date.
+        made.replica.step(.date(clock.unixMilliseconds), now: clock.now(), into: &made.gathered)
         copies.records[made.shard] = record
         hosted[Int(made.shard.rawValue)] = made
         context.board.hosts(made.shard, true)
