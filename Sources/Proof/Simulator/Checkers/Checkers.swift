@@ -21,6 +21,8 @@ struct Checkers {
     var cache: CacheModel
     var evictions = EvictionRules()
     var times: [TimeRules]
+    /// The shards whose leader has asked for a successor that has not been elected yet.
+    var openHandOvers: Set<Int> = []
     /// The digest after each entry, by shard, index and term, from when the witnesses no longer know the history.
     var digests = LookupTable<[UInt64], UInt64>()
     var committedCount: UInt64 = 0

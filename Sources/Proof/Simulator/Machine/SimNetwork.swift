@@ -20,6 +20,7 @@ struct SimNetwork {
         var lastHeard = WorldTime.zero
         /// What waits for a narrow link, in the lanes of a real one, and whether a frame is on it.
         var backlog = OutboundQueue()
+        var share = LinkShare()
         var isBusy = false
     }
 
@@ -105,6 +106,7 @@ struct SimNetwork {
         for link in [position(low, high), position(high, low)] {
             links[link].held = []
             links[link].backlog = OutboundQueue()
+            links[link].share = LinkShare()
             links[link].lastArrival = .zero
         }
     }

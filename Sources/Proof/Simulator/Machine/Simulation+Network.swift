@@ -18,6 +18,7 @@ extension Simulation {
         if network.links[link].isBusy || node.bandwidth ?? nodes[peer].bandwidth != nil {
             for message in messages {
                 network.links[link].backlog.append(.init(bytes: encode([message]), messages: 1), to: lane(of: message))
+                network.links[link].share.queued(in: message.lane)
             }
             if !network.links[link].isBusy { carryBacklog(from: node.index, to: peer) }
             return
@@ -37,10 +38,14 @@ extension Simulation {
         let link = network.position(from, to)
         guard let frame = network.links[link].backlog.popFirst() else { return network.links[link].isBusy = false }
         network.links[link].isBusy = true
+        let messages = decode(frame.bytes)
+        for message in messages {
+            network.links[link].share.sent(bytes: frame.bytes.count, in: message.lane, &violations)
+        }
         let rate = nodes[from].bandwidth ?? nodes[to].bandwidth ?? 1 << 30
         let generation = network.connections[network.pair(from, to)].generation
         after(Interval(nanoseconds: UInt64(frame.bytes.count * 1_000_000_000 / rate))) { [unowned self] in
-            if stands(from, to, generation) { pass(decode(frame.bytes), from: from, to: to) }
+            if stands(from, to, generation) { pass(messages, from: from, to: to) }
             carryBacklog(from: from, to: to)
         }
     }
@@ -299,12 +304,7 @@ extension Simulation {
 
     private func lane(of message: PeerMessage) -> OutboundQueue.Lane {
         #if PLANTED_BUGS
-            if options.planted == "requests-behind-catch-up" {
-                switch message {
-                case .raft(_, .appendReply), .member(_, _, _, .appendReply): return .replication
-                default: return message.lane == .urgent ? .urgent : .replication
-                }
-            }
+            if options.planted == "requests-behind-catch-up", message.lane == .requests { return .replication }
         #endif
         return message.lane
     }
