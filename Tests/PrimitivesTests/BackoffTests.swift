@@ -19,4 +19,10 @@ struct BackoffTests {
         backoff.exhaust()
         #expect(backoff.next(&random) >= .milliseconds(500))
     }
+
+    @Test("the pause between repetitions grows with the wait, up to eight times the first")
+    func repetitions() {
+        let pauses = [0, 300, 5_000].map { Interval.milliseconds(100).backedOff(after: .milliseconds($0)).milliseconds }
+        #expect(pauses == [100, 300, 800])
+    }
 }

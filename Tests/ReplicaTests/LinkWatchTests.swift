@@ -42,6 +42,26 @@ struct LinkWatchTests {
         return found
     }
 
+    @Test("three late echoes in a row make a link slow for a minute, although its pulses are prompt")
+    func congestion() {
+        var watch = LinkWatch()
+        var leader = Pulse()
+        leader.state.served = [.system]
+        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        #expect(watch.dueEchoes(now: .zero).isEmpty)
+        _ = watch.heard(leader, from: NodeID(1), now: .zero)
+        var now = Instant.zero
+        for (round, milliseconds) in [1_500, 1_500, 10, 1_500, 1_500, 1_500, 10 as UInt64].enumerated() {
+            #expect(watch.dueEchoes(now: now) == [NodeID(1)])
+            watch.echoEnded(from: NodeID(1), asked: now, now: now + .milliseconds(milliseconds))
+            now = now + .milliseconds(1_500)
+            _ = watch.tick(PulseState(), now: now)
+            #expect((watch.hindrance == .distant) == (round >= 5) && watch.lagsBehindLeader == (round == 5))
+        }
+        _ = watch.tick(PulseState(), now: now + .milliseconds(60_000))
+        #expect(watch.hindrance == nil)
+    }
+
     @Test("a distant node is hindered, and so are both ends of one slow link")
     func distant() {
         #expect(hindrances { ends, step in ends.contains(2) && step > 30 ? 3 : 0 } == [nil, nil, .distant])

@@ -24,3 +24,9 @@ package struct Backoff: Sendable {
     /// After a refusal that only an operator can mend: the next wait is the longest at once.
     package mutating func exhaust() { attempts = 20 }
 }
+
+extension Interval {
+    /// Returns the pause before the next repetition of a message that has waited so long. A late answer mostly means a
+    /// congested link, which repetitions at a steady rate would keep congested.
+    package func backedOff(after waited: Interval) -> Interval { min(max(self, waited), self * 8) }
+}

@@ -151,7 +151,8 @@ extension Raft {
     mutating func retryLostMessages(_ now: Instant) {
         for position in followers.indices {
             let latency = followers[position].transfer.map { min($0.latency, RaftConfiguration.longestAllowance) }
-            let patience = (latency.map { configuration.electionMax + $0 } ?? configuration.heartbeatInterval) * 2
+            let usual = configuration.heartbeatInterval.backedOff(after: followers[position].latency)
+            let patience = (latency.map { configuration.electionMax + $0 } ?? usual) * 2
             if followers[position].isOverdue(patience, now: now) { followers[position].retry(now: now) }
         }
     }

@@ -45,6 +45,10 @@ package struct LinkWatch: Sendable {
         var roundTrips: [Interval] = []
         var nextPing = Instant.zero
         var heard: Pulse?
+        var nextEcho = Instant.zero
+        /// The number of late echoes in a row.
+        var lateEchoes = 0
+        var congestedUntil = Instant.zero
 
         /// One long round trip is most likely a pause of a process.
         var lasting: Interval? { roundTrips.count == LinkWatch.samples ? roundTrips.min() : nil }
@@ -56,6 +60,10 @@ package struct LinkWatch: Sendable {
     private static let interval = Interval.milliseconds(500)
     /// The time for which the next ping waits for an answer, so that one pause does not spoil several.
     private static let pongPatience = Interval.milliseconds(2_000)
+    /// The pause between two echoes, and the round trip from which one is late.
+    private static let echoInterval = Interval.milliseconds(1_000)
+    /// A link that has been relieved of its load would at once seem good again.
+    private static let congestionMemory = Interval.milliseconds(60_000)
     /// Nodes do not reconnect to a Redis that has come back at the same moment.
     private static let redisPatience = Interval.milliseconds(3_000)
 
@@ -68,6 +76,11 @@ package struct LinkWatch: Sendable {
 
     /// The shards that this node or a linked one serves.
     package var served: [ShardID] { own.state.served + links.flatMap { $0.value.heard?.state.served ?? [] } }
+
+    /// Whether the requests to some leader have lately been late.
+    package var lagsBehindLeader: Bool {
+        links.contains { $0.value.lateEchoes >= Self.samples && $0.value.heard?.state.served.isEmpty == false }
+    }
 
     package func hasPeer(whoseRedisIs state: PulseState.Redis) -> Bool {
         links.contains { $0.value.heard?.state.redis == state }
@@ -100,7 +113,9 @@ package struct LinkWatch: Sendable {
         let before = own
         own.state = state
         // A slow link is told before it has lasted, or the first node to judge would seem the only one to have it.
-        own.slowLinks = links.count { $0.value.roundTrips.max() ?? Self.slowRoundTrip >= Self.slowRoundTrip }
+        own.slowLinks = links.count {
+            now < $0.value.congestedUntil || $0.value.roundTrips.max() ?? Self.slowRoundTrip >= Self.slowRoundTrip
+        }
         hindrance = judge(now)
         var due: [(peer: NodeID, pulse: Pulse)] = []
         for (peer, link) in links where now >= link.nextPing || own != before {
@@ -114,11 +129,30 @@ package struct LinkWatch: Sendable {
         return due
     }
 
+    /// Returns the peers that are to be asked for an echo. Unlike a pulse it waits behind the clients' requests, and so
+    /// shows a link that is too narrow for them. Only the links of leaders carry those.
+    package mutating func dueEchoes(now: Instant) -> [NodeID] {
+        let due = links.filter { _, link in
+            now >= link.nextEcho && (!own.state.served.isEmpty || link.heard?.state.served.isEmpty == false)
+        }.map(\.key)
+        for peer in due { links[peer]?.nextEcho = now + Self.pongPatience }
+        return due
+    }
+
+    /// Is due when an echo has come or has timed out.
+    package mutating func echoEnded(from peer: NodeID, asked: Instant, now: Instant) {
+        links.modify(peer) { link in
+            link.nextEcho = asked + Self.echoInterval
+            link.lateEchoes = now >= link.nextEcho ? link.lateEchoes + 1 : 0
+            if link.lateEchoes >= Self.samples { link.congestedUntil = now + Self.congestionMemory }
+        }
+    }
+
     private mutating func judge(_ now: Instant) -> HealthWatch.Hindrance? {
         let isCutOff = own.state.redis == .unreachable && hasPeer(whoseRedisIs: .answering)
         cutOffSince = isCutOff ? cutOffSince ?? now : nil
         if let cutOffSince, now.since(cutOffSince) >= Self.redisPatience { return .cutOffFromRedis }
-        let slowLinks = links.count { $0.value.lasting ?? .zero >= Self.slowRoundTrip }
+        let slowLinks = links.count { now < $0.value.congestedUntil || $0.value.lasting ?? .zero >= Self.slowRoundTrip }
         return links.contains { $0.value.heard?.slowLinks ?? .max < slowLinks } ? .distant : nil
     }
 }
