@@ -138,7 +138,7 @@ growth-run: $(BUILT) ## Go from 3 nodes to 5 and back under checked load and fau
 	@scripts/setup.sh python
 	@$(RUN).growth_run --seconds $(SPAN) $(if $(SEED),--seed $(SEED))
 
-soak-run: $(BUILT) ## Check that memory and disk stay flat under a steady mixed load, for SPAN=600 seconds.
+soak-run: $(BUILT) ## Check that memory and disk stay flat under a mixed load with bursts, for SPAN=600 seconds.
 	@scripts/setup.sh python
 	@$(RUN).soak_run --seconds $(SPAN)
 
@@ -156,6 +156,7 @@ backup-run: $(BUILT) ## Back up and restore 1 GiB under load, compare every byte
 
 ##@ Measure
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
+.PHONY: memory-figures
 
 bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
@@ -183,6 +184,10 @@ transaction-figures: $(BUILT) ## Measure transactions and scripts beside a real 
 cache-figures: $(BUILT) ## Measure the cache's memory, hits, sets and gets beside Redis, or some (ARGS="gets --old path").
 	@scripts/setup.sh redis
 	@$(RUN).cache_figures $(ARGS)
+
+memory-figures: $(BUILT) ## Measure the memory of messages, keys and connections, and a node at its limit (ARGS=limit).
+	@scripts/setup.sh python
+	@$(RUN).memory_figures $(ARGS)
 
 sqs-figures: $(BUILT) ## Measure SQS's sends, batches, wakes and polls beside the native routes, or some (ARGS=polls).
 	@scripts/setup.sh wrk

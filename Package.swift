@@ -330,7 +330,7 @@ let outer: [Target] = [
         "SettingsTests",
         ["Primitives", "Formats", "Secrets", "Wire", "Transport", "BackingStore", "Ports", "Settings"]
     ),
-    tests("EngineTests", cores + ["Wire", "Storage", "Ports", "Settings", "Engine"]),
+    tests("EngineTests", cores + ["Telemetry", "Wire", "Storage", "Ports", "Settings", "Engine"]),
     // Only a test target may look inside other modules in every build.
     .testTarget(
         name: name("FrontEndSupport"),

@@ -14,6 +14,7 @@ struct LoneHome {
     var unapplied: [(index: UInt64, command: CacheCommand)] = []
     var isLogFull = false
     var maxBytes = Int.max
+    var hasPeers = false
 
     var context: HomeContext {
         HomeContext(
@@ -22,6 +23,7 @@ struct LoneHome {
             stamp: stamp,
             maxBytes: maxBytes,
             knowsEviction: true,
+            hasPeers: hasPeers,
             index: index
         )
     }

@@ -132,7 +132,7 @@ extension CacheHome {
         hash.add(restoring)
         hash.add(expiries.count)
         hash.add(horizon)
-        hash.add(evictor.pendingBytes << 16 | gatheredEvictions.count << 8 | dissenters.count)
+        hash.add(evictor.pendingBytes << 16 | gatheredEvictions.count << 8 | agreement.otherPolicies.count)
         for feed in feeds.feeds { hash.add(feed.sequence) }
         hash.add(expiries.earliest?.nanoseconds ?? 0)
         hash.add(clearing == .no ? 0 : clearing == .proposed ? 1 : 2 as UInt64)

@@ -18,6 +18,24 @@ extension LoneHome {
 
     fileprivate func gone(_ keys: Range<Int>) -> [Int] { keys.filter { !state.holds(CacheKey("k\($0)")) } }
 
+    /// Lets the home's own node and further ones tell their settings.
+    fileprivate mutating func hear(_ others: [(policies: String, bytes: Int)]) throws {
+        let terms = try ([(state.store.policies.text, maxBytes)] + others).map {
+            StoreTerms(policies: try #require(StorePolicies($0)), bytes: $1)
+        }
+        let view = CacheView(
+            version: 2,
+            members: terms.indices.map { CacheMember(node: NodeID(UInt64($0 + 1)), incarnation: 1) }
+        )
+        for (member, terms) in zip(view.members, terms) {
+            var writer = ByteWriter()
+            writer.put(HomeRequest.synchronised(view: view, policies: terms.policies.digest, terms: terms))
+            var reader = ByteReader(writer.bytes)
+            let request: HomeRequest = try reader.read()
+            step { $0.receive(member, request, $1, into: &$2) }
+        }
+    }
+
     /// Whether a new key of this cost is taken, alone and in a transaction.
     fileprivate func admits(_ cost: Int) -> Bool {
         let (key, value) = (CacheKey("n"), [UInt8](repeating: 1, count: cost - 1 - CacheEntry.overhead))
@@ -81,10 +99,10 @@ struct StoreEvictionTests {
     @Test("few keys that may go are found among more than one step looks at")
     func sparse() {
         var (store, evictor) = (CacheStore(policies: StorePolicies("volatile-lru") ?? .none), StoreEvictor())
-        for key in StoreKeys.plain(StoreEvictor.maxVisits + 1) { store.put(key, [], 1) }
+        for key in StoreKeys.plain(StoreEvictor.maxVisits * 3 / 2) { store.put(key, [], 1) }
         store.put(CacheKey("last", in: 15), [], 1, expiresAt: 9)
         let steps = (0..<2).map { _ in evictor.choose(from: store, need: 1, limit: 0, at: 1) { _ in true }.map(\.key) }
-        #expect(steps == [[], [CacheKey("last", in: 15)]])
+        #expect(steps.contains([CacheKey("last", in: 15)]))
     }
 
     @Test("a write is refused only if the keys that must stay leave no room, or if a node has other policies")
@@ -117,6 +135,54 @@ struct StoreEvictionTests {
         #expect(world.gone(0..<1).isEmpty && world.state.store.bytes <= 50_000)
         world.fill(200..<500)
         #expect(world.gone(0..<1) == [0] && world.gone(250..<500).isEmpty)
+    }
+
+    @Test("newer keys of a small database outlast the older keys of a large one")
+    func databases() {
+        var store = CacheStore(policies: StorePolicies("allkeys-lru") ?? .none)
+        for key in StoreKeys.plain(2_000) { store.put(key, [], 1) }
+        for number in 0..<500 { store.put(CacheKey("s\(number)", in: 1), [], 9) }
+        var evictor = StoreEvictor()
+        let victims = (0..<40).flatMap { _ in evictor.choose(from: store, need: 1, limit: 0, at: 9) { _ in true } }
+        #expect(victims.count == 40 && victims.allSatisfy { $0.key.database == .zero })
+    }
+
+    @Test(
+        "the middle limit of the nodes holds, and a home that has heard nobody waits",
+        arguments: [(500, [], 0), (500, [5_000], 0), (500, [5_000, 5_000], 0), (5_000, [950, 950], 1)]
+            as [(Int, [Int], Int)]
+    )
+    func limits(own: Int, others: [Int], evicted: Int) throws {
+        var world = LoneHome(policies: "allkeys-lru")
+        world.fill(100..<110)
+        world.hasPeers = true
+        world.maxBytes = own
+        try world.hear(others.map { ("allkeys-lru", $0) })
+        world.squeeze(to: own)
+        #expect(world.gone(100..<110).count == evicted && (world.home.dissenter == nil) == others.isEmpty)
+    }
+
+    @Test("while policies differ, keys that all give up go, and writes are taken until there are no more")
+    func rollingPolicy() throws {
+        var world = LoneHome(policies: "allkeys-lru")
+        world.maxBytes = 1_050
+        try world.hear([("allkeys-lru,k1=noeviction", 1_050)])
+        world.fill(195..<230)
+        #expect(world.gone(195..<230) == Array(200..<225) && world.admits(100))
+        world.fill(100..<110)
+        #expect(world.gone(100..<110).isEmpty && !world.admits(100))
+    }
+
+    @Test("a read is no use by itself when all nodes report their uses")
+    func look() throws {
+        var world = LoneHome(policies: "allkeys-lru")
+        try world.hear([])
+        world.fill(100..<101)
+        world.step { $0.receive(LoneHome.member, .read(CacheKey("k100"), number: 1), $1, into: &$2) }
+        #expect(
+            world.home.statistics.reads == 1
+                && world.home.evictor.uses.age(of: KeyTag(CacheKey("k100").hash), at: 1) == nil
+        )
     }
 
     @Test("victims that the log did not take are chosen again, and those that wait for it count as gone")

@@ -60,6 +60,7 @@ extension RealProcesses {
                 #expect(try client.command("QUEUE.PUBLISH", "orders", "second").errorCode == "BUSY")
 
                 #expect(try client.command("GET", "k0") == .bulk(Self.value))
+                #expect(try client.command("EXPIRE", "k1", "600") == .integer(1))
                 #expect(try "\(client.command("QUEUE.RECEIVE", "orders"))".contains("first"))
                 for number in 0..<stored { #expect(try client.command("DEL", "k\(number)") == .integer(1)) }
                 try eventually("new work is taken again", within: .seconds(30)) {

@@ -17,6 +17,7 @@ struct VersionTests {
         "0.6.0": ProgramFormats(level: 5, ruleSet: 5, peerVersion: 10),
         "0.7.0": ProgramFormats(level: 5, ruleSet: 6, peerVersion: 11),
         "0.8.0": ProgramFormats(level: 5, ruleSet: 6, peerVersion: 12),
+        "0.9.0": ProgramFormats(level: 5, ruleSet: 7, peerVersion: 13),
     ]
 
     @Test("it changes whenever the level, the rule set or the peer version does")

@@ -59,6 +59,16 @@ struct LargeRequestTests {
         #expect(try talk.heardLater() == "*2/$1/0/*0/")
     }
 
+    @Test("EXEC compiles one long script in each turn", arguments: ["EVAL % 0", "SCRIPT LOAD %"])
+    func manyScripts(command: String) throws {
+        let talk = try CacheTalk()
+        let scripts = (0..<5).map { "return(\($0))--" + String(repeating: "x", count: ScriptStore.bytesPerSlice) }
+        try talk.say("MULTI|" + scripts.map { command.replacing("%", with: $0) + "|" }.joined() + "EXEC")
+        #expect(largestSlice(talk) { talk.world.services.scripts.count } == 1)
+        let reply = try talk.heard()
+        #expect(reply.hasPrefix("*5/") && !reply.contains("-"))
+    }
+
     @Test("a long transaction is planned and answered in slices, and is dropped if its client goes before the commit")
     func longTransaction() throws {
         let commands = "MULTI|" + String(repeating: "INCR n|", count: 3_000) + "EXEC"

@@ -83,7 +83,7 @@ struct ServerInfoTests {
     @Test("INFO memory tells what is used, in bytes and for people")
     func memory() async {
         let text = await info("memory", [], keys: nil)
-        for name in ["used_memory", "used_memory_rss", "used_memory_peak", "total_system_memory"] {
+        for name in ["syncline_memory_other", "used_memory_rss", "used_memory_peak", "total_system_memory"] {
             let line = text.split(separator: "\r\n").first { $0.hasPrefix(name + ":") }
             #expect(line.flatMap { Int($0.dropFirst(name.count + 1)) }.map { $0 > 1 << 20 } == true, "\(name)")
             #expect(text.contains("\r\n\(name)_human:"))

@@ -28,6 +28,23 @@ struct QueueReplicaTests {
         #expect(try answer.contents.map(body) == bodies)
     }
 
+    @Test("short of memory, it hands out a bounded number of new messages until some are settled")
+    func receivesInShortage() throws {
+        var solo = try SoloReplica()
+        for _ in 0..<3 { _ = try solo.queue(publish(Array(repeating: [1], count: 4_000))) }
+        solo.step(.storageShort(.memoryLimit(largest: .queues)))
+        let receive = QueueCommand.receive(Receive(queue: "q", count: 1_024))
+        var receipts: [Receipt] = []
+        for _ in 0..<8 {
+            if case .received(let deliveries) = try solo.queue(receive).response {
+                receipts = deliveries.map(\.receipt)
+            }
+        }
+        #expect("\(try solo.answer(.queue(receive)))".contains("the largest part for queues"))
+        _ = try solo.queue(.settle(Settle(queue: "q", receipts: receipts, settlement: .ack)))
+        #expect(try solo.queue(receive).contents.count == 1_024)
+    }
+
     @Test("a body that has left the log is asked for, and a settled one is not")
     func bodiesOnDisk() throws {
         var solo = try SoloReplica()

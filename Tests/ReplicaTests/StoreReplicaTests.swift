@@ -27,7 +27,8 @@ private struct Shard {
         tell(.synchronised(view: CacheView(), policies: solo.replica.configuration.limits.cachePolicies.digest))
     }
 
-    mutating func set(_ name: UInt8, in database: Int = 0, bytes: Int = 1) {
+    @discardableResult
+    mutating func set(_ name: UInt8, in database: Int = 0, bytes: Int = 1) -> ReplicaEffects {
         number += 1
         let set = CacheOperation.set(
             value: Array(repeating: 1, count: bytes),
@@ -42,7 +43,7 @@ private struct Shard {
             .replicated,
             held: .nothing
         )
-        _ = tell(.write(CacheKey([name], in: CacheDatabase.all[database]), write))
+        return tell(.write(CacheKey([name], in: CacheDatabase.all[database]), write))
     }
 }
 
@@ -98,6 +99,13 @@ struct StoreReplicaTests {
         let begun = (0..<20).first { _ in shard.solo.pass(milliseconds: 1_100).snapshotJob != nil }
         #expect(begun == second)
         try stored.storeSnapshot()
-        #expect((stored.replica.raft.logBytes < 100_000) == (second != nil))
+        #expect(stored.replica.raft.logBytes < 100_000)
+    }
+
+    @Test("a small store has a short log", arguments: [1 << 20, 64 << 20])
+    func shortLog(limit: Int) throws {
+        var shard = try Shard { $0.maxCacheBytes = limit }
+        let hasBegun = (0..<8).contains { shard.set($0, bytes: 100_000).snapshotJob != nil }
+        #expect(hasBegun == (limit == 1 << 20))
     }
 }

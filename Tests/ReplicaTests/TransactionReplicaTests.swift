@@ -184,7 +184,7 @@ struct TransactionReplicaTests {
         var solo = try SoloReplica.serving { $0.maxCacheBytes = 100 }
         let large = [TransactionStep(key, [.append(Array(repeating: 0, count: 101))])]
         #expect(solo.commit(.commit(id, large, waits: true)) == ["outOfMemory"] && solo.commit(prepare) == ["done"])
-        solo.step(.storageShort(.memoryLimit))
+        solo.step(.storageShort(.memoryLimit(largest: .store)))
         #expect(solo.commit(.finish(id, isCommitted: false)) == ["ended"] && solo.commit(prepare) == ["busy"])
         #expect(solo.commit(.outcome(id)) == ["abandoned"] && !solo.replica.leadership.home.hasGroups)
     }

@@ -62,7 +62,7 @@ struct QueueModel: Sendable {
 
     var contents: SnapshotContents {
         SnapshotContents(
-            state: state,
+            state: { $0.raw(state) },
             forEachFresh: { [logged] body throws(StorageError) in
                 for message in logged {
                     let outcome = message.body.withUnsafeBytes { raw in

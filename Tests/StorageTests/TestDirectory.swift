@@ -166,7 +166,7 @@ extension SnapshotDirectory {
             term: Term(term),
             membership: metadata(index).membership,
             previous: .empty,
-            SnapshotContents(state: state)
+            SnapshotContents(state: { $0.raw(state) })
         ).metadata
     }
 }

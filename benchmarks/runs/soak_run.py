@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keeps three nodes under a steady mixed load, and fails if the memory or the disk of one grows after the warm-up."""
+"""Keeps three nodes under a mixed load with bursts, and fails if the memory or disk of one grows after the warm-up."""
 
 import argparse
 import time

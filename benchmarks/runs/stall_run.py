@@ -6,6 +6,7 @@ so other work on the machine does not count. Each request is sent three times, a
 """
 
 import argparse
+import contextlib
 import statistics
 import sys
 import time
@@ -23,9 +24,13 @@ Command = Sequence[str | bytes | int]
 
 def loop_time(node: Node) -> float:
     """Returns the milliseconds of processor time that the node's event loops have used."""
-    threads = Path(f"/proc/{node.process.pid}/task").iterdir()
-    loops = [thread for thread in threads if "NIO-ELT" in (thread / "comm").read_text()]
-    return sum(int((loop / "schedstat").read_text().split()[0]) for loop in loops) / 1e6
+    nanoseconds = 0
+    for thread in Path(f"/proc/{node.process.pid}/task").iterdir():
+        # Other threads come and go.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if "NIO-ELT" in (thread / "comm").read_text():
+                nanoseconds += int((thread / "schedstat").read_text().split()[0])
+    return nanoseconds / 1e6
 
 
 def pipeline(node: Node, commands: Sequence[Command]) -> None:

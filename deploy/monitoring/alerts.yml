@@ -120,6 +120,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is close to its memory limit."
 
+      - alert: SynclineStoreFull
+        expr: syncline_cache_store_full_ratio > 0.9
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A shard's store at {{ $labels.instance }} is nearly full of keys that cannot be evicted."
+
       - alert: SynclineDescriptorsHigh
         expr: syncline_process_open_fds / syncline_process_max_fds > 0.8
         for: 5m

@@ -49,7 +49,7 @@ package struct CacheMetrics: Sendable {
             Figure("cache_evictions_total", "The number of cached copies evicted to make room.") { $0.evictions },
             Figure("cache_expirations_total", "The number of keys removed because they expired.") { $0.expirations },
             Figure("cache_evicted_keys_total", "The number of keys evicted from the store.") { $0.evictedKeys },
-            Figure("cache_policy_conflicts", "The number of led shards whose nodes differ in `cache-store-policy`.") {
+            Figure("cache_policy_conflicts", "The number of led shards whose nodes differ in the store's settings.") {
                 $0.disputedShards
             },
             Figure("cache_fills_total", "The number of cached copies filled after a miss.") { $0.fills },

@@ -4,8 +4,15 @@ import Glibc
 /// The node's resources and how much of them is left. Alerts compare other metrics with these.
 package struct CapacityMetrics: Sendable {
     private let metrics: [PulledMetric]
+    private let parts: [PulledMetric]
 
-    package init(dataDirectory: String = ".", memoryLimit: Int? = nil, usesRedis: Bool = false) {
+    package init(
+        dataDirectory: String = ".",
+        memoryLimit: Int? = nil,
+        memory: MemoryAccount = MemoryAccount(),
+        usesRedis: Bool = false
+    ) {
+        parts = memory.metrics
         metrics = [
             PulledMetric("disk_free_bytes", "The room left on the data directory's file system.") {
                 Self.disk(dataDirectory)?.free

@@ -176,3 +176,11 @@ struct OwnerRecord: SlotRecord {
     static let vacant = OwnerRecord(name: "", firstSession: noSlot)
     var isVacant: Bool { firstSession == noSlot }
 }
+
+extension ObjectRecord {
+    var nameBytes: Int { name.heapBytes }
+}
+
+extension SessionRecord {
+    var nameBytes: Int { id.name.heapBytes + Name(label).heapBytes }
+}

@@ -4,11 +4,6 @@ import SynclinePrimitives
 // Finding records by name, and making and freeing those that live only while used.
 
 extension LockState {
-    private static func hash(_ key: some Hashable) -> UInt32 {
-        var hasher = Hasher()
-        hasher.combine(key)
-        return UInt32(truncatingIfNeeded: hasher.finalize())
-    }
 
     private static func hash(_ namespace: Slot, _ name: Name) -> UInt32 {
         var hasher = Hasher()
@@ -64,7 +59,7 @@ extension LockState {
     // Namespaces
 
     func findNamespace(_ name: Name) -> Slot? {
-        namespaceIndex.find(Self.hash(name)) { namespaces[$0].name == name }
+        namespaceIndex.find(SlotIndex.hash(name)) { namespaces[$0].name == name }
     }
 
     /// Nil when the shard has as many namespaces in use as it may.
@@ -72,33 +67,33 @@ extension LockState {
         if let namespace = findNamespace(name) { return namespace }
         guard namespaces.count < limits.namespaces else { return nil }
         let namespace = namespaces.insert(NamespaceRecord(name: name))
-        namespaceIndex.insert(Self.hash(name), namespace)
+        namespaceIndex.insert(SlotIndex.hash(name), namespace)
         return namespace
     }
 
     mutating func trimNamespace(_ namespace: Slot) {
         guard namespaces[namespace].sessions == 0, namespaces[namespace].objects == 0 else { return }
-        namespaceIndex.remove(Self.hash(namespaces[namespace].name), namespace)
+        namespaceIndex.remove(SlotIndex.hash(namespaces[namespace].name), namespace)
         namespaces.remove(namespace)
     }
 
     // Sessions
 
     func findSession(_ id: SessionID) -> Slot? {
-        sessionIndex.find(Self.hash(id.name)) { sessions[$0].id == id }
+        sessionIndex.find(SlotIndex.hash(id.name)) { sessions[$0].id == id }
     }
 
     mutating func indexSession(_ session: Slot) {
-        sessionIndex.insert(Self.hash(sessions[session].id.name), session)
+        sessionIndex.insert(SlotIndex.hash(sessions[session].id.name), session)
     }
 
     mutating func unindexSession(_ session: Slot) {
-        sessionIndex.remove(Self.hash(sessions[session].id.name), session)
+        sessionIndex.remove(SlotIndex.hash(sessions[session].id.name), session)
     }
 
     // Owners
 
-    func findOwner(_ name: Name) -> Slot? { ownerIndex.find(Self.hash(name)) { owners[$0].name == name } }
+    func findOwner(_ name: Name) -> Slot? { ownerIndex.find(SlotIndex.hash(name)) { owners[$0].name == name } }
 
     mutating func joinOwner(_ session: Slot, _ name: Name) {
         if let owner = findOwner(name) {
@@ -109,7 +104,7 @@ extension LockState {
             sessions[session].owner = owner
         } else {
             let owner = owners.insert(OwnerRecord(name: name, firstSession: session))
-            ownerIndex.insert(Self.hash(name), owner)
+            ownerIndex.insert(SlotIndex.hash(name), owner)
             sessions[session].owner = owner
         }
     }
@@ -125,7 +120,7 @@ extension LockState {
         } else if next != noSlot {
             owners[owner].firstSession = next
         } else {
-            ownerIndex.remove(Self.hash(owners[owner].name), owner)
+            ownerIndex.remove(SlotIndex.hash(owners[owner].name), owner)
             owners.remove(owner)
         }
     }
@@ -133,22 +128,22 @@ extension LockState {
     // Waits
 
     func findWait(_ request: RequestID) -> Slot? {
-        waitIndex.find(Self.hash(request)) { waits[$0].request == request }
+        waitIndex.find(SlotIndex.hash(request)) { waits[$0].request == request }
     }
 
-    mutating func indexWait(_ wait: Slot) { waitIndex.insert(Self.hash(waits[wait].request), wait) }
+    mutating func indexWait(_ wait: Slot) { waitIndex.insert(SlotIndex.hash(waits[wait].request), wait) }
 
-    mutating func unindexWait(_ wait: Slot) { waitIndex.remove(Self.hash(waits[wait].request), wait) }
+    mutating func unindexWait(_ wait: Slot) { waitIndex.remove(SlotIndex.hash(waits[wait].request), wait) }
 
     /// Rebuilds the indexes of a state read from a snapshot. False when a name stands twice.
     mutating func rebuildIndexes() -> Bool {
         for slot in 0..<namespaces.end where namespaces.contains(slot) {
             guard findNamespace(namespaces[slot].name) == nil else { return false }
-            namespaceIndex.insert(Self.hash(namespaces[slot].name), slot)
+            namespaceIndex.insert(SlotIndex.hash(namespaces[slot].name), slot)
         }
         for slot in 0..<owners.end where owners.contains(slot) {
             guard findOwner(owners[slot].name) == nil else { return false }
-            ownerIndex.insert(Self.hash(owners[slot].name), slot)
+            ownerIndex.insert(SlotIndex.hash(owners[slot].name), slot)
         }
         for slot in 0..<sessions.end where sessions.contains(slot) {
             #if PLANTED_BUGS

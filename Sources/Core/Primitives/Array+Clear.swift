@@ -14,4 +14,9 @@ extension Array {
     package mutating func clear(keeping bytes: Int) {
         if capacity * MemoryLayout<Element>.stride > bytes { self = [] } else { clear() }
     }
+
+    /// Gives back the room of an array that has lost most of its elements, which it would never do by itself.
+    package mutating func releaseSpareRoom() {
+        if capacity > 4 * count + 16 { self = withUnsafeBufferPointer { Array($0) } }
+    }
 }

@@ -42,13 +42,36 @@ package enum DecodingError: Error, Equatable, Sendable, CustomStringConvertible 
     }
 }
 
+/// The receiver of a stream's pieces.
+package final class ByteSink: Sendable {
+    package let take: @Sendable ([UInt8]) -> Void
+
+    package init(_ take: @escaping @Sendable ([UInt8]) -> Void) { self.take = take }
+}
+
 /// Appends fixed-width little-endian numbers, LEB128 varints and length-prefixed bytes to an array.
 package struct ByteWriter: Sendable {
     package var bytes: [UInt8]
+    private var sink: ByteSink?
 
     package init(capacity: Int = 0) {
         bytes = []
         if capacity > 0 { bytes.reserveCapacity(capacity) }
+    }
+
+    /// Hands what `body` writes to the sink in pieces, so that it is never in memory as a whole.
+    package static func stream(to sink: ByteSink, _ body: (inout ByteWriter) -> Void) {
+        var writer = ByteWriter(capacity: 4_096)
+        writer.sink = sink
+        body(&writer)
+        sink.take(writer.bytes)
+    }
+
+    /// Marks a place at which a piece of a stream may end. It must not lie within a frame.
+    package mutating func spill() {
+        guard bytes.count >= 64 << 10, let sink else { return }
+        sink.take(bytes)
+        bytes.removeAll(keepingCapacity: true)
     }
 
     package var count: Int { bytes.count }

@@ -48,12 +48,10 @@ package struct LeaseRest: FieldList, Sendable, Equatable {
 /// Renewing costs one table write: the heap keeps the old deadline and is put right when that comes up.
 package struct LeaseTable<Key: Hashable & Sendable>: Sendable {
     package static var retryInterval: Interval { .milliseconds(1_000) }
-    private static var shortestTrim: Int { 1_024 }
 
     /// The log index at which a lease began tells it from an earlier one under the same key.
     private var leases = LookupTable<Key, (lease: Lease, began: LogIndex)>()
     private var heap = TimerHeap<(key: Key, began: LogIndex)>()
-    private var trimAt = Self.shortestTrim
 
     package init() {}
 
@@ -69,10 +67,13 @@ package struct LeaseTable<Key: Hashable & Sendable>: Sendable {
         let lease = Lease(.milliseconds(milliseconds), now: now)
         leases[key] = (lease, began)
         heap.insert((key, began), at: lease.deadline)
-        guard heap.count >= trimAt else { return }
-        // An ended lease would stay in the heap until its deadline, which may be days away.
-        heap.filter { [leases] in leases[$0.key]?.began == $0.began }
-        trimAt = max(Self.shortestTrim, heap.count * 2)
+        sweep()
+    }
+
+    /// An ended lease would stay in the heap until its deadline, which may be days away.
+    private mutating func sweep() {
+        guard heap.count > 2 * leases.count + 64 else { return }
+        heap.sweep { [leases] in leases[$0.key]?.began == $0.began }
     }
 
     /// Marks the lease as one that an earlier leader granted.
@@ -92,7 +93,10 @@ package struct LeaseTable<Key: Hashable & Sendable>: Sendable {
         heap.insert((key, began), at: end)
     }
 
-    package mutating func end(_ key: Key) { leases.removeValue(forKey: key) }
+    package mutating func end(_ key: Key) {
+        leases.removeValue(forKey: key)
+        sweep()
+    }
 
     /// Returns the milliseconds that were granted. It returns nil when the key is unknown, and while the lease is
     /// expiring: the caller then waits for what comes of that before it answers.

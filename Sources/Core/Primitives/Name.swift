@@ -14,6 +14,8 @@ package struct Name: Sendable, CustomStringConvertible, ExpressibleByStringLiter
     package var description: String { text }
 
     package var byteCount: Int { text.utf8.count }
+    /// The memory beside the value itself, in which a short name fits.
+    package var heapBytes: Int { byteCount < 16 ? 0 : byteCount + 48 }
 
     /// The number of bytes before the first slash, if there is one.
     package var slashOffset: Int? {

@@ -5,9 +5,9 @@ package enum PeerFeature: Sendable {
     case rules(RuleSet)
     case cacheLeave, principals, questions, growth, transactions
     case healthReports, lineage, encryptedPrefixes, bodyRepair
-    case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons
+    case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms
 
-    package static let newestVersion: UInt16 = 12
+    package static let newestVersion: UInt16 = 13
 
     /// The first version that has the feature.
     package var version: UInt16 {
@@ -24,6 +24,7 @@ package enum PeerFeature: Sendable {
         case .rules(.fifth), .databases, .changeFeeds: 10
         case .rules(.sixth): 11
         case .pulses, .reluctanceReasons: 12
+        case .rules(.seventh), .storeTerms: 13
         }
     }
 }

@@ -18,8 +18,11 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
     /// Dead letters move between any two queues. Queues have labels, a receipt outlasts its lease for `remove` and
     /// `hold`, and a message knows when it was first delivered.
     case sixth = 6
+    /// A queue's retention needs no record for each message, ticks forget old dedup ids, and tables reuse their lowest
+    /// slots first.
+    case seventh = 7
 
-    package static let newest: RuleSet = .sixth
+    package static let newest: RuleSet = .seventh
 
     package static func < (one: RuleSet, other: RuleSet) -> Bool { one.rawValue < other.rawValue }
 }

@@ -10,7 +10,7 @@ package enum Shortage: Sendable, Equatable {
     /// The disk refuses new files for another reason.
     case files
     /// The process holds nearly as much memory as it may.
-    case memoryLimit
+    case memoryLimit(largest: MemoryPart)
 
     /// Says of a node what it lacks.
     package var reason: String {
@@ -19,7 +19,7 @@ package enum Shortage: Sendable, Equatable {
         case .descriptors: "it has no file descriptors left for its log"
         case .memory: "it has no memory left for its log"
         case .files: "its disk takes no new files"
-        case .memoryLimit: "its memory is nearly full"
+        case .memoryLimit(let part): "its memory is nearly full, with the largest part for \(part.phrase)"
         }
     }
 }

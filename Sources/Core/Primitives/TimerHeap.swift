@@ -8,7 +8,8 @@ package struct TimerHeap<Payload> {
         var payload: Payload
     }
 
-    private var nodes: [Node] = []
+    private var nodes = PagedArray<Node>()
+    private var swept = 0
     private var nextOrder: UInt64 = 0
 
     package init() {}
@@ -26,21 +27,17 @@ package struct TimerHeap<Payload> {
     /// The payload with the earliest deadline, if that deadline is not after `now`.
     package mutating func popDue(_ now: Instant) -> Payload? {
         guard let first = nodes.first, first.deadline <= now else { return nil }
-        let last = nodes.removeLast()
-        if !nodes.isEmpty {
-            nodes[0] = last
-            nodes.siftDown(from: 0, by: Self.precedes)
-        }
+        nodes.removeFromHeap(at: 0, by: Self.precedes)
         return first.payload
     }
 
-    package mutating func removeAll() { nodes.removeAll() }
+    package mutating func removeAll() { nodes = PagedArray() }
 
-    /// Keeps the payloads that `isKept` wants, in time proportional to their number.
-    package mutating func filter(_ isKept: (Payload) -> Bool) {
-        nodes.removeAll { !isKept($0.payload) }
-        for index in stride(from: nodes.count / 2 - 1, through: 0, by: -1) {
-            nodes.siftDown(from: index, by: Self.precedes)
+    /// Looks at the next few payloads, and removes those that `isKept` does not want.
+    package mutating func sweep(keeping isKept: (Payload) -> Bool) {
+        for _ in 0..<min(8, count) {
+            swept = (1...count).contains(swept) ? swept - 1 : count - 1
+            if !isKept(nodes[swept].payload) { nodes.removeFromHeap(at: swept, by: Self.precedes) }
         }
     }
 

@@ -19,4 +19,9 @@ extension Raft {
 
     /// Bytes of the newest snapshot of the state; zero before the first.
     package var snapshotStateBytes: Int { Int(clamping: snapshot?.stateBytes ?? 0) }
+
+    package var isOnlyVoter: Bool { quorum.isAlone }
+
+    /// An estimate that adds the header of its array to each entry.
+    package var logMemoryBytes: Int { log.bytes + 48 * log.count }
 }

@@ -49,7 +49,10 @@ package final class RESPServer: Sendable {
         let (services, requests) = (services, requests)
         let most = services.configuration.maximumClients + RESPServerConfiguration.surplus
         let bootstrap = ServerBootstrap.listener(group: group, backlog: services.configuration.backlog, limit: most)
-            .childChannelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 16 << 10))
+            .childChannelOption(
+                .recvAllocator,
+                value: AdaptiveRecvByteBufferAllocator(minimum: 512, initial: 512, maximum: 16 << 10)
+            )
             .childChannelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
         let channel = try await bootstrap.listen(
             host: services.configuration.host,

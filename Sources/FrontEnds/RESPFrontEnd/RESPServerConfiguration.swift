@@ -7,6 +7,7 @@ package import SynclinePrimitives
 import SynclineQueueCore
 package import SynclineRESP
 package import SynclineServices
+package import SynclineTelemetry
 
 /// The settings and bounds of the RESP front end.
 package struct RESPServerConfiguration: Sendable {
@@ -27,6 +28,7 @@ package struct RESPServerConfiguration: Sendable {
     /// Bytes a client may leave unread, beyond what the socket holds, before it is cut off.
     package var outboundBytes: Int
     package var budget = RequestBudget()
+    package var memory = MemoryAccount()
     /// Connections at once; one more is told so and closed.
     package var maximumClients: Int
     /// A connection that asks nothing, waits for nothing and watches nothing is closed after this; nil for never.

@@ -54,11 +54,15 @@ package final class EncryptingCachePort: CachePort {
 
     // MARK: Values
 
-    package func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, _ body: (CacheHit) -> Void) -> Bool {
-        guard values.cipher.prefixes.covers(CacheKey.name(of: key)) else { return inner.withHit(key, at: now, body) }
+    package func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void)
+        -> Bool
+    {
+        guard values.cipher.prefixes.covers(CacheKey.name(of: key)) else {
+            return inner.withHit(key, at: now, isUse: isUse, body)
+        }
         // The line is copied, because other loops wait for its shard while it is lent.
         let key = CacheKey(Array(key))
-        guard let read = inner.held(key) else { return false }
+        guard let read = inner.held(key, isUse: isUse) else { return false }
         let exists = read.value != nil
         guard let value = exists ? try? values.open(read.value, key, isFinal: false) : [] else { return false }
         value.withUnsafeBytes {
@@ -68,6 +72,8 @@ package final class EncryptingCachePort: CachePort {
         }
         return true
     }
+
+    package func noteUses(of keys: @autoclosure () -> [CacheKey]) { inner.noteUses(of: keys()) }
 
     package func setHit(
         _ key: UnsafeRawBufferPointer,

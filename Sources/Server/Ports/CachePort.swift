@@ -13,7 +13,11 @@ package protocol CachePort: AnyObject {
 
     /// Lends the line to `body` if this node might answer a read of the key at that time, from its own memory: it holds
     /// a readable line and its lease was valid. Counts a hit and touches the line. False otherwise.
-    func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, _ body: (CacheHit) -> Void) -> Bool
+    /// - Parameter isUse: Whether the hit counts as by `noteUses`.
+    func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void) -> Bool
+
+    /// Keeps the keys from being evicted soon. Reads do not do so by themselves, since some only look at a key.
+    func noteUses(of keys: @autoclosure () -> [CacheKey])
 
     /// Carries out a plain SET (no expiry, no condition) in this node's own line if the mode is not logged and the
     /// line is owned. False, and nothing done, otherwise.
@@ -106,10 +110,10 @@ package protocol CachePort: AnyObject {
 
 extension CachePort {
     /// A copy of what `withHit` lends; nil when it is no hit.
-    package func held(_ key: CacheKey) -> CacheRead? {
+    package func held(_ key: CacheKey, isUse: Bool = false) -> CacheRead? {
         var read: CacheRead?
         key.bytes.withUnsafeBytes { bytes in
-            _ = withHit(bytes, at: hitTime()) { hit in
+            _ = withHit(bytes, at: hitTime(), isUse: isUse) { hit in
                 read = CacheRead(
                     value: hit.exists ? Array(hit.value) : nil,
                     version: hit.version,

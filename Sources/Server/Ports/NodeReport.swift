@@ -29,6 +29,18 @@ package struct NodeReport: Sendable, FieldList {
         case invalid = "cache_invalid"
         case damage = "damage_found_total"
         case damagedShards = "damaged_shards"
+        case storeMemory = "memory_store_bytes"
+        case copiesMemory = "memory_copies_bytes"
+        case logMemory = "memory_log_bytes"
+        case queuesMemory = "memory_queues_bytes"
+        case locksMemory = "memory_locks_bytes"
+        case connectionsMemory = "memory_connections_bytes"
+        case requestsMemory = "memory_requests_bytes"
+        case otherMemory = "memory_other_bytes"
+        case memoryLimit = "memory_limit_bytes"
+        case storeBytes = "store_bytes"
+        case storeLimit = "store_limit_bytes"
+        case storeFull = "store_full_percent"
     }
 
     package static let vacant = NodeReport()

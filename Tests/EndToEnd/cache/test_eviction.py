@@ -154,6 +154,20 @@ def test_hits_at_any_node_keep_a_key(cluster, client):
     assert min(hot) >= 27 and cold <= 10, (hot, cold)
 
 
+def test_a_look_keeps_no_key_but_a_failed_set_does(cluster, client):
+    looker, quiet = cluster[1].resp(), cluster[2].resp()
+    quiet.must("CLIENT", "NO-TOUCH", "ON")
+    seen, tried, pages = names("seen:", 30), names("tried:", 30), names("page:", 2 * ROOM)
+    store(client, seen + tried, VALUE)
+    for first in range(0, len(pages), 16):
+        store(client, pages[first:first + 16], VALUE)
+        pipeline(quiet, [("GET", key) for key in seen])
+        pipeline(looker, [(look, key) for key in seen for look in ("EXISTS", "TTL")])
+        for key in tried:
+            looker("SET", key, "again", "NX")
+    assert len(left(client, "seen:")) <= 10 and client("MGET", *tried).count(VALUE) >= 27
+
+
 def test_an_eviction_is_a_change_for_lines_trackers_and_watchers(cluster, client):
     keys, watcher = names("old:", 100), cluster[2].resp()
     store(client, keys, VALUE)
@@ -198,17 +212,20 @@ def test_transactions_write_into_a_full_store(client):
     has_caught_up(client)
 
 
-def test_nothing_is_evicted_while_the_nodes_differ():
+def test_only_what_all_policies_give_up_is_evicted_while_the_nodes_differ():
     with evicting([POLICY, POLICY, "volatile-lru"]) as cluster:
         client = cluster[0].resp()
-        fill_until_refused(client, "page:", "EX", 3600)
+        store(client, names("kept:", 100), VALUE)
+        store(client, names("lock:", 100), VALUE, "EX", 3600)
+        store(client, names("page:", 2 * ROOM), VALUE, "EX", 3600)
+        has_caught_up(client)
         eventually("a leader complains",
                    lambda: any("the nodes differ in cache-store-policy" in node.log() for node in cluster))
-        same(evicted(cluster), 0)
+        same(left(client, "[kl]"), names("kept:", 100) + names("lock:", 100))
         cluster[2].flags = cluster[0].flags
         cluster[2].restart()
-        writes = [("SET", key, VALUE) for key in names("new:", 200)]
-        eventually("eviction begins", lambda: set(pipeline(client, writes)) == {"OK"} and evicted(cluster))
+        writes = [("SET", key, VALUE) for key in names("new:", 2 * ROOM)]
+        eventually("the others go", lambda: set(pipeline(client, writes)) == {"OK"} and len(left(client, "kept:")) < 50)
 
 
 def test_evictions_are_counted_and_outlast_the_kill_of_a_leader_and_of_all_nodes():

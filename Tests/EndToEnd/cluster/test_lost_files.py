@@ -93,9 +93,10 @@ def test_every_kind_of_file_is_missed_and_named():
 
 
 def test_what_the_last_release_removes_in_between_is_not_missed(old_program):
-    with Cluster(1, binary=old_program, flags=FLAGS) as cluster:
+    # The second node keeps the shard at the rule set of the last release.
+    with Cluster(2, binary=old_program, flags=FLAGS) as cluster:
         node = cluster[0]
-        node.start()
+        cluster.start()
         begun(cluster)
         node.kill()
         node.binary = program()

@@ -44,6 +44,7 @@ def test_the_page_tells_of_each_lost_node_and_recovers_by_itself(protected):
     page.shows("cannot reach node-1.", "[role=alert]")
     assert "quorum" not in page.text("[role=alert]")
     same(cells(page, "Nodes", "State", "Memory", "Actions")[1], ("unreachable", "–", ""))
+    same(cells(page, "Memory", "Node", "Store used"), [(cluster[0].name, "0%"), (cluster[2].name, "0%")])
     page.screenshot("node-gone")
     cluster[2].kill()
     page.shows("no quorum for 16 of 16 shards", "[role=alert]")

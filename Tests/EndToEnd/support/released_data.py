@@ -120,6 +120,8 @@ def fill_transfers(node, stage):
     eventually("the letters have moved", lambda: len(client.must("QUEUE.PEEK", graves)) == 2)
     client.must("QUEUE.REDRIVE", graves, "COUNT", 1)
     eventually("one is back", lambda: client.must("QUEUE.PEEK", queue))
+    # A message that was never delivered has its time from the queue's retention alone.
+    client.must("QUEUE.PUBLISH", queue, "waiting")
 
 
 def fill_commits(client, prefix):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A steady mixed load, under which no node's memory or disk may grow after the warm-up."""
+"""A mixed load with bursts and purges, under which no node's memory or disk may grow after the warm-up."""
 
 import contextlib
 import pathlib
@@ -43,6 +43,16 @@ def work(client: Client, number: int) -> None:
         client.must("QUEUE.ACK", "jobs", *[fields(message)["receipt"] for message in messages])
 
 
+def burst(client: Client, number: int) -> None:
+    """Each burst has a queue of its own, which stays, so that no later publish tidies up after it."""
+    queue, names = f"burst-{number}", [f"{number}:{place:064}" for place in range(8_000)]
+    client.must("QUEUE.DECLARE", queue, "TTL", 3_600_000, "DEDUP", 1_000)
+    pipeline(client, [("QUEUE.PUBLISH", queue, "x", "KEY", name, "ID", name) for name in names])
+    pipeline(client, [("QUEUE.PUBLISHMANY", queue, *"x" * 500)] * 20)
+    pipeline(client, [("SELECT", 1), *[("SET", name, "x") for name in names], ("FLUSHDB",), ("SELECT", 0)])
+    client.must("QUEUE.PURGE", queue)
+
+
 def sizes(node: Node) -> dict[str, float]:
     memory = node.http("GET", "/metrics").text.split("\nsyncline_memory_used_bytes ")[1].split()[0]
     disk = 0
@@ -61,6 +71,8 @@ def soak(goes_on: Callable[[int], bool]) -> None:
         samples: list[list[dict[str, float]]] = []
         while goes_on(len(samples)):
             work(clients[len(samples) % len(clients)], len(samples))
+            if len(samples) % 10 == 0:
+                burst(clients[0], len(samples))
             samples.append([sizes(node) for node in cluster])
         third, grown = len(samples) // 3, []
         for place, node in enumerate(cluster):

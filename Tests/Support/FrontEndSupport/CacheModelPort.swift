@@ -6,6 +6,7 @@ import SynclinePrimitives
 
 /// A cache of one node in memory: what a front end meets when nothing goes wrong, and what a test makes go wrong.
 final class CacheModelPort: CachePort {
+    var uses: [CacheKey] = []
     struct Entry {
         var value: [UInt8]
         var version: CacheVersion
@@ -86,7 +87,7 @@ final class CacheModelPort: CachePort {
 
     func hitTime() -> Instant { .zero }
 
-    func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, _ body: (CacheHit) -> Void) -> Bool {
+    func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void) -> Bool {
         guard hasHits else { return false }
         hits += 1
         guard let entry = current(CacheKey([UInt8](key))) else {
@@ -192,6 +193,8 @@ final class CacheModelPort: CachePort {
             }
         )
     }
+
+    func noteUses(of keys: @autoclosure () -> [CacheKey]) { uses += keys() }
 
     func consistentRead(_ keys: [CacheKey], timeout: Interval?, completion: @escaping (ConsistentReadResult) -> Void) {
         let result: ConsistentReadResult =

@@ -71,6 +71,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'syncline_cache_store_full_ratio{job="syncline",instance="a"}', values: '0.91x40' }
+    alert_rule_test:
+      - alertname: SynclineStoreFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: syncline, instance: a }
+            exp_annotations: { summary: "A shard's store at a is nearly full of keys that cannot be evicted." }
+  - interval: 1m
+    input_series:
+      - { series: 'syncline_cache_store_full_ratio{job="syncline",instance="a"}', values: '0.89x40' }
+    alert_rule_test: [{ alertname: SynclineStoreFull, eval_time: 6m, exp_alerts: [] }]
+
+  - interval: 1m
+    input_series:
       - { series: 'syncline_process_open_fds{job="syncline",instance="a"}', values: '81x40' }
       - { series: 'syncline_process_max_fds{job="syncline",instance="a"}', values: '100x40' }
     alert_rule_test:

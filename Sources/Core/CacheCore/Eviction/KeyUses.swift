@@ -8,7 +8,7 @@ package struct KeyTag: Sendable, Equatable {
     init(_ hash: UInt64) { bits = max(1, UInt32(truncatingIfNeeded: hash)) }
 }
 
-/// The keys that a node has answered from its own lines since it last told their home.
+/// The keys that a node's clients have used since it last told their home.
 struct RecentHits: Sendable {
     static var capacity: Int { 2_048 }
 
@@ -40,6 +40,29 @@ struct RecentHits: Sendable {
 /// The times at which a shard's keys were last read, as its home has learned them. Times are log indexes, so that they
 /// compare with versions, which say when keys were last written.
 struct KeyUses: Sendable {
+    private static var partBits: Int { 4 }
+
+    /// The parts, each of which grows by itself.
+    private var parts: [UseTable] = []
+
+    func age(of tag: KeyTag, at index: UInt64) -> UInt64? {
+        parts.isEmpty ? nil : parts[Self.part(tag)].age(of: tag, at: index)
+    }
+
+    mutating func note(_ tag: KeyTag, at index: UInt64, keys: Int) {
+        if parts.isEmpty { parts = Array(repeating: UseTable(), count: 1 << Self.partBits) }
+        parts[Self.part(tag)].note(tag, at: index, keys: keys >> Self.partBits)
+    }
+
+    /// Forgets all uses when the store has lost most of its keys, since it is then far from evicting.
+    mutating func shrink(toKeys keys: Int) {
+        if (parts.first?.capacity ?? 0) << Self.partBits > 16 * keys + 4_096 { parts = [] }
+    }
+
+    private static func part(_ tag: KeyTag) -> Int { Int(tag.bits >> (32 - partBits)) }
+}
+
+private struct UseTable: Sendable {
     private struct Cell {
         var tag: UInt32 = 0
         var time: UInt32 = 0
@@ -49,6 +72,8 @@ struct KeyUses: Sendable {
 
     /// Groups of `ways` cells. A full group forgets its oldest use.
     private var cells: [Cell] = []
+
+    var capacity: Int { cells.count }
 
     private func group(_ tag: UInt32) -> Range<Int> {
         let first = Int(tag) & (cells.count - Self.ways)
@@ -63,7 +88,7 @@ struct KeyUses: Sendable {
         return UInt64(UInt32(truncatingIfNeeded: index) &- cells[place].time)
     }
 
-    /// - Parameter keys: The store's number of keys, beyond which the table does not grow.
+    /// - Parameter keys: The number of keys beyond which the table does not grow.
     mutating func note(_ tag: KeyTag, at index: UInt64, keys: Int) {
         if cells.isEmpty { cells = Array(repeating: Cell(), count: Self.ways) }
         let now = UInt32(truncatingIfNeeded: index)

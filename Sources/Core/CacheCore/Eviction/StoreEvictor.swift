@@ -17,7 +17,9 @@ struct StoreEvictor: Sendable {
     static var maxPending: Int { 4_096 }
 
     var uses = KeyUses()
-    private var cursor = StoreCursor()
+    var restsUntil = Instant.zero
+    /// The hash at which the next sample begins.
+    private var cursor: UInt64 = 0
     /// The bytes of each victim that is not removed yet, by its hash.
     private var pending = LookupTable<UInt64, Int>()
     private(set) var pendingBytes = 0
@@ -46,11 +48,12 @@ struct StoreEvictor: Sendable {
         need: Int,
         limit: Int,
         at index: UInt64,
+        sparing others: [StorePolicies] = [],
         isFree: (CacheKey) -> Bool
     ) -> [(key: CacheKey, version: CacheVersion, bytes: Int)] {
         // The candidates point into the store.
         defer { withExtendedLifetime(store) {} }
-        let ranked = sample(store, need: need, at: index)
+        let ranked = sample(store, need: need, at: index, sparing: others)
         var victims: [(key: CacheKey, version: CacheVersion, bytes: Int)] = []
         var need = need
         // A value that nearly fills the shard stays while it fits, unless all others are worth more.
@@ -69,17 +72,21 @@ struct StoreEvictor: Sendable {
     }
 
     /// Returns the next candidates, the least valuable first.
-    private mutating func sample(_ store: CacheStore, need: Int, at index: UInt64) -> [StoreRecord] {
+    private mutating func sample(_ store: CacheStore, need: Int, at index: UInt64, sparing others: [StorePolicies])
+        -> [StoreRecord]
+    {
         var (byUse, byExpiry): ([Candidate], [Candidate]) = ([], [])
         var (visits, bytes) = (min(Self.maxVisits, store.count), 0)
         var wantsMore: Bool {
             visits > 0 && (byUse.count + byExpiry.count < Self.smallestSample || bytes < need * Self.sampling)
         }
-        while wantsMore {
-            let next = store.visit(from: cursor) { record in
+        for _ in 0..<Self.maxVisits {
+            guard wantsMore else { break }
+            cursor = store.visitStretch(at: cursor, limit: Self.maxVisits) { record in
                 visits -= 1
+                guard others.allSatisfy({ $0.policy(of: record) != .noEviction }) else { return }
                 switch store.policies.policy(of: record) {
-                case .noEviction: return wantsMore
+                case .noEviction: return
                 case .volatileTTL: byExpiry.append(Candidate(record: record, worth: record.expiresAt))
                 case .allKeysLRU, .volatileLRU:
                     // A key that has been read ages half as fast, since most keys that were only written never are.
@@ -88,9 +95,7 @@ struct StoreEvictor: Sendable {
                     byUse.append(Candidate(record: record, worth: ~age))
                 }
                 bytes += record.cost
-                return wantsMore
             }
-            cursor = next ?? StoreCursor()
         }
         byUse.sort { $0.worth < $1.worth }
         byExpiry.sort { $0.worth < $1.worth }

@@ -45,10 +45,13 @@ package struct StorePolicies: Sendable, Equatable {
         digest = StableHash.fnv1a(rules.flatMap { $0.prefix + "=\($0.policy.rawValue),".utf8 }) | 1
     }
 
+    var text: String {
+        rules.map { "\(String(decoding: $0.prefix, as: UTF8.self))=\($0.policy.rawValue)" }.joined(separator: ",")
+    }
     package var evicts: Bool { digest != 0 }
     /// The policy of the keys under no prefix.
     package var standard: StorePolicy { rules.last { $0.prefix.isEmpty }?.policy ?? .noEviction }
-    var needsUses: Bool { rules.contains { $0.policy == .allKeysLRU || $0.policy == .volatileLRU } }
+    package var needsUses: Bool { rules.contains { $0.policy == .allKeysLRU || $0.policy == .volatileLRU } }
 
     /// Returns `noEviction` for every key that must stay.
     package func policy(of key: UnsafeRawBufferPointer, expires: Bool) -> StorePolicy {

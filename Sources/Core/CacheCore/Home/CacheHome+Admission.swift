@@ -39,8 +39,9 @@ extension CacheHome {
             let dirty = context.store.dirtyBytes
             return bytes > 0 && dirty > 0 && dirty + bytes > context.maxDirtyBytes ? .tooDirty : nil
         }
-        let kept = context.store.bytes - (mayEvict(context) ? context.store.evictableBytes : 0)
-        return bytes > replaced && max(bytes, kept + bytes - replaced) > context.maxBytes ? .outOfMemory : nil
+        let limit = agreement.limit ?? context.maxBytes
+        let kept = context.store.bytes - evictableBytes(context, limit: limit)
+        return bytes > replaced && max(bytes, kept + bytes - replaced) > limit ? .outOfMemory : nil
     }
 }
 

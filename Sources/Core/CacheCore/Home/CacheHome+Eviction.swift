@@ -4,13 +4,24 @@ package import SynclinePrimitives
 /// Keeps the store within its limit. An eviction is a logged removal with a line operation, as an expiry is. No write
 /// waits for one: a write is taken as long as the keys that must stay leave room for it.
 extension CacheHome {
-    /// A node whose policies differ from this one's. Nothing is evicted while there is one, since it is not known which
-    /// keys the operator means to keep.
-    package var dissenter: NodeID? { dissenters.first?.node }
+    /// A node whose policies or limit differ from this one's.
+    package var dissenter: NodeID? { agreement.dissenter }
 
-    func mayEvict(_ context: HomeContext) -> Bool {
-        context.evicts && (dissenters.isEmpty || leavesOut(.evictDespiteDissent))
+    /// Returns the bytes that eviction will make room for.
+    func evictableBytes(_ context: HomeContext, limit: Int) -> Int {
+        guard mayEvict(context) else { return 0 }
+        // Nobody counts the keys that all policies give up, so they are trusted for as long as eviction keeps up.
+        let isSure = agreement.otherPolicies.isEmpty && !isUnheard(context)
+        return isSure || context.store.bytes - evictor.pendingBytes - limit <= limit / 4
+            ? context.store.evictableBytes : 0
     }
+
+    private func mayEvict(_ context: HomeContext) -> Bool {
+        context.evicts && (agreement.otherPolicies.allSatisfy(\.evicts) || leavesOut(.evictDespiteDissent))
+    }
+
+    /// The first node that gets a lease may be the one with the wrong settings.
+    private func isUnheard(_ context: HomeContext) -> Bool { context.hasPeers && agreement.count < 2 }
 
     mutating func noteUse(_ tag: KeyTag, _ context: HomeContext) {
         if context.evicts { evictor.uses.note(tag, at: context.index, keys: context.store.count) }
@@ -18,13 +29,18 @@ extension CacheHome {
 
     /// Due after each entry and on each tick.
     mutating func evictIfDue(_ context: HomeContext, _ effects: inout HomeEffects) {
-        guard mayEvict(context), phase == .active, let own,
-            case let need = evictor.need(context.store, limit: context.maxBytes), need > 0
+        let limit = agreement.limit ?? context.maxBytes
+        guard mayEvict(context), phase == .active, !isUnheard(context), context.now >= evictor.restsUntil, let own,
+            case let need = evictor.need(context.store, limit: limit), need > 0
         else { return }
         let takesBusy = leavesOut(.evictBusyLines)
-        let victims = evictor.choose(from: context.store, need: need, limit: context.maxBytes, at: context.index) {
+        let others = leavesOut(.evictDespiteDissent) ? [] : agreement.otherPolicies
+        let victims = evictor.choose(from: context.store, need: need, limit: limit, at: context.index, sparing: others)
+        {
             [directory] key in takesBusy || directory.find(key).map { directory[$0].isAtRest } ?? true
         }
+        // The policies may have no key in common, and the search must not follow each entry then.
+        if victims.isEmpty, !others.isEmpty { evictor.restsUntil = context.now + .milliseconds(50) }
         for (key, version, bytes) in victims {
             evictor.begin(key, bytes: bytes)
             let work = HomeWork(from: own, kind: .evict(version))

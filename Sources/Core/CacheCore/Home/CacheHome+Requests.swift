@@ -16,8 +16,8 @@ extension CacheHome {
         }
         switch request {
         case .uses(let tags): for tag in tags { noteUse(tag, context) }
-        case .synchronised(let view, let policies):
-            if policies != context.store.policies.digest, !dissenters.contains(from) { dissenters.append(from) }
+        case .synchronised(let view, let policies, let terms):
+            agreement.note(terms, digest: policies, of: from, context)
             learn(view, context.now, &effects)
             unsynchronised[from] = nil
             openIfReady(context, &effects)
@@ -306,7 +306,7 @@ extension CacheHome {
             line.isAbsent = current.value == nil
         }
         statistics.reads += 1
-        if current.value != nil { noteUse(KeyTag(key.hash), context) }
+        if current.value != nil, !agreement.reportsReads { noteUse(KeyTag(key.hash), context) }
         let data = LineData(
             value: current.isExpired(context.stamp) ? nil : current.value,
             version: current.version,

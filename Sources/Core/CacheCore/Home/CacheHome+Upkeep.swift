@@ -15,7 +15,7 @@ extension CacheHome {
             if leavesOut(.unconfirmedNewcomers) { synchronise(member, now, &effects) } else { newcomers.append(member) }
         }
         newcomers.removeAll { !view.contains($0) }
-        dissenters.removeAll { !newer.contains($0) }
+        agreement.keepMembers(of: newer)
         feeds.forget { !newer.contains($0) }
         verdicts.forget { view.contains($0) }
         for member in unsynchronised.keys where !view.contains(member) { unsynchronised[member] = nil }
@@ -41,6 +41,7 @@ extension CacheHome {
         findExpiries(context)
         if phase == .active { expireDue(context, &effects) }
         evictIfDue(context, &effects)
+        evictor.uses.shrink(toKeys: context.store.count)
         expireHolds(context, &effects)
         advanceGroups(context, &effects)
         openIfReady(context, &effects)
@@ -94,7 +95,10 @@ extension CacheHome {
             forgetRemoved(&line)
         }
         if lineOperation.resendAt <= context.now, let notice = lineOperation.notice {
-            lineOperation.resendAt = context.now + configuration.resendInterval
+            // A target whose link is down must hear soon after it is back.
+            let areLinked = lineOperation.targets.allSatisfy { connected.contains($0.node) }
+            let waited = areLinked ? context.now.since(lineOperation.since) : .zero
+            lineOperation.resendAt = context.now + configuration.resendInterval.backedOff(after: waited)
             for target in lineOperation.targets { effects.send.append((target, notice)) }
             let overdue = lineOperation.targets.filter { isOverdue($0, since: lineOperation.since, context.now) }
             if !overdue.isEmpty {

@@ -77,7 +77,7 @@ package struct CacheHome: Sendable {
     /// The position of that search, while it lasts.
     var unsearched: StoreCursor?
     var evictor = StoreEvictor()
-    var dissenters: [CacheMember] = []
+    var agreement = StoreAgreement()
     var feeds = ChangeFeeds()
     var clearing = Clearing.no
     var clearedDatabases: DatabaseSet = []
@@ -96,6 +96,9 @@ package struct CacheHome: Sendable {
         history = LineHistory(cells: configuration.historyCells)
         verdicts = WriteVerdicts(limit: configuration.maxVerdicts)
     }
+
+    /// The memory for knowing who has copies, and that for the timers of the store.
+    package var memoryBytes: (copies: Int, store: Int) { (directory.memoryBytes, expiries.memoryBytes) }
 
     // MARK: Epochs
 
@@ -197,7 +200,7 @@ package struct CacheHome: Sendable {
         proposedRemovals = 0
         gatheredEvictions = []
         evictor.endAll()
-        dissenters = []
+        agreement = StoreAgreement()
         feeds = ChangeFeeds()
         newcomers = []
         unsynchronised = OrderedMap()

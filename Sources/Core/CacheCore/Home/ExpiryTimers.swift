@@ -16,11 +16,12 @@ struct ExpiryTimers: Sendable {
         static var vacant: Position { Position() }
     }
 
-    private var nodes: [Node] = []
+    private var nodes = PagedArray<Node>()
     private var positions = KeyTable<Position>()
     private var nextOrder: UInt64 = 0
 
     var count: Int { nodes.count }
+    var memoryBytes: Int { nodes.memoryBytes + positions.memoryBytes }
 
     var earliest: Instant? { nodes.first?.deadline }
 
@@ -53,13 +54,7 @@ struct ExpiryTimers: Sendable {
 
     private mutating func remove(at index: Int) {
         positions.remove(nodes[index].slot)
-        let last = nodes.removeLast()
-        // An array never gives room back by itself.
-        if nodes.isEmpty, nodes.capacity > 1_024 { nodes = [] }
-        guard index < nodes.count else { return }
-        nodes[index] = last
-        nodes.siftDown(from: index, by: Self.precedes) { positions[$0.slot].index = Int32($1) }
-        nodes.siftUp(from: index, by: Self.precedes) { positions[$0.slot].index = Int32($1) }
+        nodes.removeFromHeap(at: index, by: Self.precedes) { positions[$0.slot].index = Int32($1) }
     }
 
     private static func precedes(_ left: Node, _ right: Node) -> Bool {

@@ -16,6 +16,8 @@ package struct HomeContext {
     let sharesEntries: Bool
     /// Whether some keys may be evicted, and every replica will be able to apply that.
     let evicts: Bool
+    /// Whether other nodes vote in the shard.
+    let hasPeers: Bool
     /// The index of the last entry that was applied.
     let index: UInt64
 
@@ -28,6 +30,7 @@ package struct HomeContext {
         maxDirtyBytes: Int = .max,
         sharesEntries: Bool = false,
         knowsEviction: Bool = false,
+        hasPeers: Bool = false,
         index: UInt64 = 0
     ) {
         self.store = store
@@ -39,6 +42,7 @@ package struct HomeContext {
         self.sharesEntries = sharesEntries
         self.evicts = knowsEviction && store.policies.evicts
         self.index = index
+        self.hasPeers = hasPeers
     }
 
     /// What a line operation remembers of the value that it began with: the state may release it meanwhile.

@@ -67,11 +67,12 @@ extension HomeRequest: ByteCodable {
             for (key, gid) in hints { writer.put(key, gid) }
         case .put(let key, let gid, let reason, let data): writer.put(Byte(4), key, gid, reason, data)
         case .ack(let key, let gid, let data, let isKept): writer.put(Byte(5), key, gid, data, isKept)
-        case .synchronised(let view, 0): writer.put(Byte(6), view)
+        case .synchronised(let view, 0, nil): writer.put(Byte(6), view)
         case .sets(let sets): writer.put(Byte(7), sets)
-        case .synchronised(let view, let policies): writer.put(Byte(8), view, Fixed(policies))
+        case .synchronised(let view, let policies, nil): writer.put(Byte(8), view, Fixed(policies))
         case .uses(let tags): writer.put(Byte(9), tags)
         case .subscribe(let subscription): writer.put(Byte(10), subscription)
+        case .synchronised(let view, let policies, let terms?): writer.put(Byte(11), view, Fixed(policies), terms)
         }
     }
 
@@ -92,6 +93,8 @@ extension HomeRequest: ByteCodable {
         case 8: self = try .synchronised(view: reader.read(), policies: reader.u64())
         case 9: self = try .uses(reader.list(limit: RecentHits.capacity, "uses"))
         case 10: self = try .subscribe(reader.read())
+        case 11:
+            self = try .synchronised(view: reader.read(), policies: reader.u64(), terms: StoreTerms(decoding: &reader))
         case let tag: throw .unknownTag(what: "cache request", value: UInt64(tag))
         }
     }

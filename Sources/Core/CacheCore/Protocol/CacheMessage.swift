@@ -107,8 +107,9 @@ package enum HomeRequest: Sendable, Equatable {
     indirect case ack(CacheKey, gid: UInt64, data: LineData?, isKept: Bool)
     /// EpochSync is done: no line of an earlier epoch is left. The view is the newest that the sender knows of.
     /// `policies` is the digest of its `StorePolicies`. One other than zero needs peer version 10, as the next two do.
-    case synchronised(view: CacheView, policies: UInt64 = 0)
-    /// The keys that the sender has answered from its lines lately.
+    /// `terms` need version 13.
+    indirect case synchronised(view: CacheView, policies: UInt64 = 0, terms: StoreTerms? = nil)
+    /// The keys that the sender's clients have used lately.
     case uses([KeyTag])
     case subscribe(PrefixSubscription)
 
@@ -121,7 +122,7 @@ package enum HomeRequest: Sendable, Equatable {
             a.count == b.count && zip(a, b).allSatisfy { $0.0 == $1.0 && $0.1 == $1.1 }
         case (.put(let a, let b, let c, let d), .put(let e, let f, let g, let h)): a == e && b == f && c == g && d == h
         case (.ack(let a, let b, let c, let d), .ack(let e, let f, let g, let h)): a == e && b == f && c == g && d == h
-        case (.synchronised(let a, let b), .synchronised(let c, let d)): a == c && b == d
+        case (.synchronised(let a, let b, let c), .synchronised(let d, let e, let f)): a == d && b == e && c == f
         case (.uses(let a), .uses(let b)): a == b
         case (.subscribe(let a), .subscribe(let b)): a == b
         default: false

@@ -98,7 +98,8 @@ extension CacheRequestor {
             case .reading, .putting: break
             }
         }
-        effects.send.append(.synchronised(view: view, policies: configuration.storePolicies.digest))
+        let terms = configuration.storeBytes.map { StoreTerms(policies: configuration.storePolicies, bytes: $0) }
+        effects.send.append(.synchronised(view: view, policies: configuration.storePolicies.digest, terms: terms))
         for place in open where lineOperations[place].sentAt == nil { send(place, now, &effects) }
     }
 
@@ -124,7 +125,7 @@ extension CacheRequestor {
     }
 
     mutating func awaitAnswer(_ place: Slot, _ now: Instant) {
-        let end = now + configuration.resendInterval
+        let end = now + configuration.resendInterval.backedOff(after: now.since(lineOperations[place].sentAt ?? now))
         lineOperations[place].resendAt = end
         nextCheck = min(nextCheck, end)
     }

@@ -89,11 +89,13 @@ package struct CacheRequestor: ~Copyable {
 
     func hit(_ key: CacheKey, _ now: Instant) -> LineSlot? { key.bytes.withUnsafeBytes { hit(key.hash, $0, now: now) } }
 
-    /// Counts a hit as a use of the line here, and of the key at its home.
-    package mutating func touch(_ slot: LineSlot, _ hash: UInt64, tick: UInt64) {
+    /// Counts a hit as a use of the line here, and if `isUse`, of the key at its home.
+    package mutating func touch(_ slot: LineSlot, _ hash: UInt64, tick: UInt64, isUse: Bool = true) {
         lines.touch(slot, tick: tick)
-        recentHits.note(hash)
+        if isUse { noteUse(hash) }
     }
+
+    package mutating func noteUse(_ hash: UInt64) { recentHits.note(hash) }
 
     package mutating func read(
         _ key: CacheKey,

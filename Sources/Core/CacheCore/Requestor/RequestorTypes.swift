@@ -70,13 +70,15 @@ package struct RequestorEffects: Sendable {
     /// Puts the requests into the best form that a home of this peer version understands.
     package mutating func adapt(toPeerVersion version: UInt16) {
         if version >= PeerFeature.sharedSets.version { joinSets() }
-        guard version < PeerFeature.rules(.fifth).version else { return }
+        guard version < PeerFeature.storeTerms.version else { return }
+        let knowsEviction = version >= PeerFeature.rules(.fifth).version
         send = send.compactMap {
             switch $0 {
-            case .uses, .subscribe: nil
+            case .uses, .subscribe: knowsEviction ? $0 : nil
             // The version is not known yet. The home asks again, and would take a missing digest for dissent.
-            case .synchronised(_, 1...) where version == 0: nil
-            case .synchronised(let view, _): .synchronised(view: view)
+            case .synchronised(_, let policies, let terms) where version == 0 && (policies != 0 || terms != nil): nil
+            case .synchronised(let view, let policies, _):
+                .synchronised(view: view, policies: knowsEviction ? policies : 0)
             default: $0
             }
         }
@@ -135,6 +137,8 @@ package struct RequestorConfiguration: Sendable {
     package var origin: UInt64
     package var policy: EvictionPolicy
     package var storePolicies = StorePolicies.none
+    /// The limit of one shard's store, or nil if the homes are not told of it.
+    package var storeBytes: Int?
     /// A request without an answer is sent again after this.
     package var resendInterval = Interval.milliseconds(1_000)
     /// Unlogged data is written back when it is as old as this.

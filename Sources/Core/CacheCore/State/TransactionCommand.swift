@@ -39,10 +39,24 @@ package struct TransactionPart: Sendable, Equatable {
 }
 
 extension CacheOperation {
+    fileprivate var setsExpiry: Bool { if case .expire = self { true } else { false } }
+
     var needsRoom: Bool {
         switch self {
         case .remove, .expire(.keep, _, _): false
         default: true
+        }
+    }
+}
+
+extension CacheCommand {
+    /// Whether it only sets expiries, and brings no value with it.
+    package var onlyRenews: Bool {
+        switch self {
+        case .write(_, let payload):
+            payload.data == nil && (payload.earlier + [payload.operation]).allSatisfy(\.setsExpiry)
+        case .commit(.commit(let part)): part.bases.isEmpty && part.steps.flatMap(\.operations).allSatisfy(\.setsExpiry)
+        default: false
         }
     }
 }

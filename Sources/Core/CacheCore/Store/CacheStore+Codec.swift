@@ -17,6 +17,7 @@ extension CacheStore {
             entry.version.encode(into: &writer)
             writer.varint(entry.expiresAt)
             if let value = entry.value { writer.blob(value) }
+            writer.spill()
         }
         // Recomputed by the reader: no entry can be changed unseen.
         writer.u64(digest)

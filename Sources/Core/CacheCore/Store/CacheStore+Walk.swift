@@ -53,6 +53,22 @@ extension CacheStore {
         return nil
     }
 
+    /// Shows the records of a short stretch of hashes in all databases, and returns where the next stretch begins.
+    /// - Parameter limit: The most records, which only keys that were made to collide can reach.
+    func visitStretch(at hash: UInt64, limit: Int, _ body: (StoreRecord) -> Void) -> UInt64 {
+        let width = UInt64.max >> (Int.bitWidth - (count / 32).leadingZeroBitCount)
+        var left = limit
+        for table in tables where table.figures.count > 0 {
+            _ = table.walk(from: hash & ~width) { record in
+                guard record.hash <= hash | width, left > 0 else { return false }
+                left -= 1
+                body(record)
+                return true
+            }
+        }
+        return (hash | width) &+ 1
+    }
+
     /// Every entry, by database and hash, tombstones included.
     package func forEach(_ body: (CacheEntry) -> Void) {
         for table in tables {

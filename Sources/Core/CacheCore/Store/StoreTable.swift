@@ -68,11 +68,13 @@ struct StoreTable: Sendable {
             if let rest = self[place].split() { buckets[place.bucket].insert(rest, at: place.slab + 1) }
         } else if count == 0 {
             buckets[place.bucket].remove(at: place.slab)
+            buckets[place.bucket].releaseSpareRoom()
         } else if count < StoreSlab.maxBytes / 4, place.slab > 0,
             buckets[place.bucket][place.slab - 1].bytes.count + count <= StoreSlab.maxBytes
         {
             let slab = buckets[place.bucket].remove(at: place.slab)
             buckets[place.bucket][place.slab - 1].append(slab)
+            buckets[place.bucket].releaseSpareRoom()
         }
     }
 }

@@ -9,35 +9,42 @@ protocol KeyRecord: Sendable {
 /// A record for each of some keys. It keeps its place while it is there, so that who comes back to it need not look for
 /// its key again, and is changed where it stands.
 struct KeyTable<Record: KeyRecord>: Sendable {
-    private struct Entry: Sendable {
+    private struct Entry: SlotRecord {
+        static var vacant: Entry { Entry(hash: 0, record: .vacant) }
+
         /// Nil: the place is vacant.
         var key: CacheKey?
         var hash: UInt32
         var record: Record
+
+        var isVacant: Bool { key == nil }
     }
 
-    private var entries: [Entry] = []
-    private var free: [Slot] = []
+    private var entries = Slots<Entry>()
     private var index = SlotIndex()
+
+    init() { entries.reuseLowestFirst() }
 
     var count: Int { index.count }
 
     var isEmpty: Bool { index.count == 0 }
+    /// An estimate that takes the keys for short ones.
+    var memoryBytes: Int { entries.memoryBytes + index.memoryBytes + 64 * count }
 
     /// All places, in no order of meaning, but the same after the same changes.
-    var places: [Slot] { isEmpty ? [] : (0..<Slot(entries.count)).filter { contains($0) } }
+    var places: [Slot] { isEmpty ? [] : (0..<entries.end).filter { contains($0) } }
 
     func find(_ key: CacheKey) -> Slot? {
-        index.count == 0 ? nil : index.find(Self.hash(key)) { entries[Int($0)].key == key }
+        index.count == 0 ? nil : index.find(SlotIndex.hash(key)) { entries[$0].key == key }
     }
 
-    func contains(_ place: Slot) -> Bool { Int(place) < entries.count && entries[Int(place)].key != nil }
+    func contains(_ place: Slot) -> Bool { place < entries.end && entries[place].key != nil }
 
-    func key(_ place: Slot) -> CacheKey { entries[Int(place)].key! }
+    func key(_ place: Slot) -> CacheKey { entries[place].key! }
 
     subscript(place: Slot) -> Record {
-        _read { yield entries[Int(place)].record }
-        _modify { yield &entries[Int(place)].record }
+        @inline(__always) _read { yield entries[place].record }
+        @inline(__always) _modify { yield &entries[place].record }
     }
 
     subscript(key: CacheKey) -> Record? { find(key).map { self[$0] } }
@@ -45,25 +52,21 @@ struct KeyTable<Record: KeyRecord>: Sendable {
     /// - Precondition: the key has no record.
     @discardableResult
     mutating func insert(_ key: CacheKey, _ record: consuming Record) -> Slot {
-        let place = claim(key, Self.hash(key))
-        swap(&entries[Int(place)].record, &record)
+        let place = claim(key, SlotIndex.hash(key))
+        swap(&entries[place].record, &record)
         return place
     }
 
     /// Gives the key a vacant record without moving one, or returns nil if it has a record.
     mutating func insertVacant(_ key: CacheKey) -> Slot? {
-        let hash = Self.hash(key)
-        return index.find(hash, where: { entries[Int($0)].key == key }) == nil ? claim(key, hash) : nil
+        let hash = SlotIndex.hash(key)
+        return index.find(hash, where: { entries[$0].key == key }) == nil ? claim(key, hash) : nil
     }
 
     private mutating func claim(_ key: CacheKey, _ hash: UInt32) -> Slot {
-        let place = free.popLast() ?? Slot(entries.count)
-        if Int(place) < entries.count {
-            entries[Int(place)].key = key
-            entries[Int(place)].hash = hash
-        } else {
-            entries.append(Entry(key: key, hash: hash, record: .vacant))
-        }
+        let place = entries.claim()
+        entries[place].key = key
+        entries[place].hash = hash
         index.insert(hash, place)
         return place
     }
@@ -77,25 +80,17 @@ struct KeyTable<Record: KeyRecord>: Sendable {
 
     /// The record must be as good as vacant. It stays, so that the next key can use the room of its arrays.
     mutating func removeVacant(_ place: Slot) {
-        index.remove(entries[Int(place)].hash, place)
-        entries[Int(place)].key = nil
-        free.append(place)
-        // Room for many is not kept for a few.
-        if index.count == 0, entries.count > 1_024 { self = KeyTable() }
+        index.remove(entries[place].hash, place)
+        entries[place].key = nil
+        entries.release(place)
     }
 
     /// Moves the record out, for a step that changes it and whoever has this table; what is written back in its place
     /// stands there again.
     mutating func take(_ place: Slot) -> Record {
         var record = Record.vacant
-        swap(&record, &entries[Int(place)].record)
+        swap(&record, &entries[place].record)
         return record
     }
 
-    /// Seeded, since somebody may look for many keys of one hash.
-    private static func hash(_ key: CacheKey) -> UInt32 {
-        var hasher = Hasher()
-        key.hash(into: &hasher)
-        return UInt32(truncatingIfNeeded: hasher.finalize())
-    }
 }

@@ -71,7 +71,13 @@ extension RedriveJob: FieldList {
 }
 
 extension DedupWindow: ByteCodable {
-    func encode(into writer: inout ByteWriter) { writer.put(entries) }
+    func encode(into writer: inout ByteWriter) {
+        writer.varint(UInt64(count))
+        visit { entry in
+            writer.put(entry)
+            writer.spill()
+        }
+    }
 
     init(decoding reader: inout ByteReader) throws(DecodingError) {
         self.init()

@@ -6,11 +6,11 @@ package import SynclinePrimitives
 // names those that a snapshot needs beside it.
 
 extension QueueState {
-    /// Below rule set 6, version 1 is written, which lacks the additions.
-    private static var formatVersion: UInt8 { 2 }
+    /// Below rule set 6, version 1 is written, which lacks the additions. Version 2 lacks the retentions.
+    private static var formatVersion: UInt8 { 3 }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.put(Byte(rules < .sixth ? 1 : Self.formatVersion), shard, Fixed(digest))
+        writer.put(Byte(rules < .sixth ? 1 : rules == .sixth ? 2 : Self.formatVersion), shard, Fixed(digest))
         writer.put(stamp, term, leaseFloor, turn, totals)
         writer.table(consumers)
         #if PLANTED_BUGS
@@ -26,15 +26,18 @@ extension QueueState {
         writer.table(waits)
         store.table.encode(into: &writer)
         if rules >= .sixth { encodeAdditions(into: &writer) }
+        for slot in 0..<queues.end where rules >= .seventh && queues.contains(slot) {
+            writer.put(isPlanted("retentionNotInSnapshot") ? [] : queues[slot].retentions)
+        }
     }
 
     /// A copy for nothing but `encode`, while this state goes on. It lacks the indexes: they are not in a snapshot, and
-    /// sharing them would have the next command copy them whole.
+    /// sharing them would have the next commands copy them.
     package var encodable: QueueState {
         var copy = self
         copy.queueIndex = LookupTable()
         copy.queueNames = OrderedMap()
-        copy.groupIndex = LookupTable()
+        copy.groupIndex = SlotIndex()
         copy.consumerIndex = LookupTable()
         copy.waitIndex = LookupTable()
         copy.originIndex = LookupTable()
@@ -85,9 +88,13 @@ extension QueueState {
         }
         if let fault = faultyReference() { throw .invalidValue(what: "queue snapshot: \(fault)") }
         if version > 1 { try decodeAdditions(&reader) }
+        for slot in 0..<queues.end where version > 2 && queues.contains(slot) {
+            queues[slot].retentions = try reader.list(limit: Retention.limit, "retentions")
+            try reader.require(queues[slot].retentions.allSatisfy { $0.last >> 12 <= applied.rawValue }, "retentions")
+        }
         guard rebuild() else { throw .invalidValue(what: "queue snapshot: a name stands twice") }
         if let fault = inconsistency() { throw .invalidValue(what: "queue snapshot: \(fault)") }
-        if version == 1 { rules = .fifth }
+        if version < Self.formatVersion { rules = version == 1 ? .fifth : .sixth }
     }
 
     private func encodeAdditions(into writer: inout ByteWriter) {
@@ -97,6 +104,7 @@ extension QueueState {
         }
         for slot in 0..<store.extras.end where store.extras.contains(slot) {
             writer.put(store.extras[slot].firstDelivered, origin(of: slot))
+            writer.spill()
         }
         writer.put(transferResults.values)
     }
@@ -148,8 +156,8 @@ extension QueueState {
         }
         for slot in 0..<store.groups.end where store.groups.contains(slot) {
             let key = GroupKey(queue: store.groups[slot].queue, key: store.groups[slot].key)
-            guard groupIndex[key] == nil else { return false }
-            groupIndex[key] = slot
+            guard findGroup(key) == nil else { return false }
+            groupIndex.insert(SlotIndex.hash(key), slot)
         }
         for slot in 0..<waits.end where waits.contains(slot) {
             guard waitIndex[waits[slot].request] == nil else { return false }

@@ -17,7 +17,7 @@ struct DeadlineHeap: Sendable {
         var slot: Slot
     }
 
-    private(set) var nodes: [Node] = []
+    private(set) var nodes = PagedArray<Node>()
 
     var count: Int { nodes.count }
 
@@ -33,11 +33,7 @@ struct DeadlineHeap: Sendable {
         guard place >= 0, Int(place) < nodes.count else { return }
         let index = Int(place)
         slots.setHeapPlace(-1, of: nodes[index].slot)
-        let last = nodes.removeLast()
-        guard index < nodes.count else { return }
-        nodes[index] = last
-        nodes.siftDown(from: index, by: Self.precedes) { slots.setHeapPlace(Int32($1), of: $0.slot) }
-        nodes.siftUp(from: index, by: Self.precedes) { slots.setHeapPlace(Int32($1), of: $0.slot) }
+        nodes.removeFromHeap(at: index, by: Self.precedes) { slots.setHeapPlace(Int32($1), of: $0.slot) }
     }
 
     mutating func postpone(by milliseconds: UInt64) {

@@ -10,114 +10,111 @@ struct DedupWindow: Sendable {
         var expires: UInt64
     }
 
-    private var table = LookupTable<Name, Entry>()
-    private var order: [Entry] = []
-    private var head = 0
+    /// Entries whose names lie side by side, since a string for each would take more than the entry.
+    private struct Page: Sendable {
+        var records: [(message: MessageID, expires: UInt64, hash: UInt32, nameEnd: UInt32)] = []
+        var names: [UInt8] = []
 
-    var count: Int { table.count }
+        func name(at offset: Int) -> ArraySlice<UInt8> {
+            names[(offset == 0 ? 0 : Int(records[offset - 1].nameEnd))..<Int(records[offset].nameEnd)]
+        }
+    }
+
+    private static var pageSize: Int { 256 }
+    /// Entries are numbered in the order they came, and the numbers wrap round at this mask.
+    private static var numberMask: Int { 1 << 30 - 1 }
+
+    /// The numbers of the entries that no newer one of the same name has replaced. The oldest entry is always one.
+    private var index = SlotIndex()
+    private var pages: [Page] = []
+    /// The number of the first page's first entry, and the offset of the oldest entry there.
+    private var base = 0
+    private var head = 0
+    private var nameBytes = 0
+
+    var count: Int { index.count }
+    var firstExpiry: UInt64? { pages.isEmpty ? nil : pages[0].records[head].expires }
+    var memoryBytes: Int { index.memoryBytes + nameBytes + 24 * count }
 
     func find(_ name: Name, at stamp: UInt64) -> MessageID? {
-        guard let entry = table[name], entry.expires > stamp else { return nil }
-        return entry.message
+        guard let (page, offset) = number(of: name, hash: SlotIndex.hash(name)).map(place) else { return nil }
+        let record = pages[page].records[offset]
+        return record.expires > stamp ? record.message : nil
     }
 
     mutating func insert(_ entry: Entry) {
-        table[entry.name] = entry
-        order.append(entry)
+        let hash = SlotIndex.hash(entry.name)
+        let replaced = number(of: entry.name, hash: hash)
+        if pages.last?.records.count ?? Self.pageSize == Self.pageSize { beginPage() }
+        let last = pages.count - 1
+        index.insert(hash, number(page: last, offset: pages[last].records.count))
+        pages[last].names.append(contentsOf: entry.name.text.utf8)
+        pages[last].records.append((entry.message, entry.expires, hash, UInt32(pages[last].names.count)))
+        nameBytes += entry.name.byteCount
+        if let replaced { forget(replaced, hash: hash) }
     }
 
-    /// Forgets what has run out, at most `limit` ids. Entries that a newer one replaced do not count: a restored
-    /// snapshot has none of them, and must forget as many.
-    mutating func prune(at stamp: UInt64, limit: Int) {
-        var left = limit
-        while left > 0, head < order.count, order[head].expires <= stamp {
-            if table[order[head].name] == order[head] {
-                table.removeValue(forKey: order[head].name)
-                left -= 1
-            }
-            head += 1
+    /// Forgets what has run out, at most `limit` ids, and returns their number.
+    @discardableResult
+    mutating func prune(at stamp: UInt64, limit: Int) -> Int {
+        let before = count
+        while before - count < limit, let expiry = firstExpiry, expiry <= stamp {
+            forget(number(page: 0, offset: head), hash: pages[0].records[head].hash)
         }
-        if head >= 64, head * 2 > order.count {
-            order.removeFirst(head)
-            head = 0
-        }
+        return before - count
     }
 
-    /// What is remembered, oldest first. Entries that a newer one of the same name has replaced are left out.
-    var entries: [Entry] { order[head...].filter { table[$0.name] == $0 } }
-}
-
-/// The latest publishes of each producer by sequence number (the scheme is RIFL's, SOSP'15).
-struct ProducerTable: Sendable {
-    struct Result: Sendable, Equatable {
-        var sequence: UInt64
-        var first: MessageID
-        var count: Int
-        /// The ids, when they do not simply follow each other from `first`.
-        var ids: [MessageID]
-
-        var published: [Published] {
-            guard ids.isEmpty else { return ids.map { Published(id: $0, isDuplicate: true) } }
-            return (0..<count).map {
-                Published(id: MessageID(entry: first.entry, ordinal: $0), isDuplicate: true)
+    /// Shows what is remembered, oldest first.
+    func visit(_ body: (Entry) -> Void) {
+        for (place, page) in pages.enumerated() {
+            for (offset, record) in page.records.enumerated() where isRemembered(page: place, offset: offset) {
+                let name = Name(String(decoding: page.name(at: offset), as: UTF8.self))
+                body(Entry(name: name, message: record.message, expires: record.expires))
             }
         }
     }
 
-    struct Producer: Sendable, Equatable {
-        /// In the order they became known.
-        var results: [Result] = []
-        /// The highest number whose result was dropped.
-        var floor: UInt64 = 0
-        var lastUsed: UInt64
-    }
-
-    enum Lookup {
-        case unknown
-        case stale
-        case known(Result)
-    }
-
-    private(set) var producers = OrderedMap<Name, Producer>()
-    /// No producer can be forgotten before this stamp.
-    private(set) var sweepAfter: UInt64 = 0
-
-    init() {}
-
-    init(producers: OrderedMap<Name, Producer>, sweepAfter: UInt64) {
-        self.producers = producers
-        self.sweepAfter = sweepAfter
-    }
-
-    func find(_ key: ProducerSequence) -> Lookup {
-        guard let producer = producers[key.producer] else { return .unknown }
-        for result in producer.results where result.sequence == key.sequence { return .known(result) }
-        return key.sequence <= producer.floor ? .stale : .unknown
-    }
-
-    /// Whether the producer is known or there is room for it, after forgetting those idle for the window.
-    mutating func makeRoom(for producer: Name, at stamp: UInt64, window: UInt64, limit: Int) -> Bool {
-        if producers.count < limit || producers[producer] != nil { return true }
-        guard stamp >= sweepAfter else { return false }
-        var kept = OrderedMap<Name, Producer>()
-        var next = UInt64.max
-        for (name, value) in producers where value.lastUsed + window > stamp {
-            kept[name] = value
-            next = min(next, value.lastUsed + window)
+    private mutating func beginPage() {
+        if let full = pages.popLast() {
+            // The arrays have grown by doubling, and the copies have no spare room.
+            pages.append(
+                Page(
+                    records: full.records.withUnsafeBufferPointer { Array($0) },
+                    names: full.names.withUnsafeBufferPointer { Array($0) }
+                )
+            )
         }
-        producers = kept
-        sweepAfter = kept.isEmpty ? stamp : next
-        return producers.count < limit
+        pages.append(Page())
     }
 
-    mutating func remember(_ result: Result, of producer: Name, at stamp: UInt64) {
-        if producers[producer] == nil { producers[producer] = Producer(lastUsed: stamp) }
-        producers.modify(producer) { entry in
-            entry.lastUsed = stamp
-            if entry.results.count >= QueueLimits.rememberedResults {
-                entry.floor = max(entry.floor, entry.results.removeFirst().sequence)
-            }
-            entry.results.append(result)
+    private mutating func forget(_ number: Slot, hash: UInt32) {
+        index.remove(hash, number)
+        guard count > 0 else { return self = DedupWindow() }
+        while !isRemembered(page: 0, offset: head) {
+            head = (head + 1) % Self.pageSize
+            guard head == 0 else { continue }
+            nameBytes -= pages.removeFirst().names.count
+            base += Self.pageSize
         }
     }
+
+    private func isRemembered(page: Int, offset: Int) -> Bool {
+        index.find(pages[page].records[offset].hash) { $0 == number(page: page, offset: offset) } != nil
+    }
+
+    private func number(of name: Name, hash: UInt32) -> Slot? {
+        index.find(hash) {
+            let (page, offset) = place($0)
+            return pages[page].name(at: offset).elementsEqual(name.text.utf8)
+        }
+    }
+
+    private func number(page: Int, offset: Int) -> Slot {
+        Slot((base + page * Self.pageSize + offset) & Self.numberMask)
+    }
+
+    private func place(_ number: Slot) -> (Int, Int) {
+        ((Int(number) - base) & Self.numberMask).quotientAndRemainder(dividingBy: Self.pageSize)
+    }
+
 }

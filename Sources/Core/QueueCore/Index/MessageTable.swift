@@ -174,6 +174,7 @@ struct MessageTable: Sendable {
 
     private mutating func dropEmptied() {
         chunks.removeAll { $0.live == 0 }
+        chunks.releaseSpareRoom()
         emptied = 0
         for chunk in chunks.indices where chunks[chunk].place >= 0 {
             ring[Int(chunks[chunk].place)] = Int32(truncatingIfNeeded: chunk)
@@ -315,6 +316,12 @@ extension MessageTable {
         return blocks + objects + records + chunks.capacity * MemoryLayout<Chunk>.stride
     }
 
+    /// An estimate that leaves out the packed blocks, which the kernel may write to the disk.
+    var memoryBytes: Int {
+        chunks.count * (MemoryLayout<Chunk>.stride + Self.objectBytes) + ring.count * layout.chunkRecords
+            * MemoryLayout<MessageRecord>.stride
+    }
+
     /// About what the header of an array or block takes on the heap.
     static var objectBytes: Int { 64 }
 
@@ -375,6 +382,7 @@ extension MessageTable {
             } else {
                 writer.blob(PackedRecords.pack(Self.live(chunk)))
             }
+            writer.spill()
         }
     }
 

@@ -39,7 +39,7 @@ struct ReadyList: Sendable {
     private var offset = 0
     private var stored = 0
     private var last: UInt64 = 0
-    private var heap: [UInt64] = []
+    private var heap = PagedArray<UInt64>()
 
     mutating func insert(_ ids: Range<UInt64>, _ store: borrowing MessageStore) {
         for id in ids { insert(id, store) }
@@ -82,7 +82,7 @@ struct ReadyList: Sendable {
             case (let front?, let top?): id = min(front, top)
             }
             if store.isOffered(id, key) { return id }
-            if front == id { popFront() } else { popHeap() }
+            if front == id { popFront() } else { heap.removeFromHeap(at: 0, by: <) }
         }
     }
 
@@ -122,7 +122,7 @@ struct ReadyList: Sendable {
     var reservedBytes: Int {
         let blocks = stretches.reduce(0) { $0 + ($1.bits?.count ?? 0) }
         let objects = stretches.reduce(0) { $0 + ($1.bits == nil ? 0 : MessageTable.objectBytes) }
-        let arrays = (heap.capacity + tail.capacity) * 8 + stretches.capacity * MemoryLayout<Stretch>.stride
+        let arrays = heap.memoryBytes + tail.capacity * 8 + stretches.capacity * MemoryLayout<Stretch>.stride
         return blocks + objects + arrays
     }
 
@@ -132,12 +132,12 @@ struct ReadyList: Sendable {
 
     /// A short ready list keeps its memory: queues that are nearly empty are emptied with every message.
     private mutating func clear() {
-        guard stretches.isEmpty, tail.capacity <= 64, heap.capacity <= 64 else {
+        guard stretches.isEmpty, tail.capacity <= 64, heap.memoryBytes <= 512 else {
             self = ReadyList()
             return
         }
         tail.removeAll(keepingCapacity: true)
-        heap.removeAll(keepingCapacity: true)
+        while heap.popLast() != nil {}
         offset = 0
         stored = 0
     }
@@ -192,13 +192,6 @@ struct ReadyList: Sendable {
                 head = 0
             }
         }
-    }
-
-    private mutating func popHeap() {
-        let end = heap.removeLast()
-        guard !heap.isEmpty else { return }
-        heap[0] = end
-        heap.siftDown(from: 0, by: <)
     }
 
     private mutating func rebuild(_ store: borrowing MessageStore, _ key: Key) {

@@ -65,6 +65,8 @@ package struct QueueLimits: Sendable, Equatable {
     package static let delayMilliseconds: UInt64 = 31_622_400_000
     /// One day.
     package static let dedupMilliseconds: UInt64 = 86_400_000
+    /// The time for which old dedup ids may stay in memory, so that many of them share a tick.
+    static let dedupSlackMilliseconds: UInt64 = 2_000
     /// The bytes of a transfer of several messages, and the pause after one that found no room.
     static let transferBytes = 1 << 20
     static let transferPauseMilliseconds: UInt64 = 5_000
@@ -111,5 +113,7 @@ package struct QueueLimits: Sendable, Equatable {
         case refusedLettersRemoved
         /// A receipt delays a message that others have received since.
         case holdAfterRedelivery
+        /// A restarted replica keeps messages beyond the lifetime that their queue gave them.
+        case retentionNotInSnapshot
     }
 #endif

@@ -13,7 +13,7 @@ extension Slots: HeapSlots where Record: HeapRecord {
 }
 
 /// What a plain queued message does not need: it has one from its first delivery on, or when it has a key, a lifetime
-/// or a delay.
+/// of its own or a delay.
 struct ExtraRecord: HeapRecord {
     /// `MessageID.rawValue`; zero is vacant.
     var id: UInt64
@@ -69,12 +69,14 @@ struct GroupRecord: SlotRecord {
     var live: Int32 = 0
 
     static let vacant = GroupRecord(key: "", queue: noSlot)
+    var nameBytes: Int { key.heapBytes }
     var isVacant: Bool { queue == noSlot }
 }
 
 struct GroupKey: Hashable {
     var queue: Slot
     var key: Name
+
 }
 
 /// Why a message died, and where.
@@ -196,8 +198,9 @@ struct QueueRecord: HeapRecord {
     var active: [Int] = []
     var leases = DeadlineHeap()
     var delays = DeadlineHeap()
-    /// Ready messages that have a lifetime.
+    /// Ready messages whose extra records have a lifetime, and the lifetimes of those without such a record.
     var expiries = DeadlineHeap()
+    var retentions: [Retention] = []
     /// Messages in state dead.
     var deaths = DeadlineHeap()
     var firstInFlight: Slot = noSlot

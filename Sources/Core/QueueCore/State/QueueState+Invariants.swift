@@ -25,7 +25,7 @@ extension QueueState {
     /// What is wrong with the state; nil when nothing is. Safe on any content, so that snapshots are checked with it.
     package func inconsistency() -> String? {
         faultyReference() ?? faultyCounts() ?? faultyQueueLists() ?? faultyGroups() ?? faultyConsumers()
-            ?? faultyHeaps() ?? faultyReadyLists() ?? faultyTotals()
+            ?? faultyHeaps() ?? faultyReadyLists() ?? faultyTotals() ?? faultyRetentions()
     }
 
     /// Every slot and id that a record names is that of a live record, or none where none is allowed. Asked first, and
@@ -239,7 +239,7 @@ extension QueueState {
             guard group.last == previous, seen == group.ready, ready[Int(slot)] == seen, live[Int(slot)] == group.live,
                 bytes == group.readyBytes
             else { return "group \(slot) is counted wrongly" }
-            guard groupIndex[GroupKey(queue: group.queue, key: group.key)] == slot else {
+            guard findGroup(GroupKey(queue: group.queue, key: group.key)) == slot else {
                 return "group \(slot) is not found by its key"
             }
             guard group.blocker != noSlot else { continue }
@@ -322,7 +322,8 @@ extension QueueState {
                 return "a heap of queue \(slot) is wrong"
             }
             let lease = queue.leases.first.map { max($0.due, leaseFloor) }
-            let pending = [lease, queue.delays.first?.due, queue.expiries.first?.due].compactMap { $0 }.min()
+            let retained = queue.retentions.map(\.due).min()
+            let pending = [lease, retained, queue.delays.first?.due, queue.expiries.first?.due].compactMap { $0 }.min()
             if let pending, queue.heapPlace < 0 || queue.dueAt > max(pending, stamp) {
                 return "queue \(slot) is not watched"
             }

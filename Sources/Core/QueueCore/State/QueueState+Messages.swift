@@ -23,7 +23,8 @@ extension QueueState {
         let position = position(id)
         let record = store.table[position]
         if record.extra != noSlot { return record.extra }
-        let extra = store.extras.insert(ExtraRecord(id: id, bytes: record.plainBytes))
+        let extra = store.extras.insert(ExtraRecord(id: id, expires: expiry(of: record), bytes: record.plainBytes))
+        leaveRetention(record)
         store.table[position].extra = extra
         return extra
     }
@@ -271,6 +272,8 @@ extension QueueState {
             if store.extras[record.extra].dead != noSlot { deads.remove(store.extras[record.extra].dead) }
             if store.extras[record.extra].hasOrigin { removeOrigin(of: record.extra) }
             store.extras.remove(record.extra)
+        } else {
+            leaveRetention(record)
         }
         store.table.remove(position(id))
         effects.deadBodies.add(MessageID(rawValue: id))
@@ -289,7 +292,7 @@ extension QueueState {
             store.extras[record.extra].group = noSlot
             store.groups[group].live -= 1
             if store.groups[group].live == 0 {
-                groupIndex.removeValue(forKey: GroupKey(queue: queue, key: store.groups[group].key))
+                groupIndex.remove(SlotIndex.hash(GroupKey(queue: queue, key: store.groups[group].key)), group)
                 store.groups.remove(group)
             }
         }
@@ -305,14 +308,20 @@ extension QueueState {
     mutating func joinGroup(_ extra: Slot, _ key: Name, in queue: Slot) {
         let groupKey = GroupKey(queue: queue, key: key)
         let group: Slot
-        if let found = groupIndex[groupKey] {
+        if let found = findGroup(groupKey) {
             group = found
         } else {
             group = store.groups.insert(GroupRecord(key: key, queue: queue))
-            groupIndex[groupKey] = group
+            groupIndex.insert(SlotIndex.hash(groupKey), group)
         }
         store.groups[group].live += 1
         store.extras[extra].group = group
+    }
+
+    func findGroup(_ wanted: GroupKey) -> Slot? {
+        groupIndex.find(SlotIndex.hash(wanted)) {
+            store.groups[$0].queue == wanted.queue && store.groups[$0].key == wanted.key
+        }
     }
 
     /// The place of a tenant in the queue; nil when there are too many.

@@ -94,7 +94,7 @@ extension QueueState {
             totals.rejected += fresh
             return .full(publish.queue)
         }
-        if publish.messages.isPlain, queues[queue].settings.ttlMilliseconds == 0 {
+        if publish.messages.isPlain, mayRetain(in: queue) {
             insert(plain: publish.messages, bytes: bytes, queue, context)
         } else {
             for (ordinal, message) in publish.messages.enumerated() {
@@ -185,6 +185,7 @@ extension QueueState {
         totals.published += count
         queues[queue].depth.ready += count
         queues[queue].readyBytes += bytes
+        retain(first..<first + count, in: queue)
         offer(first..<first + count, to: ReadyList.Key(queue: queue, tenant: 0, priority: 0))
     }
 
@@ -212,10 +213,13 @@ extension QueueState {
         case .after(let milliseconds): due = context.stamp + UInt64(clamping: milliseconds)
         case .at(let stamp): due = stamp
         }
-        if message.key.byteCount > 0 || ttl > 0 || due > context.stamp {
+        if message.key.byteCount > 0 || ttl != settings.ttlMilliseconds || !mayRetain(in: queue) || due > context.stamp
+        {
             let extra = makeExtra(id.rawValue)
             if ttl > 0 { store.extras[extra].expires = context.stamp + ttl }
             if message.key.byteCount > 0 { joinGroup(extra, message.key, in: queue) }
+        } else {
+            retain(id.rawValue..<id.rawValue + 1, in: queue)
         }
         if due > context.stamp {
             enterDelayed(id.rawValue, due: due)

@@ -65,7 +65,7 @@ extension QueueState {
     }
 
     /// The first deliverable messages by id, of all tenants and priorities.
-    private func offered(_ queue: Slot, _ limit: Int) -> [UInt64] {
+    func offered(_ queue: Slot, _ limit: Int) -> [UInt64] {
         var ids: [UInt64] = []
         for tenant in queues[queue].active {
             for (priority, list) in queues[queue].tenants[tenant].lists.enumerated() where list.live > 0 {
@@ -129,6 +129,7 @@ extension QueueState {
         )
         view.tenant = queues[queue].tenants[Int(record.tenant)].name
         view.priority = UInt8(truncatingIfNeeded: record.priority)
+        if case let expires = expiry(of: record), expires > 0 { view.expires = expires }
         guard record.extra != noSlot else { return view }
         let extra = store.extras[record.extra]
         view.origin = origin(of: record.extra)
@@ -137,7 +138,6 @@ extension QueueState {
         view.deliveries = UInt64(extra.deliveries)
         if extra.group != noSlot { view.key = store.groups[extra.group].key }
         if record.state == .inFlight || record.state == .delayed { view.due = extra.due }
-        if extra.expires > 0 { view.expires = extra.expires }
         if extra.consumer != noSlot { view.consumer = consumers[extra.consumer].id }
         if extra.dead != noSlot { view.deadLetter = deads[extra.dead].letter }
         return view

@@ -32,6 +32,7 @@ extension QueueState {
         _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
+        if settings.ttlMilliseconds != queues[queue].settings.ttlMilliseconds { closeRetention(of: queue) }
         queues[queue].settings = settings
         queues[queue].nextTransfer = 0
         queues[queue].isUndeclared = false

@@ -102,12 +102,9 @@ extension QueueState {
         {
             budget -= 1
             let record = record(id)
-            if record.extra != noSlot {
-                let expires = store.extras[record.extra].expires
-                if expires > 0, expires <= context.stamp {
-                    expire(id, into: &effects)
-                    continue
-                }
+            if case let expires = expiry(of: record), expires > 0, expires <= context.stamp {
+                expire(id, into: &effects)
+                continue
             }
             let size = store.bytes(record)
             if wait.maxBytes > 0, !deliveries.isEmpty, bytes + size > wait.maxBytes { break }

@@ -192,8 +192,13 @@ extension QueueState {
 
     /// Its lifetime has run out while it was ready or delayed.
     mutating func expire(_ id: UInt64, into effects: inout QueueEffects) {
-        let queue = Slot(record(id).queue)
+        let record = record(id)
+        let queue = Slot(record.queue)
         remove(id, into: &effects)
+        // Without a consumer, the ids of expired messages would pile up at the front of their ready list.
+        if queues[queue].tenants[Int(record.tenant)].mask >> record.priority & 1 == 1 {
+            _ = firstOffered(ReadyList.Key(queue: queue, tenant: Int(record.tenant), priority: record.priority))
+        }
         guard !queues[queue].isDoomed else { return }
         queues[queue].totals.expired += 1
         totals.expired += 1

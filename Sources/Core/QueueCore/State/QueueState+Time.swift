@@ -47,8 +47,12 @@ extension QueueState {
             expire(node.order, into: &effects)
             used += 1
         }
+        used += expireRetained(in: queue, quota: quota - used, into: &effects)
         var report = RedriveJob(redrive: Redrive(queue: ""), examine: 0, left: 0, began: 0)
         used += stepRedrive(queue, quota - used, &report, context, into: &effects)
+        if rules >= .seventh {
+            used += queues[queue].dedup.prune(at: servedTime(context), limit: max(0, quota - used))
+        }
         return used
     }
 
@@ -70,6 +74,10 @@ extension QueueState {
         if let lease = queues[queue].leases.first { due = min(due, max(lease.due, leaseFloor)) }
         if let delay = queues[queue].delays.first { due = min(due, delay.due) }
         if let expiry = queues[queue].expiries.first { due = min(due, expiry.due) }
+        for retention in queues[queue].retentions { due = min(due, retention.due) }
+        if rules >= .seventh, let expiry = queues[queue].dedup.firstExpiry {
+            due = min(due, expiry + origins.paused + QueueLimits.dedupSlackMilliseconds)
+        }
         if let job = queues[queue].redrive, queues[queue].transfer == nil { due = min(due, job.nextDue) }
         if awaitedTarget(of: queue) != nil { due = min(due, queues[queue].nextTransfer) }
         // Deliveries that were too many for one command go on in a tick.

@@ -27,13 +27,15 @@ package struct QueueState: Sendable {
     package let limits: QueueLimits
     package let shard: ShardID
     /// By which commands are applied. Its owner keeps it in the log and in snapshots.
-    package var rules = RuleSet.newest
+    package var rules = RuleSet.newest {
+        didSet { if rules >= .seventh { reuseLowestSlotsFirst() } }
+    }
 
     var store: MessageStore
     var queues = Slots<QueueRecord>()
     var queueIndex = LookupTable<Name, Slot>()
     var queueNames = OrderedMap<Name, Slot>()
-    var groupIndex = LookupTable<GroupKey, Slot>()
+    var groupIndex = SlotIndex()
     var deads = Slots<DeadRecord>()
     var consumers = Slots<ConsumerRecord>()
     var consumerIndex = LookupTable<Name, Slot>()

@@ -50,20 +50,34 @@ extension Replica {
         }
         switch envelope.command {
         case .date, .clock: dateIsLogged()
+        case .cache: snapshots.cacheLogBytes += entry.cost
         default: break
         }
     }
 
+    /// The log is in memory, so a small store gets a short one.
     private var isSnapshotDue: Bool {
-        raft.bytesSinceSnapshot > max(configuration.snapshotLogBytes, raft.snapshotStateBytes / 2)
+        let isLong =
+            raft.bytesSinceSnapshot > configuration.snapshotLogBytes
+            || snapshots.cacheLogBytes > max(SnapshotSchedule.copyBytes, configuration.maxCacheBytes / 2)
+        return isLong && raft.bytesSinceSnapshot > raft.snapshotStateBytes / 2
     }
 
     /// On each tick. Only a snapshot releases what the last one holds.
     mutating func freeRoom(_ now: Instant, _ effects: inout ReplicaEffects) {
+        // The follower for which more was kept may have caught up.
+        if raft.logBytes - raft.bytesSinceSnapshot > snapshots.tailBytes {
+            raft.shortenTail(toBytes: snapshots.tailBytes)
+        }
         let (minimum, isDiskFull) = (configuration.snapshotLogBytes, shortage == .space)
         guard
             snapshots.hasShrunk(state, minimumBytes: minimum, isDiskFull: isDiskFull, now: now)
-                || snapshots.holdsCopy(of: state.cache.store.bytes, logBytes: raft.bytesSinceSnapshot, now: now)
+                || snapshots.holdsCopy(
+                    of: state.cache.store.bytes,
+                    stateBytes: raft.snapshotStateBytes,
+                    logBytes: raft.bytesSinceSnapshot,
+                    now: now
+                )
         else { return }
         takeSnapshot(now, &effects)
     }
@@ -120,6 +134,8 @@ extension Replica {
         // A snapshot may arrive after the log itself has got as far: then the state is ahead of it already, or gets
         // there by the entries that the snapshot commits.
         if metadata.index > state.applied, raft.term(at: metadata.index) != metadata.term {
+            // There may be no room for both states, and a replica that cannot read the new one halts.
+            state = ShardState(shard: configuration.shard, limits: configuration.limits)
             do throws(DecodingError) {
                 let restored = try ShardState(
                     decoding: bytes,

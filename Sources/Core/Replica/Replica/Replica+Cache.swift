@@ -15,6 +15,7 @@ extension Replica {
             maxDirtyBytes: configuration.maxDirtyCacheBytes,
             sharesEntries: nextRules >= .fourth,
             knowsEviction: nextRules >= .fifth,
+            hasPeers: !raft.isOnlyVoter,
             index: state.applied.rawValue
         )
     }
@@ -149,7 +150,7 @@ extension Replica {
     private mutating func place(_ proposal: HomeProposal, _ now: Instant, _ effects: inout ReplicaEffects) {
         var index: LogIndex?
         var refusal: String?
-        if let shortage, proposal.command.needsRoom {
+        if let shortage, refuses(.cache(proposal.command), for: shortage) {
             refusal = Self.refusal(for: shortage)
         } else {
             let envelope = CommandEnvelope(

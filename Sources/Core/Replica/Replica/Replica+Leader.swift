@@ -67,7 +67,7 @@ extension Replica {
     /// Before anything else that this leader appends, if it can be: what the new rules allow is then allowed at once.
     mutating func raiseRules(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard time.isSettled, nextRules < configuration.newestRules,
-            let rules = [RuleSet.sixth, .fifth, .fourth, .third, .second].first(where: {
+            let rules = [RuleSet.seventh, .sixth, .fifth, .fourth, .third, .second].first(where: {
                 $0 <= configuration.newestRules && allSupport(.rules($0))
             }),
             rules > nextRules, proposeInternal(.rules(rules), now, &effects)

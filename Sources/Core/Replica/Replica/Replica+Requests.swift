@@ -96,7 +96,7 @@ extension Replica {
             // The refusal rests on there being no principal, which only a confirmed leader knows.
             return read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
         }
-        if let shortage, command.isRefused(for: shortage) {
+        if let shortage, refuses(command, for: shortage) {
             return refuse(routed, to: from, Self.refusal(for: shortage), &effects)
         }
         if case .queue(.publish(let publish)) = command, isCrowded(publish.queue) {

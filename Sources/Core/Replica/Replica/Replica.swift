@@ -30,6 +30,7 @@ package struct Replica: Sendable {
     var lastTick = Instant.zero
     var snapshots: SnapshotSchedule
     var shortage: Shortage?
+    var recordsAtShortage = 0
     var fitness = Fitness()
     var digests = DigestHistory()
     package internal(set) var halted: String?
@@ -115,7 +116,7 @@ package struct Replica: Sendable {
         case .peerDisconnected(let node): disconnected(from: node, now, &effects)
         case .transferLeadership(let target): drive(.transferLeadership(to: target), now, &effects)
         case .storageShort(let shortage):
-            self.shortage = shortage
+            note(shortage)
             tellFitness(now, &effects)
         case .declineLeadership(let declines):
             fitness.isAskedToDecline = declines
@@ -124,14 +125,14 @@ package struct Replica: Sendable {
             fitness.hindrance = hindrance
             tellFitness(now, &effects)
         case .snapshotWanted: takeSnapshot(now, &effects)
+        case .snapshotTurn:
+            snapshots.dropped()
+            takeSnapshot(now, &effects)
         case .snapshotFailed: snapshots.failed(now)
         case .snapshotTaken(let metadata):
             snapshots.succeeded()
             drive(.snapshotTaken(metadata), now, &effects)
-            if case let held = state.cache.store.bytes, held > SnapshotSchedule.copyBytes {
-                // Whoever misses more than this is sent the snapshot, which then costs little more.
-                raft.shortenTail(toBytes: (held + Int(clamping: state.queues.bodyBytes)) / 32)
-            }
+            raft.shortenTail(toBytes: snapshots.tailBytes)
         case .snapshotChunkRead(let to, let metadata, let offset, let bytes, let checksum):
             drive(
                 .snapshotChunkRead(to: to, metadata, offset: offset, bytes: bytes, checksum: checksum),

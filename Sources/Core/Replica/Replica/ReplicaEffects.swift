@@ -29,6 +29,8 @@ package enum ReplicaInput: Sendable {
     case snapshotTaken(SnapshotMetadata)
     /// The snapshot could not be written; another may be asked for.
     case snapshotFailed
+    /// The last `SnapshotJob` was dropped because another was being written, and now it is the turn of a fresh one.
+    case snapshotTurn
     case snapshotChunkRead(to: NodeID, SnapshotMetadata, offset: UInt64, bytes: [UInt8], checksum: UInt32)
     case snapshotChunkStored(from: NodeID, SnapshotMetadata, nextOffset: UInt64)
     /// A received snapshot is checked, durable and installed on disk; these are its bytes.

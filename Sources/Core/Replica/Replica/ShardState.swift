@@ -20,7 +20,7 @@ package struct ShardState: Sendable {
     package private(set) var cluster = ClusterState()
     package private(set) var requests = RequestTable()
     /// By which the next entry is applied.
-    package private(set) var rules = RuleSet.first { didSet { queues.rules = rules } }
+    package private(set) var rules = RuleSet.first { didSet { followRules() } }
     package private(set) var calendar = ClusterCalendar()
     /// The calendar's last mark is a `ClockEntry` that a majority agreed on.
     private(set) var isDateAgreed = false
@@ -43,6 +43,11 @@ package struct ShardState: Sendable {
             plantedBug = limits.plantedBug
             cache.plantedTransactionBug = limits.plantedTransactionBug
         #endif
+    }
+
+    private mutating func followRules() {
+        queues.rules = rules
+        if rules >= .seventh { locks.reuseLowestSlotsFirst() }
     }
 
     /// A hash of everything applied so far; equal on all replicas at the same index.
@@ -217,9 +222,9 @@ package struct ShardState: Sendable {
         invariant(point.index > applied, "a restore moves the log forwards")
         let lastToken = applied.rawValue + locks.tokenOffset
         applied = point.index
+        locks = LockState(limits: locks.limits)
         raise(to: .newest)
         isJustRestored = true
-        locks = LockState(limits: locks.limits)
         locks.raiseTokens(above: lastToken, at: applied)
         queues.endConsumers(ApplyContext(index: point.index, term: point.term, stamp: stamp, request: .internal))
         cache.restore(at: point.index)
@@ -268,6 +273,11 @@ extension ShardState {
 
     package func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 4096)
+        encode(into: &writer)
+        return writer.bytes
+    }
+
+    package func encode(into writer: inout ByteWriter) {
         let older = !access.isUnused ? Self.accessVersion : rules == .first ? Self.plainVersion : Self.rulesVersion
         let byLevel = !cache.transactions.isUnused ? Self.commitVersion : cluster.map == nil ? older : Self.mapVersion
         let version = rules >= .fourth ? Self.version : rules == .third ? Self.clockVersion : byLevel
@@ -286,7 +296,6 @@ extension ShardState {
         }
         if !cache.transactions.isUnused { writer.put(cache.transactions) }
         if version == Self.version { cache.encodeHistory(into: &writer) }
-        return writer.bytes
     }
 
     package init(
@@ -330,7 +339,7 @@ extension ShardState {
             try cache.decodeTransactions(&reader)
         }
         if version == Self.version { try cache.decodeHistory(&reader) }
-        queues.rules = rules
+        followRules()
         #if PLANTED_BUGS
             plantedBug = limits.plantedBug
             cache.plantedTransactionBug = limits.plantedTransactionBug

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclineLockCore
 import SynclinePrimitives
 import SynclineQueueCore
 
@@ -10,11 +11,13 @@ struct SnapshotSchedule: Sendable {
         var messages: Int
         var bytes: Int
         var cacheBytes: Int
+        var memoryBytes: Int
 
         init(_ state: ShardState) {
             messages = state.queues.messageCount
             bytes = Int(clamping: state.queues.bodyBytes) + state.cache.store.bytes
             cacheBytes = state.cache.store.bytes
+            memoryBytes = cacheBytes + state.queues.memoryBytes + state.locks.memoryBytes
         }
     }
 
@@ -26,6 +29,8 @@ struct SnapshotSchedule: Sendable {
     private static let longestPause = Interval.milliseconds(60_000)
 
     private(set) var isInProgress = false
+    /// The bytes of the cache's entries that were applied since the last snapshot began.
+    var cacheLogBytes = 0
     private var stored: Holdings
     /// The holdings of the job that is being written, or that failed last.
     private var attempted: Holdings
@@ -40,6 +45,9 @@ struct SnapshotSchedule: Sendable {
         attempted = stored
     }
 
+    /// The log that stays in memory behind a snapshot. Whoever misses more is sent the snapshot.
+    var tailBytes: Int { max(64 << 10, max(stored.bytes, stored.memoryBytes) / 32) }
+
     /// Whether so much of the last snapshot is gone that another one frees room worth its cost. A purge is one short
     /// entry, so the log's growth does not show that. On a full disk a smaller gain is worth it.
     mutating func hasShrunk(_ state: ShardState, minimumBytes: Int, isDiskFull: Bool, now: Instant) -> Bool {
@@ -50,18 +58,20 @@ struct SnapshotSchedule: Sendable {
         if isDiskFull { return held.messages * 8 < stored.messages * 7 || held.bytes * 8 < stored.bytes * 7 }
         return (stored.messages > Self.sweptMessages && held.messages < stored.messages / 2)
             || (stored.bytes > minimumBytes && held.bytes < stored.bytes / 2)
+            || (stored.memoryBytes > Self.copyBytes && held.memoryBytes < stored.memoryBytes / 4)
     }
 
-    /// Whether the log in memory is a second copy of so much of the cache that a snapshot should release it early:
+    /// Whether the log in memory is a second copy of so much of the state that a snapshot should release it early:
     /// while the store grows, or when the log has all but stopped growing and so will not reach its limit soon.
-    mutating func holdsCopy(of store: Int, logBytes: Int, now: Instant) -> Bool {
-        let worth = max(Self.copyBytes, store / 8)
-        guard store > Self.copyBytes, logBytes > worth else { return false }
+    mutating func holdsCopy(of store: Int, stateBytes: Int, logBytes: Int, now: Instant) -> Bool {
+        let worth = max(Self.copyBytes, max(store, stateBytes) / 8)
+        guard logBytes > worth else { return false }
         if store - stored.cacheBytes > 2 * worth { return true }
         guard now >= lastLog.next else { return false }
         // A large store takes long to write, so it is looked at less often.
         defer { lastLog = (logBytes, now + .milliseconds(5_000 + UInt64(store >> 12))) }
-        return logBytes - lastLog.bytes < logBytes / 8
+        // Messages that are consumed before the next snapshot need never be written, so other shards are more patient.
+        return logBytes - lastLog.bytes < logBytes / (store > Self.copyBytes ? 8 : 64)
     }
 
     /// What a full disk had no room for is tried again at once when most of the messages are gone.
@@ -69,7 +79,16 @@ struct SnapshotSchedule: Sendable {
         !isInProgress && (now >= pauseEnd || state.queues.messageCount < attempted.messages / 2)
     }
 
-    mutating func began(_ state: ShardState) { (isInProgress, attempted) = (true, Holdings(state)) }
+    mutating func began(_ state: ShardState) {
+        isInProgress = true
+        attempted = Holdings(state)
+        cacheLogBytes = 0
+    }
+
+    mutating func dropped() {
+        isInProgress = false
+        pauseEnd = .zero
+    }
 
     mutating func succeeded() {
         (isInProgress, stored, pause, pauseEnd) = (false, attempted, .zero, .zero); lastLog.bytes = 0

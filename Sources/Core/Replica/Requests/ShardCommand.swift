@@ -88,17 +88,6 @@ package enum ShardCommand: Sendable, Equatable {
         }
     }
 
-    /// Whether a node that lacks this refuses it.
-    func isRefused(for shortage: Shortage) -> Bool {
-        if shortage == .memoryLimit, case .queue(let command) = self {
-            // Only who is given messages can settle them, and that is what frees memory.
-            switch command {
-            case .receive, .openConsumer: return false
-            default: break
-            }
-        }
-        return needsRoom
-    }
 }
 
 /// The state machine's answer to a change: what a retry is given again.

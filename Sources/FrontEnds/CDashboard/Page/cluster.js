@@ -58,6 +58,18 @@ const nodeTable = new Table("Nodes", { key: node => node.name }, [
   actionColumn(({ name, report }) => report && (report.drained ? resumeButton(name) : drainButton(name))),
 ]);
 
+const MEMORY_PARTS = {
+  store: "Store", copies: "Cached copies", log: "Log", queues: "Queues", locks: "Locks", connections: "Connections",
+  requests: "Requests", other: "Other",
+};
+
+const memoryTable = new Table("Memory", { key: node => node.name }, [
+  textColumn("Node", node => node.name, node => nodeLabel(node.name)),
+  ...Object.entries(MEMORY_PARTS).map(([part, label]) => figureColumn(label, `memory_${part}_bytes`, bytes)),
+  figureColumn("Limit", "memory_limit_bytes", bytes),
+  numberColumn("Store used", ({ report }) => report.store_bytes / report.store_limit_bytes, percent),
+]);
+
 /** Returns one figure of each replica that has reported. */
 const replicaFigures = ({ shard, replicas }, figure) =>
   replicas.flatMap(name => findNode(name).report?.replicas.find(replica => replica.shard === shard)?.[figure] ?? []);
@@ -94,6 +106,7 @@ function clusterSummary({ nodes, shards, moves }) {
       ["Cache hit ratio", percent(hitRatio(clusterTotal))],
     ]),
     card("Nodes", nodeTable.render(nodes)),
+    card("Memory", memoryTable.render(nodes.filter(node => node.report?.memory_limit_bytes))),
     moves.length > 0 && card("Moves", moveTable.render(moves)),
     box("split", card("Ring", ring({ nodes, shards })), card("Shards", shardTable.render(shards))),
     box("columns",

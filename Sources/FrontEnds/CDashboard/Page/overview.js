@@ -33,6 +33,8 @@ function clusterAlerts({ nodes, shards, warnings }) {
       + "Requests for them fail here until a majority of their nodes is back."),
     leaderless > lost && notice("warn", `No leader is known for ${plural(leaderless, "shard")}.`),
     gone.length > 0 && notice("warn", `This node cannot reach ${gone.join(", ")}.`),
+    nodes.some(node => node.report?.store_full_percent >= 90)
+      && notice("warn", "A shard of the store is nearly full of keys that cannot be evicted, so writes may fail."),
     warnings.map(text => notice("warn", text)),
   ];
 }

@@ -58,6 +58,8 @@ struct CacheFlights {
         }
     }
 
+    mutating func releaseRoom() { if keys.isEmpty { keys = [:] } }
+
     mutating func begin(_ request: CacheRequest) { change(request, by: 1) }
 
     mutating func end(_ request: CacheRequest) { change(request, by: -1) }

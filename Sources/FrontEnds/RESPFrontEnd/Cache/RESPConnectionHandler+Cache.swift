@@ -19,7 +19,8 @@ extension RESPConnectionHandler {
     }
 
     func notePlainCommands() {
-        isPlainRead = cache != nil && !lacksDatabase && (tracker == nil || tracker?.terms.isBroadcast == true)
+        isPlainRead =
+            cache != nil && !lacksDatabase && !isNoTouch && (tracker == nil || tracker?.terms.isBroadcast == true)
     }
 
     /// Answers GET, and SET without options but DURABILITY, from the node's own lines, as long as each is a hit and
@@ -157,11 +158,21 @@ extension RESPConnectionHandler {
         tracker?.trackReads(request.readKeys, slot: slot, askedAt: askedAt)
         tracker?.beginOwnWrites(request, slot: slot)
         let host = id == .exec || id.isAboutScripts ? scriptHost : nil
-        cache?.perform(request, as: table[id].name, scripts: host, keepsValues: keepsValues) { result in
+        cache?.perform(request, as: table[id].name, scripts: host, keepsValues: keepsValues, isUse: isUse(id)) {
+            result in
             if case .transacted(let done) = result { self.gate.meter?.spend(operations: done.calls) }
             self.tracker?.endOwnWrites(request, result)
             self.tracker?.confirmReads(request, result, slot: slot, askedAt: askedAt)
             completion(result)
+        }
+    }
+
+    /// Returns whether the command keeps its keys from eviction, as it does in Redis.
+    private func isUse(_ id: CommandID) -> Bool {
+        switch id {
+        case .exists, .type, .ttl, .pttl, .expireTime, .pexpireTime, .object, .memory: false
+        case .touch: true
+        default: !isNoTouch
         }
     }
 

@@ -36,6 +36,7 @@ extension RESPConnectionHandler {
         case ("UNBLOCK", 3), ("UNBLOCK", 4): unblock(command)
         case ("NO-EVICT", 3), ("NO-TOUCH", 3):
             guard ["ON", "OFF"].contains(command.text(2).uppercased()) else { return writeError("ERR syntax error") }
+            if command.text(1).uppercased() == "NO-TOUCH" { isNoTouch = command.text(2).uppercased() == "ON" }
             writer.simple("OK")
         case (let known, _) where Self.clientSubcommands.contains(known): arityError(.client)
         default: unknownSubcommand(command, Self.clientSubcommands)

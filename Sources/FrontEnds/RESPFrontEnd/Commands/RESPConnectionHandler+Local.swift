@@ -95,6 +95,7 @@ extension RESPConnectionHandler {
         watched = WatchedKeys()
         replyMode.turnOn()
         (database, lacksDatabase) = (.zero, false)
+        isNoTouch = false
         writer.version = .two
         entry?.description.withLock {
             $0.name = ""

@@ -4,6 +4,7 @@ import Synchronization
 import SynclineCacheCore
 import SynclineLoopSupport
 import SynclinePorts
+import SynclinePrimitives
 import SynclineServices
 import SynclineTelemetry
 
@@ -88,7 +89,7 @@ enum ServerInfo {
         return [("db\(database)", "keys=\(keys),expires=\(UInt64(expires)),avg_ttl=\(UInt64(average))")]
     }
 
-    /// What the process holds in RAM, as the kernel counts it: Linux tells the peak in KiB.
+    /// Linux tells the peak of the process in KiB.
     private static func memory(_ services: RESPServices) -> [(String, String)] {
         let scripts = services.scripts
         var usage = rusage()
@@ -97,8 +98,13 @@ enum ServerInfo {
         let used = ProcessStatistics.residentBytes() ?? 0
         let peak = max(used, Int(usage.ru_maxrss) * 1_024)
         let system = Int(sysconf(Int32(_SC_PHYS_PAGES))) * Int(sysconf(Int32(_SC_PAGESIZE)))
+        let figures = services.configuration.memory.figures()
+        // Like `maxmemory` it stands for all shards, of which this node may have only some. Tools divide by it.
+        let share = Double(figures.storeBytes) / Double(max(1, figures.storeLimit))
+        let stored = max(1, Int(share * Double(services.configuration.store.bytes)))
+        let parts = MemoryPart.allCases.map { ("syncline_memory_\($0.rawValue)", figures[$0]) }
         let sizes = [
-            ("used_memory", used), ("used_memory_rss", used), ("used_memory_peak", peak),
+            ("used_memory", stored), ("used_memory_rss", used), ("used_memory_peak", peak),
             ("total_system_memory", system),
             ("used_memory_lua", scripts.runningBytes.load(ordering: .relaxed)),
             ("used_memory_scripts", scripts.byteCount),
@@ -110,7 +116,7 @@ enum ServerInfo {
             ("number_of_cached_scripts", String(scripts.count)),
             ("mem_clients_normal", String(services.configuration.budget.used)),
         ]
-        return sizes.flatMap { name, size in [(name, String(size)), ("\(name)_human", human(size))] } + others
+        return (sizes + parts).flatMap { name, size in [(name, String(size)), ("\(name)_human", human(size))] } + others
     }
 
     /// `2.37M`, as Redis writes it.

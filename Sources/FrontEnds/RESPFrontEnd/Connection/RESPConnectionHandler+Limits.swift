@@ -86,10 +86,18 @@ extension RESPConnectionHandler {
             input.drop()
             return close(afterError: "ERR Protocol error: the command did not arrive whole in time")
         }
+        if replies.isEmpty, now - input.lastActivity >= .seconds(5) { releaseBuffers() }
         let isIdle = replies.isEmpty && !gate.isHolding && !expectsPushes
         if let idle = configuration.idleTimeout, isIdle, now - input.lastActivity >= idle {
             cutOff("idle for \(idle.nanoseconds / 1_000_000) ms")
         }
+    }
+
+    /// Gives back the room that the connection's longest pipeline and reply have left.
+    private func releaseBuffers() {
+        if writer.buffer.readableBytes == 0 { writer.buffer = ByteBuffer() }
+        replies.releaseRoom()
+        flights.releaseRoom()
     }
 
     /// Closes without another word.

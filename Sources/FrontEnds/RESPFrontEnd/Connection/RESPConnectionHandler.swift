@@ -63,6 +63,10 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var selectionEnd: UInt64 = 0
     /// Whether the last SELECT was refused. A client that overlooks that must not work on another database's keys.
     var lacksDatabase = false { didSet { notePlainCommands() } }
+    /// The state of `CLIENT NO-TOUCH`.
+    var isNoTouch = false {
+        didSet { notePlainCommands() }
+    }
     /// The commands that were read behind a MULTI, until its EXEC or DISCARD.
     var transaction: QueuedTransaction?
     var watched = WatchedKeys()

@@ -13,7 +13,7 @@ struct ReplyQueue {
 
     /// The number of the first command that has not been answered on the wire.
     private(set) var headNumber: UInt64 = 0
-    private var slots = CircularBuffer<Slot>()
+    private var slots = CircularBuffer<Slot>(initialCapacity: 2)
     private var started = 0
     private var inFlight = 0
     /// The order that the commands in flight share, or nil if one must be alone.
@@ -158,6 +158,8 @@ struct ReplyQueue {
 
     /// Returns the number of commands that were answered since the last call.
     mutating func countAnswered() -> UInt64 { headNumber &- exchange(&countedNumber, with: headNumber) }
+
+    mutating func releaseRoom() { if isEmpty, slots.capacity > 2 { slots = CircularBuffer(initialCapacity: 2) } }
 
     mutating func removeWaiting() { while hasWaiting { slots.removeLast() } }
 

@@ -70,7 +70,7 @@ extension RESPConnectionHandler {
     private func plan(_ execution: Execution, _ queued: QueuedTransaction) {
         var slice = Slice()
         while let (id, command) = queued.takeFirst() {
-            slice.count(bytes: command.buffer.readableBytes)
+            slice.count(command, as: id)
             if id == .select { execution.database = try? command.selectedDatabase() }
             execution.parts.append(part(id, command, in: execution.database, &execution.transaction))
             guard slice.isFull, let context else { continue }
@@ -156,6 +156,7 @@ extension RESPConnectionHandler {
                     writeError(Problem(.tooLarge, text + "; this command was not carried out").line)
                 }
             case .local(let id, let command):
+                if id == .script { slice.count(command, as: id) }
                 var pending: EventLoopFuture<String>?
                 capture(&execution.output) { pending = runLocal(id, command) }
                 if id.isReport { execution.reportBytes += execution.output.count - before }
@@ -183,5 +184,12 @@ extension RESPConnectionHandler {
     private func takeTurn(_ slice: @escaping () -> Void) {
         guard let context else { return }
         budget.turns(on: context.eventLoop).take { if self.entry != nil { slice() } }
+    }
+}
+
+extension SynclineLoopSupport.Slice {
+    /// SCRIPT LOAD compiles its bytes, which takes far longer than to copy them.
+    fileprivate mutating func count(_ command: RESPCommand, as id: CommandID) {
+        count(bytes: command.buffer.readableBytes * (id == .script ? LoopTurns.bytes / ScriptStore.bytesPerSlice : 1))
     }
 }

@@ -4,7 +4,8 @@ import SynclineCommandSupport
 /// A finding is one result of one of the doctor's checks.
 struct Finding: Encodable, Sendable {
     enum Check: String, Encodable, CaseIterable {
-        case nodes, ports, links, quorum, requests, members, zones, services, clocks, sync, space, damage, certificates,
+        case nodes, ports, links, quorum, requests, members, zones, services, clocks, sync, space, memory, store,
+            damage, certificates,
             sealing,
             versions
     }

@@ -47,6 +47,7 @@ extension EngineConfiguration {
         cache.storePolicyText = settings.cacheStorePolicy
         cache.requestor.policy = settings.cacheEviction
         cache.requestor.storePolicies = settings.cacheStorePolicies
+        if !settings.redis.isBackingStore { cache.requestor.storeBytes = replica.maxCacheBytes }
         cache.requestor.flushInterval = settings.cacheFlush
 
         log.segmentBytes = settings.walSegmentBytes

@@ -121,6 +121,7 @@ struct Node: Sendable {
         configuration.isPipelineStrict = settings.isPipelineStrict
         configuration.store = (settings.cacheStoreBytes, settings.cacheStorePolicies.standard)
         configuration.maximumClients = descriptors.clients
+        configuration.memory = context.memoryGuard.account
         configuration.budget = context.budget
         configuration.messageBytes = settings.maxMessageBytes
         configuration.idleTimeout = settings.idleTimeout.map { .nanoseconds(Int64($0.nanoseconds)) }
@@ -156,6 +157,7 @@ struct Node: Sendable {
         let capacity = CapacityMetrics(
             dataDirectory: settings.dataDirectory,
             memoryLimit: context.memoryGuard.limit,
+            memory: context.memoryGuard.account,
             usesRedis: settings.redis.isBackingStore
         )
         return HTTPApplication(

@@ -42,6 +42,15 @@ extension Simulation {
         engine.scrubPause = .milliseconds(swarm.faults.contains(where: \.costsNode) ? 2_000 : 20_000)
         engine.memoryLimit = 1 << 40
         if swarm.hasUnequalSettings { vary(&engine) }
+        if swarm.cache.storeBytes != nil {
+            // The others must keep this node from evicting what their policies protect.
+            if node.index == 1, swarm.nodes >= 3, swarm.growth == nil, let all = StorePolicies("allkeys-lru") {
+                engine.replica.limits.cachePolicies = all
+                engine.cache.requestor.storePolicies = all
+                engine.replica.maxCacheBytes /= 2
+            }
+            engine.cache.requestor.storeBytes = engine.replica.maxCacheBytes
+        }
         options.plant(in: &engine)
         return engine
     }

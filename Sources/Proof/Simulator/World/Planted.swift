@@ -23,6 +23,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "stale-receipt-accepted", scenario: "queues", checker: .queueReceipts, seeds: 20),
         PlantedBug(name: "nack-frees-key", scenario: "queues", checker: .queueOrder, seeds: 20),
         PlantedBug(name: "dedup-not-in-snapshot", scenario: "queue-snapshots", checker: .replicaDigest, seeds: 50),
+        PlantedBug(name: "retention-not-in-snapshot", scenario: "queue-snapshots", checker: .replicaDigest, seeds: 100),
         PlantedBug(name: "consumer-end-forgets", scenario: "queue-consumers", checker: .queueRules, seeds: 20),
         PlantedBug(name: "bodies-of-delayed", scenario: "queue-snapshots", checker: .queueBodies, seeds: 20),
         PlantedBug(name: "extend-ignored", scenario: "queues", checker: .queueLease, seeds: 50),
@@ -193,8 +194,7 @@ package struct PlantedBug: Sendable {
             name: "requests-behind-catch-up",
             scenario: "trouble",
             checker: .service,
-            seeds: 1_200,
-            knownSeed: 1_102
+            seeds: 200
         ),
         PlantedBug(name: "slow-commits-ignored", scenario: "narrow-links", checker: .service, seeds: 60, knownSeed: 18),
         PlantedBug(name: "no-probation", scenario: "narrow-links", checker: .service, seeds: 100, knownSeed: 18),

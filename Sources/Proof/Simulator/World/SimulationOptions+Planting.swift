@@ -79,6 +79,7 @@ extension SimulationOptions {
             case "refused-letters-removed": .refusedLettersRemoved
             case "hold-after-redelivery": .holdAfterRedelivery
             case "dedup-not-in-snapshot": .dedupNotInSnapshot
+            case "retention-not-in-snapshot": .retentionNotInSnapshot
             case "consumer-end-forgets": .consumerEndForgetsDeliveries
             case "bodies-of-delayed": .bodiesOfDelayedDropped
             case "extend-ignored": .extendIgnored

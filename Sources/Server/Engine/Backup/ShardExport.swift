@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Synchronization
 import SynclineCacheCore
 import SynclinePrimitives
 import SynclineQueueCore
@@ -26,7 +27,7 @@ struct ShardExport: Sendable {
 
     /// Encodes and reads from the disk, so it must not run on a loop.
     mutating func next() throws(StorageError) -> BackupRecord {
-        if nextPart == 0 { unsentState = copy.encode()[...] }
+        if nextPart == 0 { unsentState = encodeState()[...] }
         nextPart += 1
         guard unsentState.isEmpty else {
             defer { unsentState = unsentState.dropFirst(BackupRecord.usualBytes) }
@@ -39,6 +40,15 @@ struct ShardExport: Sendable {
         }
         guard bodies.isEmpty else { return .bodies(bodies) }
         return .end(keys: UInt64(copy.state.cache.store.count), messages: UInt64(copy.state.queues.messageCount))
+    }
+
+    /// Measures first, because an array that doubles would need more than the room that the node keeps for a snapshot.
+    private func encodeState() -> [UInt8] {
+        let size = Atomic(0)
+        ByteWriter.stream(to: ByteSink { size.add($0.count, ordering: .relaxed) }, copy.state.encode)
+        var writer = ByteWriter(capacity: size.load(ordering: .relaxed))
+        copy.state.encode(into: &writer)
+        return writer.bytes
     }
 
     /// Returns nil when the remaining messages are in the log.

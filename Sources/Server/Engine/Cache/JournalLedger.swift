@@ -30,7 +30,7 @@ package struct JournalLedger: Sendable {
     private static let idle = Interval.milliseconds(1_000)
 
     private var segments: [UInt64: Segment] = [:]
-    private var entries: [CacheKey: Entry] = [:]
+    private var entries = LookupTable<CacheKey, Entry>()
     private var newest: UInt64 = 0
     private var lastWrite = Instant.zero
 

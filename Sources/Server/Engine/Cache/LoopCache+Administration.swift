@@ -58,8 +58,8 @@ extension LoopCache {
         let homes = loop.hosted.compactMap { $0?.replica.leadership.home.statistics }
         let dissenters = loop.hosted.compactMap { $0?.replica.leadership.home.dissenter }
         if exchange(&dissenter, with: dissenters.min()) != dissenter, let name = dissenter.flatMap(loop.map.name) {
-            loop.log.error(
-                "the nodes differ in cache-store-policy, so no key is evicted; give all of them the same",
+            loop.log.warning(
+                "the nodes differ in cache-store-policy or cache-store-bytes; give all of them the same",
                 metadata: ["other": "\(name)", "own": "\(loop.context.configuration.cache.storePolicyText)"]
             )
         }

@@ -14,7 +14,7 @@ import SynclineTelemetry
 extension LoopCache: CachePort {
     func hitTime() -> Instant { loop.leaseTime() }
 
-    func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, _ body: (CacheHit) -> Void) -> Bool {
+    func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void) -> Bool {
         let hash = CacheKey.hash(of: key)
         let tick = cache.nextTick()
         let isHit = cache.stripe(hash).requestor.withLock { requestor in
@@ -29,11 +29,16 @@ extension LoopCache: CachePort {
                     remaining: end == 0 ? nil : end - min(end, now.milliseconds)
                 )
             )
-            requestor.touch(slot, hash, tick: tick)
+            requestor.touch(slot, hash, tick: tick, isUse: isUse)
             return true
         }
         if isHit { counts.hits += 1 }
         return isHit
+    }
+
+    func noteUses(of keys: @autoclosure () -> [CacheKey]) {
+        guard cache.needsUses else { return }
+        for key in keys() { cache.stripe(key.hash).requestor.withLock { $0.noteUse(key.hash) } }
     }
 
     func setHit(
@@ -103,6 +108,8 @@ extension LoopCache: CachePort {
             return completion(.answered(.refused(refusal), version: .zero))
         }
         if let refusal = refusal(of: CollectionOfOne(key)) { return completion(.failed(refusal)) }
+        // A write whose condition fails leaves no new version to tell of it.
+        if cache.needsUses, operation.needsCurrent { noteUses(of: [key]) }
         guard let lock = options.lock else { return write(key, operation, options, token: 0, completion) }
         // The front end's check is of the lock; the key itself remembers the highest token it was written with.
         let check = LockQuery.check(namespace: lock.namespace, name: lock.name, token: lock.token)

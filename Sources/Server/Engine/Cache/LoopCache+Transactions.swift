@@ -111,7 +111,9 @@ extension LoopCache {
 
     private func countReads(_ keys: [CacheKey]) {
         let now = hitTime()
-        for key in keys where !key.bytes.withUnsafeBytes({ withHit($0, at: now) { _ in } }) { counts.misses += 1 }
+        for key in keys where !key.bytes.withUnsafeBytes({ withHit($0, at: now, isUse: false) { _ in } }) {
+            counts.misses += 1
+        }
     }
 
     private func deadline(after timeout: Interval?) -> Instant {

@@ -21,6 +21,7 @@ package final class NodeCache: Sendable {
     package let stripes: [CacheStripe]
     let rules: DurabilityRules
     let limitBytes: Int
+    let needsUses: Bool
     let journal: CacheJournal
     /// Counts uses of lines: decides which was used least recently, over all stripes.
     let uses = Atomic<UInt64>(1)
@@ -35,6 +36,7 @@ package final class NodeCache: Sendable {
     init(_ configuration: EngineConfiguration.Cache, shards: Int, origin: UInt64, journal: CacheJournal) {
         self.journal = journal
         rules = configuration.rules
+        needsUses = configuration.requestor.storePolicies.needsUses
         limitBytes = configuration.limitBytes
         var requestor = configuration.requestor
         requestor.origin = origin

@@ -55,7 +55,7 @@ struct WriteBackQueue {
     }
 
     private let limits: Limits
-    private var tracks: [CacheKey: Track] = [:]
+    private var tracks = LookupTable<CacheKey, Track>()
     private var ready = CircularBuffer<CacheKey>()
     /// Older than those that are ready: the server failed when they were under way.
     private var returned: [CacheKey] = []

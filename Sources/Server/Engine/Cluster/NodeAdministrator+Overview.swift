@@ -38,11 +38,17 @@ extension NodeAdministrator {
         if let shortage = local?.shortage { report.problems.append("it takes no new work because \(shortage.reason)") }
         report.replicas = status.shards.map { ReplicaReport($0) }
         let cache = local?.cache ?? CacheStatistics()
-        report.figures = NodeReport.Figure.allCases.map { value(of: $0, status, cache) }
+        let memory = context.memoryGuard.account.figures()
+        report.figures = NodeReport.Figure.allCases.map { value(of: $0, status, cache, memory: memory) }
         return report
     }
 
-    private func value(of figure: NodeReport.Figure, _ status: NodeStatus, _ cache: CacheStatistics) -> UInt64 {
+    private func value(
+        of figure: NodeReport.Figure,
+        _ status: NodeStatus,
+        _ cache: CacheStatistics,
+        memory: MemoryFigures
+    ) -> UInt64 {
         let (frontEnds, locks, queues) = (context.metrics.frontEnds, context.metrics.locks, context.metrics.queues)
         func total(_ name: String) -> UInt64 { queues.totals.first { $0.description.name.hasSuffix(name) }?.value ?? 0 }
         func lines(_ state: LineState) -> UInt64 { cache.lines[Int(state.rawValue)] }
@@ -73,6 +79,18 @@ extension NodeAdministrator {
         case .invalid: lines(.invalid)
         case .damage: context.metrics.damage.found.value
         case .damagedShards: UInt64(clamping: context.metrics.damage.shards.value + context.metrics.raft.halted.value)
+        case .storeMemory: UInt64(clamping: memory[.store])
+        case .copiesMemory: UInt64(clamping: memory[.copies])
+        case .logMemory: UInt64(clamping: memory[.log])
+        case .queuesMemory: UInt64(clamping: memory[.queues])
+        case .locksMemory: UInt64(clamping: memory[.locks])
+        case .connectionsMemory: UInt64(clamping: memory[.connections])
+        case .requestsMemory: UInt64(clamping: memory[.requests])
+        case .otherMemory: UInt64(clamping: memory[.other])
+        case .memoryLimit: UInt64(context.memoryGuard.limit ?? 0)
+        case .storeBytes: UInt64(memory.storeBytes)
+        case .storeLimit: UInt64(memory.storeLimit)
+        case .storeFull: UInt64(memory.fullestShare * 100)
         }
     }
 }

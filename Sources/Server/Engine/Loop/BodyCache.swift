@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
 import SynclineStorage
 
 /// Blocks of message bodies that were read lately. A backlog is consumed in the order in which it stands on disk, so
@@ -12,8 +13,15 @@ struct BodyCache {
     private static let maximumBytes = 8 << 20
 
     private var blocks: [BodyBlockKey: Held] = [:]
-    private var bytes = 0
+    private(set) var bytes = 0
     private var turn: UInt64 = 0
+    private var lastLook: (turn: UInt64, at: Instant) = (0, .zero)
+
+    /// Drops all blocks when none has been read for a while.
+    mutating func releaseIfIdle(now: Instant) {
+        if turn != lastLook.turn { lastLook = (turn, now) }
+        if bytes > 0, now.since(lastLook.at) > .milliseconds(10_000) { self = BodyCache() }
+    }
 
     mutating func find(_ key: BodyBlockKey) -> BodyBlock? {
         guard var held = blocks[key] else { return nil }

@@ -27,6 +27,7 @@ struct LoopGauges {
         let metrics = loop.context.metrics
         publish(loop.hosted.compactMap { $0 }, loop.copies.retired, to: metrics)
         loop.publishQueueAge(now: now)
+        loop.context.memoryGuard.account.note(loop.memoryFigures, ofLoop: loop.index)
         loop.cache.shareFigures(now)
         let transactions = loop.cache.coordinator.statistics
         for figure in metrics.cache.transactions { figure.publish(transactions, after: lastTransactions) }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
 import SynclinePrimitives
+package import SynclineTelemetry
 
 /// Holds what the process keeps in memory against what it may keep, so that work is refused before the kernel ends the
 /// process.
@@ -15,6 +16,9 @@ package final class MemoryGuard: Sendable {
 
     /// In bytes; nil where it is not known, and then nothing is refused.
     package let limit: Int?
+    package let account = MemoryAccount()
+    /// The largest part at the moment when work began to be refused.
+    private let cause = Mutex(MemoryPart.other)
     private let level = Atomic<Pressure>(.none)
 
     private let process: ProcessCalls
@@ -26,13 +30,23 @@ package final class MemoryGuard: Sendable {
 
     var pressure: Pressure { level.load(ordering: .relaxed) }
 
-    var shortage: Shortage? { pressure == .work ? .memoryLimit : nil }
+    var shortage: Shortage? { pressure == .work ? .memoryLimit(largest: cause.withLock { $0 }) : nil }
 
     /// Looks at the process, and returns whether clients could reach the limit between two rare looks.
     func look() -> Bool {
         guard let limit, let used = process.usedMemory() else { return false }
-        level.store(Self.pressure(used: used, of: limit, before: pressure), ordering: .relaxed)
-        return limit - used < 2 * Self.reserve(of: limit) + (1 << 30)
+        let figures = account.figures(used: used)
+        // A node that could not load its own snapshot would be killed at each start.
+        let needed = used + max(0, figures.largestSnapshot - Self.reserve(of: limit))
+        if pressure != .work { cause.withLock { $0 = figures.largest } }
+        level.store(Self.pressure(used: needed, of: limit, before: pressure), ordering: .relaxed)
+        return limit - needed < 2 * Self.reserve(of: limit) + (1 << 30)
+    }
+
+    /// Whether the process holds so much more than its parts that the allocator may have some to give back.
+    var isTrimWorthwhile: Bool {
+        let figures = account.figures(used: process.usedMemory())
+        return figures[.other] > max(4 << 20, figures.total / 8)
     }
 
     /// What is kept free for work that is under way: requests that have come, answers, a snapshot in the making. Where

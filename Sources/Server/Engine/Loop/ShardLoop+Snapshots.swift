@@ -14,9 +14,12 @@ import SynclineTelemetry
 extension ShardLoop {
     func takeSnapshot(_ job: SnapshotJob, _ shard: ShardID) {
         guard let hosted = hosted[Int(shard.rawValue)] else { return }
+        // A job that waited would keep all that its shard replaces meanwhile.
+        guard !exchange(&isWritingSnapshot, with: true) else { return waitingForSnapshot.append(hosted) }
         let previous = hosted.bodies.manifest
         let context = context
         context.background { [self] in
+            defer { post(.perform { $0.snapshotHasEnded() }) }
             do throws(StorageError) {
                 let written = try context.snapshots.write(
                     shard,
@@ -44,6 +47,20 @@ extension ShardLoop {
                     post(.perform { $0.step(shard, .snapshotFailed) })
                 }
             }
+        }
+    }
+
+    private func snapshotHasEnded() {
+        isWritingSnapshot = false
+        beginNextSnapshot()
+    }
+
+    func beginNextSnapshot() {
+        while !isWritingSnapshot, !waitingForSnapshot.isEmpty {
+            let next = waitingForSnapshot.removeFirst()
+            guard hosted[Int(next.shard.rawValue)] === next else { continue }
+            step(next.shard, .snapshotTurn)
+            if next.gathered.snapshotJob != nil { return }
         }
     }
 
@@ -140,7 +157,7 @@ extension ShardLoop {
 extension SnapshotContents {
     package init(_ job: SnapshotJob) {
         self.init(
-            state: job.encode(),
+            state: { job.state.encode(into: &$0) },
             forEachFresh: { (take) throws(StorageError) in
                 try job.forEachFreshBody { (id, bytes) throws(StorageError) in
                     var failure: StorageError?

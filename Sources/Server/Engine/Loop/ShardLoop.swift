@@ -67,6 +67,8 @@ package final class ShardLoop: @unchecked Sendable {
     var pace: TurnPace
     var gauges = LoopGauges()
     var bodyCache = BodyCache()
+    var isWritingSnapshot = false
+    var waitingForSnapshot: [HostedReplica] = []
     var repairs = OrderedMap<ShardID, SnapshotRepair>()
     /// Whether leaders have still to fill replicas of this loop after a loss of data.
     var isRefilling: Bool
@@ -225,6 +227,8 @@ package final class ShardLoop: @unchecked Sendable {
         watchService(of: leaders, now)
         upkeep?.sendPulses(now)
         watchRepairs(now)
+        bodyCache.releaseIfIdle(now: now)
+        beginNextSnapshot()
         if isRefilling { watchRefilling() }
     }
 
@@ -244,7 +248,7 @@ package final class ShardLoop: @unchecked Sendable {
             for case .some(let replica) in hosted {
                 step(replica.shard, .storageShort(shortage))
                 // A snapshot releases the log that it covers.
-                if found == .memoryLimit { step(replica.shard, .snapshotWanted) }
+                if case .memoryLimit = found { step(replica.shard, .snapshotWanted) }
             }
         }
         // On a full disk everything goes that can.

@@ -13,8 +13,9 @@ extension NodeUpkeep {
         nextRelief = now + .milliseconds(100)
         let isPressed = memory.pressure != .none
         loop.cache.fitLines(isPressed: isPressed)
-        guard isPressed, now >= nextTrim else { return }
-        nextTrim = now + .milliseconds(2_000)
+        guard now.since(lastTrim) >= .milliseconds(isPressed ? 2_000 : 10_000) else { return }
+        lastTrim = now
+        guard isPressed || memory.isTrimWorthwhile else { return }
         context.background { memory.trim() }
     }
 }

@@ -18,9 +18,9 @@ package final class NodeUpkeep {
     var hindrance: HealthWatch.Hindrance?
     private(set) var links = LinkWatch()
     private(set) var service: ServiceWatch
-    /// The times of the next look after memory, and of the next request to the allocator to give some back.
+    /// The times of the next look after memory, and of the last request to the allocator to give some back.
     var nextRelief = Instant.zero
-    var nextTrim = Instant.zero
+    var lastTrim = Instant.zero
     /// Whether memory needs a look on every tick, which is a sixth of what an idle node does.
     var isMemoryNear = false
 
@@ -55,8 +55,22 @@ package final class NodeUpkeep {
         let needsProof = links.hasPeer(whoseRedisIs: .unreachable)
         state.redis = loop.backingStore?.access(needsProof: needsProof, now: now) ?? .untried
         for (peer, pulse) in links.tick(state, now: now) { loop.enqueue(.pulse(pulse), to: peer) }
+        askForEchoes(now)
         let hasLease = loop.cache.keeper?.own(now: now) != nil
         service.note(served: links.served + shardsOfOlderPeers, hasLease: hasLease, now: now)
+    }
+
+    private func askForEchoes(_ now: Instant) {
+        #if PLANTED_BUGS
+            // Echoes are a second defence against both bugs, and would hide them.
+            if [.slowCommitsIgnored, .noProbation].contains(context.configuration.plantedBug) { return }
+        #endif
+        for peer in links.dueEchoes(now: now) {
+            let ended = loop.onThisLoop { [unowned self] (_: [UInt8]) in
+                links.echoEnded(from: peer, asked: now, now: context.clock.now())
+            }
+            context.ask(peer, .echo, completion: ended)
+        }
     }
 
     func receive(_ pulse: Pulse, from node: NodeID) {

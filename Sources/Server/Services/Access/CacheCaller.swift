@@ -30,10 +30,17 @@ package final class CacheCaller {
         as name: @autoclosure () -> String,
         scripts host: ScriptHost? = nil,
         keepsValues: Bool = true,
+        isUse: Bool = true,
         completion: @escaping (CacheResult) -> Void
     ) {
         guard isChecked else {
-            return service.perform(request, scripts: host, keepsValues: keepsValues, completion: completion)
+            return service.perform(
+                request,
+                scripts: host,
+                keepsValues: keepsValues,
+                isUse: isUse,
+                completion: completion
+            )
         }
         if case .removeAll = request {
             let allowed = DatabaseSet { self.accessContext.login.may(.cache(.admin, .every, in: $0)) }
@@ -42,7 +49,7 @@ package final class CacheCaller {
         let (accessContext, name, permissions) = (accessContext, name(), request.permissions(of: accessContext.login))
         do { try accessContext.require(permissions, for: name) } catch { return completion(.failed(error)) }
         let isShown = { (key: CacheKey) in accessContext.login.may(.cache(.read, key)) }
-        service.perform(request, showing: isShown, scripts: host, keepsValues: keepsValues) { result in
+        service.perform(request, showing: isShown, scripts: host, keepsValues: keepsValues, isUse: isUse) { result in
             accessContext.record(name, permissions, ServiceResult.cache(result).problem)
             completion(result)
         }
@@ -76,8 +83,8 @@ package final class CacheCaller {
         @inline(__always)
         package func get(_ key: UnsafeRawBufferPointer, _ body: (CacheHit) -> Void) -> Bool {
             guard login?.may(.read, key: key, in: database.number) != false else { return false }
-            guard database.needsMark(key) else { return port.withHit(key, at: now, body) }
-            return database.withMark(key) { port.withHit($0, at: now, body) }
+            guard database.needsMark(key) else { return port.withHit(key, at: now, isUse: true, body) }
+            return database.withMark(key) { port.withHit($0, at: now, isUse: true, body) }
         }
 
         @inline(__always)
@@ -106,7 +113,8 @@ package final class CacheCaller {
     }
 
     func held(_ key: CacheKey) -> CacheRead? {
-        guard mayRead(key), service.budget.hasRoom(for: RequestBudget.unit), let read = port.held(key) else {
+        guard mayRead(key), service.budget.hasRoom(for: RequestBudget.unit), let read = port.held(key, isUse: true)
+        else {
             return nil
         }
         count(hits: 1)

@@ -32,29 +32,40 @@ package final class CacheService {
     /// `completion` is called exactly once, possibly before this returns. Lists have only the keys that are shown.
     ///
     /// - Parameter keepsValues: A read whose caller drops the values at once needs no room for them.
+    /// - Parameter isUse: Whether the keys that are read are kept from eviction.
     func perform(
         _ request: CacheRequest,
         showing isShown: @escaping (CacheKey) -> Bool = { _ in true },
         scripts host: ScriptHost? = nil,
         keepsValues: Bool = true,
+        isUse: Bool = true,
         completion: @escaping (CacheResult) -> Void
     ) {
+
         switch request {
         case .read(let key):
-            port.read(key, CacheReadOptions(timeout: timeout)) { [budget] result in
+            port.read(key, CacheReadOptions(timeout: timeout)) { [budget, port] result in
                 switch result {
                 case .found(let read) where keepsValues && !budget.hasRoom(for: read.value?.count ?? 0):
                     completion(.failed(Problem(budget.shortfall(of: read.value?.count ?? 0))))
-                case .found(let read): completion(.read(read))
+                case .found(let read):
+                    if isUse, read.value != nil { port.noteUses(of: [key]) }
+                    completion(.read(read))
                 case .failed(let failure): completion(.failed(Problem(failure)))
                 }
             }
         case .write(let key, let operation, let options): write(key, operation, options) { completion(CacheResult($0)) }
-        case .readMany(let keys): consistentRead(keys, keepsValues, completion)
+        case .readMany(let keys):
+            consistentRead(keys, keepsValues) { [port] result in
+                if isUse, case .reads(let reads) = result {
+                    port.noteUses(of: zip(keys, reads).filter { $1.value != nil }.map(\.0))
+                }
+                completion(result)
+            }
         case .watch(let keys): ReadBatch(self, keys, completion).begin()
         case .setAll(let writes, onlyIfNew: false): setAll(writes, completion)
-        case .setAll, .move, .script: run(RequestTransaction(requests: [request]), host, completion)
-        case .transaction(let transaction): run(transaction, host, completion)
+        case .setAll, .move, .script: run(RequestTransaction(requests: [request]), host, isUse: isUse, completion)
+        case .transaction(let transaction): run(transaction, host, isUse: isUse, completion)
         case .writeMany(let writes): CacheWriteBatch(writes, self, completion).begin()
         case .scan(let scan): page(scan, isShown, completion)
         case .keys(let pattern, let database): KeyWalk(self, database, KeyFilter(pattern, isShown), completion).next(0)
@@ -97,9 +108,10 @@ package final class CacheService {
     private func run(
         _ transaction: RequestTransaction,
         _ host: ScriptHost?,
+        isUse: Bool = false,
         _ completion: @escaping (CacheResult) -> Void
     ) {
-        TransactionRun(transaction, self, host: host, completion: completion).begin()
+        TransactionRun(transaction, self, host: host, isUse: isUse, completion: completion).begin()
     }
 
     /// MGET and MSET go key by key where no transaction can take them, because they did so before there were

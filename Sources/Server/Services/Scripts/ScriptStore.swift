@@ -11,6 +11,8 @@ package import SynclineTelemetry
 package final class ScriptStore: Sendable {
     static let maxScripts = 1_000
     static let maxBytes = 64 << 20
+    /// The bytes of text after which a slice compiles no further script.
+    package static let bytesPerSlice = 16 << 10
 
     private struct Entry {
         let source: [UInt8]
@@ -90,9 +92,14 @@ package final class ScriptStore: Sendable {
 
     typealias Lookup = Result<ScriptProgram, Refusal>
 
-    /// Finds what each request runs, or nil for one that is no script. `completion` may be called before this returns.
-    func programs(for requests: [CacheRequest], on loop: any EventLoop, completion: @escaping ([Lookup?]) -> Void) {
-        let found = requests.map(program)
+    /// Finds what the first requests run, as far as one slice gets, with nil for one that is no script.
+    /// `completion` may be called before this returns.
+    func programs(
+        for requests: ArraySlice<CacheRequest>,
+        on loop: any EventLoop,
+        completion: @escaping ([Lookup?]) -> Void
+    ) {
+        let found = programs(for: requests)
         guard found.contains(where: { if case .failure? = $0 { true } else { false } }) else {
             return completion(found)
         }
@@ -102,18 +109,32 @@ package final class ScriptStore: Sendable {
         }
         guard !searches.isEmpty else { return completion(found) }
         EventLoopFuture.andAllComplete(searches, on: loop).assumeIsolated().whenComplete { _ in
-            completion(zip(requests, found).map { if case .success = $1 { $1 } else { self.program($0) } })
+            completion(self.programs(for: requests.prefix(found.count)))
         }
     }
 
-    private func program(_ request: CacheRequest) -> Lookup? {
+    private func programs(for requests: ArraySlice<CacheRequest>) -> [Lookup?] {
+        var found: [Lookup?] = []
+        found.reserveCapacity(min(requests.count, LoopTurns.items))
+        var textBytes = 0
+        for request in requests {
+            guard textBytes < Self.bytesPerSlice else { break }
+            found.append(program(request, textBytes: &textBytes))
+        }
+        return found
+    }
+
+    private func program(_ request: CacheRequest, textBytes: inout Int) -> Lookup? {
         guard case .script(let call) = request else { return nil }
         let program: ScriptProgram
         do {
             switch call.body {
-            case .source(let source): program = try compile(source, isLoaded: false)
+            case .source(let source):
+                textBytes += source.count
+                program = try compile(source, isLoaded: false)
             case .digest(let digest):
                 guard let entry = table.withLock({ $0.use(digest) }) else { return .failure(.noScript) }
+                if entry.program == nil { textBytes += entry.source.count }
                 program = if let known = entry.program { known } else { try compile(entry.source, isLoaded: false) }
             }
         } catch {

@@ -30,10 +30,12 @@ final class TransactionRun {
     private let transaction: RequestTransaction
     private var plan = TransactionPlan()
     private let host: ScriptHost?
+    private let isUse: Bool
     private let completion: (CacheResult) -> Void
     private var deadline: NIODeadline
     /// The scripts, in the order of the requests, with nil for a request that is no script.
     private var programs: [ScriptStore.Lookup?] = []
+    private var programBytes = 0
     private var phase = Phase.beginning
     /// Answers that come at once must not nest.
     private var isDriving = false
@@ -67,9 +69,11 @@ final class TransactionRun {
         _ transaction: RequestTransaction,
         _ service: CacheService,
         host: ScriptHost?,
+        isUse: Bool,
         completion: @escaping (CacheResult) -> Void
     ) {
         (self.transaction, self.service, self.host, self.completion) = (transaction, service, host, completion)
+        self.isUse = isUse
         overlay = TransactionOverlay(encryption: service.encryption)
         deadline = service.loop.now + .nanoseconds(Int64(clamping: service.timeout.nanoseconds))
     }
@@ -91,15 +95,23 @@ final class TransactionRun {
             convoys = host.loop.convoys
         }
         wanted = plan.named
-        if first > 0 { service.turns.take(findPrograms) } else { findPrograms() }
+        if first > 0 { service.turns.take { self.findPrograms() } } else { findPrograms() }
     }
 
-    private func findPrograms() {
-        guard let store = host?.store else { return go(.beginning) }
-        store.programs(for: transaction.requests, on: service.loop) {
-            self.programs = $0
-            if $0.allSatisfy({ (try? $0?.get())?.isReadOnly == true }) { self.convoys = nil }
-            self.go(.beginning)
+    /// - Parameter counted: The programs whose memory is in `programBytes`.
+    private func findPrograms(counted: Set<String> = []) {
+        guard let host else { return go(.beginning) }
+        host.store.programs(for: transaction.requests[programs.count...], on: service.loop) { [self] found in
+            if programs.isEmpty { programs = found } else { programs += found }
+            guard programs.count < transaction.requests.count else {
+                if programs.allSatisfy({ (try? $0?.get())?.isReadOnly == true }) { convoys = nil }
+                return go(.beginning)
+            }
+            var counted = counted
+            for case .success(let program)? in found where counted.insert(program.sha).inserted {
+                programBytes += program.byteCount
+            }
+            if mayWait(host) { service.turns.take { [counted] in self.findPrograms(counted: counted) } }
         }
     }
 
@@ -253,7 +265,7 @@ final class TransactionRun {
         }
         let before = reservation.bytes
         do {
-            try reservation.grow(to: heldBytes + (runner?.usedMemory ?? 0), from: service.budget)
+            try reservation.grow(to: heldBytes + programBytes + (runner?.usedMemory ?? 0), from: service.budget)
         } catch {
             end(.failed(Problem(error)))
             return false
@@ -357,6 +369,7 @@ final class TransactionRun {
     }
 
     func end(_ result: CacheResult) {
+        if isUse { service.port.noteUses(of: wanted + overlay.keys) }
         endScript()
         release()
         guard listings > 0, !isSweeping, case .failed(let problem) = result, problem.kind == .tooLarge,

@@ -30,6 +30,12 @@ struct PacedFile: ~Copyable {
         }
     }
 
+    /// Overwrites the bytes of the first `append` with as many others.
+    mutating func replaceStart(with bytes: [UInt8]) throws(FileFailure) {
+        guard written > 0 else { return buffer.replaceSubrange(bytes.indices, with: bytes) }
+        try file.write(bytes, bytes.indices, at: 0)
+    }
+
     /// Everything is durable on return, except the file's name.
     mutating func finish() throws(FileFailure) {
         try flush()

@@ -9,8 +9,8 @@ package struct SnapshotContents: Sendable {
     /// Takes a message's id and body; the bytes are valid during the call only.
     package typealias TakeBody = (UInt64, UnsafeRawBufferPointer) throws(StorageError) -> Void
 
-    /// The state machine, encoded.
-    package var state: [UInt8]
+    /// The encoder of the state machine.
+    package var state: @Sendable (inout ByteWriter) -> Void
     /// The bodies of the messages that stand in the log after the snapshot before, ascending by id. Messages that do
     /// not live any more, and those of older entries, may be among them; they are left out.
     package var forEachFresh: @Sendable (TakeBody) throws(StorageError) -> Void
@@ -20,7 +20,7 @@ package struct SnapshotContents: Sendable {
     package var forEachLive: @Sendable (UInt64, (UInt64) -> Bool) -> Void
 
     package init(
-        state: [UInt8],
+        state: @escaping @Sendable (inout ByteWriter) -> Void,
         forEachFresh: @escaping @Sendable (TakeBody) throws(StorageError) -> Void = { _ throws(StorageError) in },
         forEachLive: @escaping @Sendable (UInt64, (UInt64) -> Bool) -> Void = { _, _ in }
     ) {
@@ -107,27 +107,29 @@ extension SnapshotDirectory {
         _ term: Term,
         _ membership: Membership,
         _ segments: [BodySegment],
-        _ state: [UInt8]
+        _ state: (inout ByteWriter) -> Void
     ) throws(StorageError) -> SnapshotMetadata {
-        let manifest = BodyManifestCodec.encode(segments.map(\.info))
-        let stateBytes = UInt64(manifest.count + state.count)
-        let metadata = SnapshotMetadata(
+        var metadata = SnapshotMetadata(
             index: index,
             term: term,
             membership: membership,
-            size: segments.reduce(stateBytes) { $0 + $1.info.fileBytes },
-            stateBytes: stateBytes,
-            checksum: SnapshotFile.checksum(manifest, state)
+            size: 0,
+            stateBytes: 0,
+            checksum: 0
         )
-        let path = folder.snapshot(metadata)
-        let temporary = path + ".tmp"
+        let temporary = folder.snapshot(metadata) + ".tmp"
         try io { () throws(FileFailure) in
             do throws(FileFailure) {
-                var file = try PacedFile(temporary, settings, calls: folder.files.calls)
-                let header = SnapshotFile.header(folder.shard, metadata)
-                for part in [header, manifest, state, SnapshotFile.table(manifest, state)] { try file.append(part) }
-                try file.finish()
-                try folder.files.rename(temporary, to: path)
+                let file = try Mutex(SnapshotFileWriter(PacedFile(temporary, settings, calls: folder.files.calls)))
+                ByteWriter.stream(to: ByteSink { piece in file.withLock { $0.append(piece) } }) { writer in
+                    writer.raw(BodyManifestCodec.encode(segments.map(\.info)))
+                    state(&writer)
+                }
+                let bodyBytes = segments.reduce(0) { $0 + $1.info.fileBytes }
+                metadata = try file.withLock { [metadata] file throws(FileFailure) in
+                    try file.finish(as: metadata, of: folder.shard, bodyBytes: bodyBytes)
+                }
+                try folder.files.rename(temporary, to: folder.snapshot(metadata))
             } catch {
                 _ = folder.files.calls.unlink(temporary)
                 throw error

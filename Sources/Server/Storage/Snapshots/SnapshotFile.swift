@@ -63,24 +63,10 @@ enum SnapshotFile {
 
     /// One checksum for each chunk of the two arrays, one behind the other.
     static func table(_ manifest: [UInt8], _ state: [UInt8] = []) -> [UInt8] {
-        var writer = ByteWriter(capacity: tableBytes(size: manifest.count + state.count))
-        var checksum: UInt32 = 0
-        var filled = 0
-        for part in [manifest, state] {
-            var start = 0
-            while start < part.count {
-                let end = min(part.count, start + chunkBytes - filled)
-                checksum = Checksum.crc32c(part, from: start, to: end, seed: checksum)
-                filled += end - start
-                start = end
-                if filled == chunkBytes {
-                    writer.u32(checksum)
-                    (checksum, filled) = (0, 0)
-                }
-            }
-        }
-        if filled > 0 { writer.u32(checksum) }
-        return writer.bytes
+        var chunks = ChunkChecksums()
+        chunks.add(manifest)
+        chunks.add(state)
+        return chunks.table
     }
 
     static func tableBytes(size: Int) -> Int { (size + chunkBytes - 1) / chunkBytes * 4 }

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+
+/// The lifetime of a queue's messages in a range of ids, as far as they have no extra record. They run out in the order
+/// of their ids, so none needs a timer. A changed setting begins a new range, and stored messages keep their time.
+struct Retention: FieldList, Sendable {
+    /// The most ranges of one queue. Beyond them, messages get extra records.
+    static let limit = 16
+    /// The records that a tick may pass over for the work of one removal.
+    static let visitsPerWork = 64
+    static let vacant = Retention(milliseconds: 0, first: 0, due: 0)
+
+    var milliseconds: UInt64
+    var first: UInt64
+    var last: UInt64 = 0
+    /// A stamp before which none of the messages runs out.
+    var due: UInt64
+    var count: UInt64 = 0
+    /// Whether the queue's setting is unchanged since the range began.
+    var isOpen = true
+
+    mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
+        try coder.number(&milliseconds, limit: QueueLimits.delayMilliseconds)
+        try coder.field(&first)
+        try coder.field(&last)
+        try coder.amount(&due)
+        try coder.amount(&count)
+        try coder.field(&isOpen)
+    }
+}
+
+extension QueueState {
+    /// Whether a new message can have the queue's lifetime without an extra record.
+    func mayRetain(in queue: Slot) -> Bool {
+        queues[queue].settings.ttlMilliseconds == 0
+            || rules >= .seventh
+                && (queues[queue].retentions.count < Retention.limit || queues[queue].retentions.last?.isOpen == true)
+    }
+
+    /// Gives new messages the queue's lifetime.
+    mutating func retain(_ ids: Range<UInt64>, in queue: Slot) {
+        let lifetime = queues[queue].settings.ttlMilliseconds
+        guard lifetime > 0, !ids.isEmpty else { return }
+        if queues[queue].retentions.last?.isOpen != true {
+            queues[queue].retentions.append(
+                Retention(milliseconds: lifetime, first: ids.lowerBound, due: stamp + lifetime)
+            )
+        }
+        let place = queues[queue].retentions.count - 1
+        queues[queue].retentions[place].last = ids.upperBound - 1
+        queues[queue].retentions[place].count += UInt64(ids.count)
+    }
+
+    mutating func closeRetention(of queue: Slot) {
+        guard let place = queues[queue].retentions.indices.last else { return }
+        queues[queue].retentions[place].isOpen = false
+    }
+
+    /// Is due when a message gets an extra record, or ends without one.
+    mutating func leaveRetention(_ record: MessageRecord) {
+        guard let place = retention(of: record) else { return }
+        let queue = Slot(record.queue)
+        queues[queue].retentions[place].count -= 1
+        if queues[queue].retentions[place].count == 0 { queues[queue].retentions.remove(at: place) }
+    }
+
+    /// Returns the stamp at which the message runs out, or zero if it never does.
+    func expiry(of record: MessageRecord) -> UInt64 {
+        guard record.extra == noSlot else { return store.extras[record.extra].expires }
+        guard let place = retention(of: record) else { return 0 }
+        return record.published + queues[Slot(record.queue)].retentions[place].milliseconds
+    }
+
+    /// Removes messages whose retention is over, and returns the work done.
+    mutating func expireRetained(in queue: Slot, quota: Int, into effects: inout QueueEffects) -> Int {
+        guard quota > 0, let place = queues[queue].retentions.firstIndex(where: { $0.due <= stamp }) else { return 0 }
+        var range = queues[queue].retentions[place]
+        var expired: [UInt64] = []
+        var visits = 0
+        store.table.forEach(from: range.first, through: range.last) { record in
+            range.first = record.id
+            range.due = record.published + range.milliseconds
+            guard expired.count + visits / Retention.visitsPerWork < quota else { return false }
+            visits += 1
+            guard Slot(record.queue) == queue, record.extra == noSlot else { return true }
+            if range.due <= stamp { expired.append(record.id) }
+            return range.due <= stamp
+        }
+        for id in expired { expire(id, into: &effects) }
+        range.count -= UInt64(expired.count)
+        if range.count > 0 { queues[queue].retentions[place] = range }
+        return min(quota, expired.count + visits / Retention.visitsPerWork)
+    }
+
+    func faultyRetentions() -> String? {
+        var counts = (0..<queues.end).map { queues[$0].retentions.map(\.count) }
+        guard !counts.joined().contains(0) else { return "a retention has no messages" }
+        guard counts.contains(where: { !$0.isEmpty }) else { return nil }
+        var isWatched = true
+        store.table.forEach { record in
+            guard record.extra == noSlot, let place = retention(of: record) else { return true }
+            counts[Int(record.queue)][place] &-= 1
+            isWatched = queues[Slot(record.queue)].retentions[place].due <= expiry(of: record)
+            return isWatched
+        }
+        let isOrdered = (0..<queues.end).allSatisfy { queue in
+            let ranges = queues[queue].retentions
+            return zip(ranges, ranges.dropFirst()).allSatisfy { $0.last < $1.first && !$0.isOpen }
+        }
+        return isWatched && isOrdered && counts.joined().allSatisfy { $0 == 0 } ? nil : "a retention is wrong"
+    }
+
+    @inline(__always) private func retention(of record: MessageRecord) -> Int? {
+        queues[Slot(record.queue)].retentions.firstIndex { $0.first <= record.id && record.id <= $0.last }
+    }
+}

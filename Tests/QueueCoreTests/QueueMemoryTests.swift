@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+import Testing
+
+@testable import SynclineQueueCore
+
+@Suite("The memory of queues")
+struct QueueMemoryTests {
+    private var world = QueueWorld()
+
+    private mutating func setLifetime(_ milliseconds: UInt64) {
+        var settings = QueueSettings()
+        settings.ttlMilliseconds = milliseconds
+        world.answer(world.view("q") == nil ? .declare("q", settings) : .update("q", settings))
+    }
+
+    @Test("stored messages keep their time, without a record from rule set 7 on", arguments: [RuleSet.sixth, .seventh])
+    mutating func retention(rules: RuleSet) {
+        world.state.rules = rules
+        for lifetime: UInt64 in [3_000, 0, 3_000, 1_000] {
+            setLifetime(lifetime)
+            world.publish("q")
+            world.publish("other")
+            world.advance(100)
+        }
+        world.publish("q") { $0.tenant = "t" }
+        #expect(world.state.store.extras.count == (rules == .sixth ? 4 : 0))
+        world.state.rules = .newest
+        world.restart()
+        #expect(world.peek("q", .ready).map(\.expires) == [103_000, nil, 103_200, 101_300, 101_400])
+        for (wait, left): (UInt64, UInt64) in [(899, 5), (1, 4), (100, 3), (1_600, 2), (200, 1)] {
+            world.advance(wait)
+            #expect(world.view("q")?.depth.ready == left)
+        }
+        #expect(world.state.nextDue == nil && world.view("other")?.depth.ready == 4)
+    }
+
+    @Test("a message keeps its time through a delivery, and is not delivered after it")
+    mutating func delivery() {
+        setLifetime(1_000)
+        world.publish("q", 2)
+        world.nack("q", world.receive("q"))
+        #expect(world.peek("q", .ready).map(\.expires) == [101_000, 101_000])
+        world.stamp += 1_000
+        let late = world.receive("q", 2)
+        #expect(late.isEmpty && world.state.totals.expired == 2)
+    }
+
+    @Test("after too many changes of the setting, messages get records")
+    mutating func manyChanges() {
+        for change in 0..<UInt64(Retention.limit + 2) {
+            setLifetime(1_000 + change)
+            world.publish("q")
+        }
+        #expect(world.state.store.extras.count == 2)
+        world.advance(2_000)
+        #expect(world.state.messageCount == 0)
+    }
+
+    @Test("a tick passes over a bounded number of other queues' messages")
+    mutating func boundedSearch() {
+        var limits = QueueLimits()
+        limits.workPerCommand = 2
+        world = QueueWorld(limits: limits)
+        setLifetime(1_000)
+        for (queue, count) in [("q", 1), ("other", 500), ("q", 1)] { world.publish(queue, count) }
+        let before = world.index
+        world.advance(1_000)
+        #expect(world.index - before >= 4 && world.state.messageCount == 500)
+    }
+
+    @Test("the oldest message is found behind many that expired without a consumer")
+    mutating func expiredFront() {
+        world.checksSnapshots = false
+        world.checksInvariants = false
+        setLifetime(1_000)
+        for _ in 0..<3 { world.publish("q", 3_000) }
+        world.advance(500)
+        world.publish("q", 4_000)
+        world.advance(500)
+        #expect(world.view("q")?.oldestReadyMilliseconds == 500)
+    }
+
+    @Test("groups and dedup ids of a purged burst go without another publish", arguments: [RuleSet.sixth, .seventh])
+    mutating func burst(rules: RuleSet) {
+        world.state.rules = rules
+        world.checksSnapshots = false
+        world.declare("q") { $0.dedupMilliseconds = 1_000 }
+        let empty = (memory: world.state.memoryBytes, snapshot: world.encoded().count)
+        let messages = (0..<3_000).map { number in
+            var message = QueueWorld.text("x")
+            message.key = Name("group \(number)")
+            message.dedup = Name("id \(number)")
+            return message
+        }
+        world.apply(.publish(Publish(queue: "q", messages: messages)))
+        #expect(world.state.memoryBytes > empty.memory + 3_000 * 150)
+        world.apply(.purge("q"))
+        world.advance(1_000 + QueueLimits.dedupSlackMilliseconds)
+        #expect((world.state.memoryBytes < empty.memory + 10_000) == (rules == .seventh))
+        #expect((world.encoded().count < empty.snapshot + 100) == (rules == .seventh))
+    }
+
+    @Test("a dedup window agrees with a list, also when expired ids come again")
+    func dedupWindow() throws {
+        var random = SeededRandom(seed: 1)
+        var window = DedupWindow()
+        var list: [DedupWindow.Entry] = []
+        for now in 0..<3_000 as Range<UInt64> {
+            let name = Name("é\(random.below(900))")
+            let known = list.first { $0.name == name && $0.expires > now }?.message
+            try #require(window.find(name, at: now) == known && window.firstExpiry == list.first?.expires)
+            guard known == nil else { continue }
+            let entry = DedupWindow.Entry(
+                name: name,
+                message: MessageID(rawValue: now),
+                expires: now + random.below(500)
+            )
+            list = list.filter { $0.name != name } + [entry]
+            window.insert(entry)
+            let limit = Int(random.below(3))
+            window.prune(at: now, limit: limit)
+            list.removeFirst(list.prefix(limit).prefix { $0.expires <= now }.count)
+        }
+        var remembered: [DedupWindow.Entry] = []
+        window.visit { remembered.append($0) }
+        #expect(remembered == list)
+    }
+}

@@ -1,0 +1,159 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Measures what messages, keys and connections cost a node, what it gives back, and its peak under a limit.
+
+Memory is that of the process without mapped files. The part `limit` needs the right to make a control group.
+"""
+
+import argparse
+import contextlib
+import itertools
+import os
+import resource
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from harness import Client, Cluster, Node, Refusal, eventually
+
+from .stall_run import Command, loop_time
+
+MIB, BATCH, MANY, LIMIT = 1 << 20, 200, 1_000_000, 256 << 20
+# The retention and the deduplication window of an SQS queue.
+QUEUE = ("QUEUE.DECLARE", "jobs", "TTL", 345_600_000, "DEDUP", 300_000)
+PURGE, DELETE = ("QUEUE.PURGE", "jobs"), ("QUEUE.DELETE", "jobs")
+# Each load has its preparation, its command for one entry, its removal, and a bar for the bytes of an entry.
+LOADS: dict[str, tuple[Command, Callable[[int], Command], Command, float | None]] = {
+    "standard": (QUEUE, lambda _: ("QUEUE.PUBLISH", "jobs", "x" * 100), PURGE, 40),
+    "fifo": (QUEUE, lambda n: ("QUEUE.PUBLISH", "jobs", "x" * 100, "KEY", f"{n:036}", "ID", f"{n:064}"), DELETE, 400),
+    "keys": (("PING",), lambda n: ("SET", f"key:{n:012}", "x" * 100, "EX", 3_600), ("FLUSHALL",), None),
+}
+missed: list[str] = []
+
+
+def report(what: str, figure: float, bar: float | None = None) -> None:
+    print(f"{figure:9.2f}  {what}" + (f" (bar {bar})" if bar else ""), flush=True)
+    if bar and figure > bar:
+        missed.append(what)
+
+
+def memory(node: Node) -> int:
+    return int(Path(f"/proc/{node.process.pid}/status").read_text().split("RssAnon:")[1].split()[0]) << 10
+
+
+def refusals(client: Client, command: Callable[[int], Command], first: int) -> list[Refusal]:
+    lines = (" ".join(map(str, command(number))) + "\r\n" for number in range(first, first + BATCH))
+    client.socket.sendall("".join(lines).encode())
+    return [reply for reply in [client.reply() for _ in range(BATCH)] if isinstance(reply, Refusal)]
+
+
+def burst(name: str) -> None:
+    preparation, command, removal, bar = LOADS[name]
+    with Cluster(1) as cluster:
+        cluster.start()
+        node, client, longest = cluster[0], cluster[0].resp(), 0.0
+        client.must(*preparation)
+        idle = memory(node)
+        for first in range(0, MANY, BATCH):
+            before = loop_time(node)
+            if refused := refusals(client, command, first):
+                sys.exit(refused[0])
+            longest = max(longest, loop_time(node) - before)
+        report(f"{name}: milliseconds of the loops for the slowest batch of {BATCH}", longest, 50)
+        grown = memory(node) - idle
+        report(f"{name}: bytes for each entry as the burst ends", grown / MANY)
+        time.sleep(30)
+        report(f"{name}: bytes for each entry 30 s later", (memory(node) - idle) / MANY, bar)
+        client.must(*removal)
+        time.sleep(60)
+        report(f"{name}: share that is still held a minute after {removal[0]!s}", (memory(node) - idle) / grown, 0.25)
+
+
+def connections() -> None:
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with Cluster(1) as cluster:
+        cluster.start()
+        idle, clients = memory(cluster[0]), [cluster[0].resp() for _ in range(3_000)]
+        for size, bar in (100, 10), (20_000, None):
+            for client in clients:
+                client.must("ECHO", "x" * size)
+            time.sleep(25)
+            each = (memory(cluster[0]) - idle) / len(clients) / 1024
+            report(f"KiB for an idle connection after a command of {size} bytes", each, bar)
+
+
+@contextlib.contextmanager
+def control_group() -> Iterator[Path]:
+    """Makes a group within this process's own, so that the limits of that one hold too."""
+    own = dict(line.split(":", 2)[1:] for line in Path("/proc/self/cgroup").read_text().splitlines())
+    kind, file = ("memory", "memory.limit_in_bytes") if "memory" in own else ("", "memory.max")
+    group = Path(f"/sys/fs/cgroup/{kind}{own[kind]}/syncline-{os.getpid()}")
+    group.mkdir()
+    try:
+        (group / file).write_text(str(LIMIT))
+        yield group
+    finally:
+        group.rmdir()
+
+
+def fill_and_empty(node: Node, name: str) -> None:
+    preparation, command, removal, _ = LOADS[name]
+    client, refused = node.resp(), 0
+    client.must(*preparation)
+    for first in itertools.count(0, BATCH):
+        if found := refusals(client, command, first):
+            refused += 1
+            time.sleep(0.3)
+        if refused == 20:
+            print(f"After {first} entries: {found[0]}")
+            break
+    node.kill()
+    node.start()
+    client = node.resp()
+    eventually("the removal is taken", lambda: not isinstance(client(*removal), Refusal))
+    eventually("the memory is given back", lambda: memory(node) < LIMIT / 4, within=60)
+    eventually("new data is taken", lambda: client("SET", "again", 1) == "OK")
+
+
+def peak(node: Node, ended: threading.Event) -> int:
+    most = 0
+    while not ended.wait(0.005):
+        # The node is gone for a moment when it is restarted.
+        with contextlib.suppress(OSError, IndexError, AttributeError):
+            most = max(most, memory(node))
+    return most
+
+
+def limit() -> None:
+    with control_group() as group, Cluster(1, flags=["--cache-store-bytes", "1GiB"]) as cluster:
+        node = cluster[0]
+        node.binary = cluster.write("limited", f'#!/bin/sh\necho $$ >{group}/cgroup.procs && exec {node.binary} "$@"\n')
+        os.chmod(node.binary, 0o700)
+        cluster.start()
+        for name in "fifo", "keys":
+            ended = threading.Event()
+            with ThreadPoolExecutor() as pool:
+                most = pool.submit(peak, node, ended)
+                try:
+                    fill_and_empty(node, name)
+                finally:
+                    ended.set()
+            report(f"{name}: peak against the limit while filled, restarted and emptied", most.result() / LIMIT, 1)
+
+
+def main() -> None:
+    others = {"connections": connections, "limit": limit}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("parts", nargs="*", help=f"Some of {', '.join([*LOADS, *others])}.")
+    for part in parser.parse_args().parts or [*LOADS, *others]:
+        if part in LOADS:
+            burst(part)
+        else:
+            others[part]()
+    sys.exit(f"These figures miss their bars: {'; '.join(missed)}." if missed else 0)
+
+
+if __name__ == "__main__":
+    main()
