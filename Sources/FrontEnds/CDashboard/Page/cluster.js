@@ -59,11 +59,11 @@ const nodeTable = new Table("Nodes", { key: node => node.name }, [
 ]);
 
 const MEMORY_PARTS = {
-  store: "Store", copies: "Cached copies", log: "Log", queues: "Queues", locks: "Locks", connections: "Connections",
-  requests: "Requests", other: "Other",
+  store: "Store", copies: "Cached copies", log: "Log", queues: "Queue state", locks: "Lock state",
+  connections: "Connections", requests: "Requests", other: "Other",
 };
 
-const memoryTable = new Table("Memory", { key: node => node.name }, [
+const memoryTable = new Table("Memory", { key: node => node.name, empty: "No node reports its memory." }, [
   textColumn("Node", node => node.name, node => nodeLabel(node.name)),
   ...Object.entries(MEMORY_PARTS).map(([part, label]) => figureColumn(label, `memory_${part}_bytes`, bytes)),
   figureColumn("Limit", "memory_limit_bytes", bytes),
