@@ -22,7 +22,7 @@ struct Checkers {
     var evictions = EvictionRules()
     var times: [TimeRules]
     /// The shards whose leader has asked for a successor that has not been elected yet.
-    var openHandOvers: Set<Int> = []
+    var openHandOvers = LookupTable<Int, Bool>()
     /// The digest after each entry, by shard, index and term, from when the witnesses no longer know the history.
     var digests = LookupTable<[UInt64], UInt64>()
     var committedCount: UInt64 = 0

@@ -107,14 +107,14 @@ extension Simulation {
         host.shadow.term = term
         // Only the target of a handover stands without a round of PreVote.
         if role == .candidate { host.shadow.hasMissedLeader = old.role == .preCandidate }
-        if role == .candidate, old.role != .preCandidate { checkers.openHandOvers.insert(shard) }
+        if role == .candidate, old.role != .preCandidate { checkers.openHandOvers[shard] = true }
         trace.note(8, UInt64(node.index) << 16 | UInt64(shard) << 8 | UInt64(role.rawValue), term.rawValue)
         note(node.index, "shard \(shard): \(role) in term \(term)")
         if old.role == .leader && role != .leader { probes.hit(.leaderDeposed) }
         guard role == .leader, old.role != .leader || old.term != term else { return }
         probes.hit(.leaderElected)
         // A handover to a node with a slow disk may end in an ordinary election.
-        if checkers.openHandOvers.remove(shard) == nil, old.hasMissedLeader { probes.hit(.leaderMissed) }
+        if checkers.openHandOvers.removeValue(forKey: shard) == nil, old.hasMissedLeader { probes.hit(.leaderMissed) }
         violations.expect(
             probes[.leaderMissed] <= swarm.maxElections,
             .liveness,

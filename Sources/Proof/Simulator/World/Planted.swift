@@ -47,7 +47,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "no-synchronisation", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "no-acknowledgements", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "hit-without-lease", scenario: "cache-homes", checker: .cacheLines, seeds: 20),
-        PlantedBug(name: "any-epoch", scenario: "cache-homes", checker: .cacheLines, seeds: 60),
+        PlantedBug(name: "any-epoch", scenario: "cache-homes", checker: .cacheLines, seeds: 60, knownSeed: 9),
         PlantedBug(name: "keep-lines", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "keep-line-in-put", scenario: "cache-homes", checker: .cacheLines, seeds: 20),
         PlantedBug(name: "hints-without-number", scenario: "cache-homes", checker: .cacheLines, seeds: 30),
@@ -56,12 +56,12 @@ package struct PlantedBug: Sendable {
             scenario: "cache",
             checker: .cacheHistory,
             seeds: 200,
-            knownSeed: 16
+            knownSeed: 154
         ),
         PlantedBug(name: "install-below-floor", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 16),
-        PlantedBug(name: "keep-older-line", scenario: "cache", checker: .cacheLines, seeds: 60),
+        PlantedBug(name: "keep-older-line", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 15),
         PlantedBug(name: "remove-before-expiry", scenario: "cache-homes", checker: .cacheLines, seeds: 40),
-        PlantedBug(name: "drop-sent-data", scenario: "cache-volatile", checker: .cacheLines, seeds: 80, knownSeed: 5),
+        PlantedBug(name: "drop-sent-data", scenario: "cache-volatile", checker: .cacheLines, seeds: 80, knownSeed: 58),
         PlantedBug(name: "one-answer-for-all", scenario: "cache-together", checker: .cacheHistory, seeds: 5),
         PlantedBug(
             name: "answer-before-acknowledgements",
@@ -70,8 +70,8 @@ package struct PlantedBug: Sendable {
             seeds: 60,
             knownSeed: 9
         ),
-        PlantedBug(name: "forgotten-verdicts", scenario: "cache", checker: .cacheHistory, seeds: 120, knownSeed: 47),
-        PlantedBug(name: "sets-unchecked", scenario: "cache-sets", checker: .cacheHistory, seeds: 60, knownSeed: 11),
+        PlantedBug(name: "forgotten-verdicts", scenario: "cache", checker: .cacheHistory, seeds: 120, knownSeed: 53),
+        PlantedBug(name: "sets-unchecked", scenario: "cache-sets", checker: .cacheHistory, seeds: 60),
         PlantedBug(name: "evict-unannounced", scenario: "cache-eviction", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "evict-busy-lines", scenario: "commits-eviction", checker: .eviction, seeds: 10),
         PlantedBug(name: "starts-only-counted", scenario: "copied-disks", checker: .identity, seeds: 5),
@@ -84,11 +84,11 @@ package struct PlantedBug: Sendable {
             others: [.electionSafety, .stateMachineSafety]
         ),
         PlantedBug(name: "time-stands-still", scenario: "time", checker: .clusterTime, seeds: 10),
-        PlantedBug(name: "one-wall-clock", scenario: "time", checker: .clusterTime, seeds: 40, knownSeed: 10),
+        PlantedBug(name: "one-wall-clock", scenario: "time", checker: .clusterTime, seeds: 40),
         PlantedBug(name: "whole-time-again", scenario: "hand-overs", checker: .clusterTime, seeds: 10),
         PlantedBug(name: "leads-while-hindered", scenario: "one-link", checker: .halfAlive, seeds: 10),
-        PlantedBug(name: "waits-outlive-node", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 23),
-        PlantedBug(name: "orphans-handed-over", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 7),
+        PlantedBug(name: "waits-outlive-node", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 9),
+        PlantedBug(name: "orphans-handed-over", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 12),
         PlantedBug(name: "halted-stays", scenario: "halted-copies", checker: .liveness, seeds: 20),
         PlantedBug(name: "change-before-no-op", scenario: "membership", checker: .members, seeds: 60),
         PlantedBug(name: "joint-by-one-majority", scenario: "membership", checker: .electionSafety, seeds: 60),
@@ -108,9 +108,9 @@ package struct PlantedBug: Sendable {
             scenario: "membership",
             checker: .liveness,
             seeds: 300,
-            knownSeed: 72
+            knownSeed: 190
         ),
-        PlantedBug(name: "older-goal-obeyed", scenario: "membership", checker: .map, seeds: 300, knownSeed: 26),
+        PlantedBug(name: "older-goal-obeyed", scenario: "membership", checker: .map, seeds: 300, knownSeed: 52),
         PlantedBug(name: "deleted-before-settled", scenario: "membership", checker: .copies, seeds: 60),
         PlantedBug(name: "dead-removed-first", scenario: "membership", checker: .copies, seeds: 60),
         PlantedBug(name: "older-map-obeyed", scenario: "membership", checker: .map, seeds: 60, knownSeed: 11),
@@ -168,7 +168,7 @@ package struct PlantedBug: Sendable {
             others: [.commitOrder]
         ),
         PlantedBug(name: "sent-before-sync", scenario: "mix", checker: .durableVote, seeds: 200),
-        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 31),
+        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 37),
         PlantedBug(name: "folder-not-synced", scenario: "mix", checker: .durableVote, seeds: 200),
         PlantedBug(
             name: "answered-before-journal",
@@ -183,12 +183,12 @@ package struct PlantedBug: Sendable {
             scenario: "trouble",
             checker: .replicaDigest,
             seeds: 200,
-            knownSeed: 39
+            knownSeed: 25
         ),
         PlantedBug(name: "loss-taken-for-tear", scenario: "trouble", checker: .durability, seeds: 200, knownSeed: 21),
         PlantedBug(name: "log-not-scrubbed", scenario: "trouble", checker: .liveness, seeds: 200, knownSeed: 18),
         PlantedBug(name: "step-back-forgotten", scenario: "trouble", checker: .clusterTime, seeds: 200),
-        PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200, knownSeed: 61),
+        PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200),
         PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 166),
         PlantedBug(
             name: "requests-behind-catch-up",
@@ -197,7 +197,7 @@ package struct PlantedBug: Sendable {
             seeds: 200
         ),
         PlantedBug(name: "slow-commits-ignored", scenario: "narrow-links", checker: .service, seeds: 60, knownSeed: 18),
-        PlantedBug(name: "no-probation", scenario: "narrow-links", checker: .service, seeds: 100, knownSeed: 18),
+        PlantedBug(name: "no-probation", scenario: "narrow-links", checker: .service, seeds: 100, knownSeed: 44),
         PlantedBug(name: "lost-keys-hidden", scenario: "trouble", checker: .cacheLines, seeds: 200, knownSeed: 35),
         PlantedBug(name: "old-events-reported", scenario: "trouble", checker: .events, seeds: 200),
         PlantedBug(name: "prepares-wait", scenario: "commits-calm", checker: .liveness, seeds: 6),
