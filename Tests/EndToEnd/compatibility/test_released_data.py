@@ -7,7 +7,7 @@ import pytest
 
 from harness import RELEASED, Cluster, eventually, fields, same
 from support.backups import fencing_token, restore
-from support.released_data import BACKUP, FLAGS, state, three_nodes, unpack, zones
+from support.released_data import BACKUP, FLAGS, set_clocks, state, three_nodes, unpack, zones
 
 pytestmark = pytest.mark.needs("c-compiler")
 
@@ -46,6 +46,14 @@ def test_what_a_release_stored_opens_whole(archive):
         cluster.start()
         check_state(cluster, noted["kept"], noted["state"])
         same(zones(cluster[0]), noted.get("zones", {}))
+
+
+def test_an_upgrade_after_a_long_outage_keeps_leases_and_dedup_ids():
+    with three_nodes() as cluster:
+        noted = unpack(RELEASED / "data-a4bfde6.tar.xz", cluster)
+        set_clocks(cluster, noted["date"] + 86_400)
+        cluster.start()
+        check_state(cluster, noted["kept"], noted["state"])
 
 
 @pytest.mark.parametrize("archive", [name for name in ARCHIVES if name not in WITHOUT_BACKUP])

@@ -66,7 +66,8 @@ extension Replica {
 
     /// Before anything else that this leader appends, if it can be: what the new rules allow is then allowed at once.
     mutating func raiseRules(_ now: Instant, _ effects: inout ReplicaEffects) {
-        guard time.isSettled, nextRules < configuration.newestRules,
+        // A pause counts from the entry before its own, so no other may carry the time after the outage first.
+        guard time.isSettled, time.pause ?? 0 == 0, nextRules < configuration.newestRules,
             let rules = [RuleSet.seventh, .sixth, .fifth, .fourth, .third, .second].first(where: {
                 $0 <= configuration.newestRules && allSupport(.rules($0))
             }),

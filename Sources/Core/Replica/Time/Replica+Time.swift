@@ -72,6 +72,7 @@ extension Replica {
         }
         settle(at: stamp, now, &effects)
         noteDate(now, &effects)
+        raiseRules(now, &effects)
         if time.pause == nil { askClocks(now, &effects) }
         if let (term, rests) = leadership.handedOver.take(), term == raft.term { shortenLeases(to: rests, now) }
     }
