@@ -19,7 +19,7 @@ struct PlantedBugTests {
             "--brief",
         ])
         let found = try #require(
-            outcome.output.firstMatch(of: /violation: (\S+) .*\nreplay: .* --seed (\d+)/),
+            outcome.output.firstMatch(of: /violation: (\S+) (?:.*\n)+?replay: .* --seed (\d+)/),
             "not found in \(bug.seeds) seeds"
         )
         #expect(([bug.checker] + bug.others).contains { $0.rawValue == found.1 }, "\(found.0)")

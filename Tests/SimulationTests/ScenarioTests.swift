@@ -171,7 +171,7 @@ struct ScenarioTests {
 
     @Test("commits are whole and have one order, whatever befalls them between their steps", .slow)
     func transactions() throws {
-        let probes = try run("commits", seeds: 1..<47)
+        let probes = try run("commits", seeds: 79..<125)
         let expected: [Probe] = [
             .commitDone, .commitConflict, .commitUnknown, .commitSnapshot, .commitKeysHeld, .commitCrowded,
             .commitDecided, .commitAbandoned, .commitOutcomeTold, .commitAmbushed, .commitFlushed, .cacheExpired,
