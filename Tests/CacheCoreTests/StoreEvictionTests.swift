@@ -100,9 +100,11 @@ struct StoreEvictionTests {
     func sparse() {
         var (store, evictor) = (CacheStore(policies: StorePolicies("volatile-lru") ?? .none), StoreEvictor())
         for key in StoreKeys.plain(StoreEvictor.maxVisits * 3 / 2) { store.put(key, [], 1) }
-        store.put(CacheKey("last", in: 15), [], 1, expiresAt: 9)
+        // The steps follow the hashes, so the first must end before this key.
+        let last = (0..<100).map { CacheKey("last\($0)", in: 15) }.sorted { $0.hash > $1.hash }[0]
+        store.put(last, [], 1, expiresAt: 9)
         let steps = (0..<2).map { _ in evictor.choose(from: store, need: 1, limit: 0, at: 1) { _ in true }.map(\.key) }
-        #expect(steps.contains([CacheKey("last", in: 15)]))
+        #expect(steps == [[], [last]])
     }
 
     @Test("a write is refused only if the keys that must stay leave no room, or if a node has other policies")
