@@ -29,6 +29,14 @@ package enum CommandID: UInt8, Sendable, CaseIterable {
 
     package var isAboutScripts: Bool { (CommandID.eval.rawValue...CommandID.script.rawValue).contains(rawValue) }
 
+    /// Whether it only looks at its keys, which does not keep them from eviction, as in Redis.
+    package var isLook: Bool {
+        switch self {
+        case .exists, .type, .ttl, .pttl, .expireTime, .pexpireTime, .object, .memory: true
+        default: false
+        }
+    }
+
     /// Whether a few bytes of it can ask for a long answer, which the connection writes at once.
     package var isReport: Bool { [.command, .client, .config, .slowLog, .nodes].contains(self) }
 

@@ -158,14 +158,19 @@ def test_a_look_keeps_no_key_but_a_failed_set_does(cluster, client):
     looker, quiet = cluster[1].resp(), cluster[2].resp()
     quiet.must("CLIENT", "NO-TOUCH", "ON")
     seen, tried, pages = names("seen:", 30), names("tried:", 30), names("page:", 2 * ROOM)
-    store(client, seen + tried, VALUE)
+    read = names("read:", 30)
+    store(client, seen + tried + read, VALUE)
     for first in range(0, len(pages), 16):
         store(client, pages[first:first + 16], VALUE)
         pipeline(quiet, [("GET", key) for key in seen])
         pipeline(looker, [(look, key) for key in seen for look in ("EXISTS", "TTL")])
+        pipeline(looker, [("MULTI",), ("EXISTS", *seen), ("EXEC",)])
+        looker.must("EVAL", "return redis.call('EXISTS', unpack(KEYS))", len(seen), *seen)
+        looker.must("EVAL", "return redis.call('MGET', unpack(KEYS))", len(read), *read)
         for key in tried:
             looker("SET", key, "again", "NX")
     assert len(left(client, "seen:")) <= 10 and client("MGET", *tried).count(VALUE) >= 27
+    assert len(left(client, "read:")) >= 27
 
 
 def test_an_eviction_is_a_change_for_lines_trackers_and_watchers(cluster, client):

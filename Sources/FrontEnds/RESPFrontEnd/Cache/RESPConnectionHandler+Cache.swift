@@ -167,14 +167,7 @@ extension RESPConnectionHandler {
         }
     }
 
-    /// Returns whether the command keeps its keys from eviction, as it does in Redis.
-    private func isUse(_ id: CommandID) -> Bool {
-        switch id {
-        case .exists, .type, .ttl, .pttl, .expireTime, .pexpireTime, .object, .memory: false
-        case .touch: true
-        default: !isNoTouch
-        }
-    }
+    private func isUse(_ id: CommandID) -> Bool { id == .touch || !isNoTouch && !id.isLook }
 
     /// Values were asked for, so that many of them are no sign of a slow reader.
     func write(_ result: CacheResult, _ shape: CacheShape) {

@@ -115,6 +115,7 @@ extension RESPConnectionHandler {
             case .timeToLive, .expiry: transaction.readsOnlyValues = false
             default: break
             }
+            if id.isLook { transaction.looks.insert(transaction.requests.count) }
             transaction.requests.append(call.request)
             return .committed(call.shape)
         } catch {

@@ -19,6 +19,7 @@ final class ScriptRunner: ScriptRun {
     private let isReadOnly: Bool
     /// The script waits for the answer to this command.
     private var pending: ParsedCacheCommand?
+    private var isPendingLook = false
     /// The time, which is fixed at the first look at it.
     private var time: (seconds: Int, microseconds: Int)?
     /// The database, or nil if the script's last SELECT was refused, which `pcall` may have hidden.
@@ -85,7 +86,7 @@ final class ScriptRunner: ScriptRun {
         let missing = overlay.missing(for: command.request)
         guard missing.isEmpty else { return .needs(missing) }
         // The result only shares the overlay's values, so it is weighed before anything is copied or hashed.
-        let result = overlay.perform(command.request)
+        let result = overlay.perform(command.request, isUse: !isPendingLook)
         answer(result.weight <= CacheService.readBytes ? result : .failed(.tooManyReadBytes))
         return .worked(0)
     }
@@ -123,6 +124,7 @@ final class ScriptRunner: ScriptRun {
             }
         }
         pending = command
+        isPendingLook = id.isLook
     }
 
     private static let notAllowed = RedisError.other("ERR This Redis command is not allowed from script")

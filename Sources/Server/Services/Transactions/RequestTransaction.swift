@@ -10,6 +10,8 @@ package struct RequestTransaction: Sendable, Equatable {
     package var requests: [CacheRequest]
     /// Nobody looks at the expiry or the version that a read returns, so a home can answer it behind a write.
     package var readsOnlyValues = false
+    /// The places of the requests that only look at their keys, which is no use of them.
+    package var looks: Set<Int> = []
 
     package init(checks: [CacheCheck] = [], requests: [CacheRequest]) {
         self.checks = checks

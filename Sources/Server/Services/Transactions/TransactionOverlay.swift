@@ -18,6 +18,8 @@ package struct TransactionOverlay {
         var isSeen = false
         /// A read has returned the key.
         var isShown = false
+        /// Whether a request has done more than to look at the key.
+        var isUsed = false
         /// The operations for the key's home, or nil unless the key is forwarded.
         var forwarded: [CacheOperation]?
         /// The home's result, known once the transaction has committed. Each answer is taken from it when its request
@@ -36,6 +38,8 @@ package struct TransactionOverlay {
     /// The bytes of the values that were read and of those that were changed.
     private(set) var bytes = 0
     private var touchedBytes = 0
+    /// Whether the request that is being performed keeps its keys from eviction.
+    private var isUse = false
     /// The removals that are no part of the transaction, if the script is allowed any.
     var sweep: KeySweep?
     private var unchanged: Set<CacheKey> = []
@@ -47,6 +51,7 @@ package struct TransactionOverlay {
     init(encryption: EncryptingCachePort?) { self.encryption = encryption }
 
     var keys: [CacheKey] { places.keys }
+    var usedKeys: [CacheKey] { lines.filter(\.isUsed).map(\.key) }
 
     // MARK: What is known
 
@@ -136,7 +141,10 @@ package struct TransactionOverlay {
 
     /// The next member is told only of the keys that are returned to it.
     mutating func forgetShown() {
-        for place in lines.indices where lines[place].isShown { lines[place].isShown = false }
+        for place in lines.indices where lines[place].isShown || lines[place].isUsed {
+            lines[place].isShown = false
+            lines[place].isUsed = false
+        }
     }
 
     /// Whether a key that the earlier members have created is gone again, which would hide it from those who watch it.
@@ -148,7 +156,8 @@ package struct TransactionOverlay {
 
     // MARK: Requests
 
-    package mutating func perform(_ request: CacheRequest) -> CacheResult {
+    package mutating func perform(_ request: CacheRequest, isUse: Bool = true) -> CacheResult {
+        self.isUse = isUse
         switch request {
         case .read(let key): return .read(show(key))
         case .readMany(let keys): return .reads(keys.map { show($0) })
@@ -206,6 +215,7 @@ package struct TransactionOverlay {
     private mutating func look(_ key: CacheKey) -> CacheRead { look(at: place(key)) }
 
     private mutating func look(at place: Int) -> CacheRead {
+        if isUse { lines[place].isUsed = true }
         guard lines[place].forwarded == nil else {
             let written = forward(.get, place)
             let value = if case .value(let value, _) = written.answer { value } else { [UInt8]?.none }
@@ -226,6 +236,7 @@ package struct TransactionOverlay {
             return CacheWritten(answer, .zero)
         }
         let place = place(key)
+        if isUse { lines[place].isUsed = true }
         guard lines[place].forwarded == nil else { return forward(operation, place) }
         let before = lines[place].draft
         if operation.needsCurrent, !before.isChanged { lines[place].isSeen = true }

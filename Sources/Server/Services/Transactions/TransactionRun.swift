@@ -213,7 +213,7 @@ final class TransactionRun {
                 runner = host.start(program, call, host)
             }
         } else {
-            add(overlay.perform(request))
+            add(overlay.perform(request, isUse: !transaction.looks.contains(results.count)))
         }
         return nil
     }
@@ -325,7 +325,7 @@ final class TransactionRun {
     /// Performs the requests again, now with the answers of the homes.
     private func replay(from first: Int) {
         let end = min(first + LoopTurns.items, results.count)
-        for place in first..<end { results[place] = overlay.perform(transaction.requests[place]) }
+        for place in first..<end { results[place] = overlay.perform(transaction.requests[place], isUse: false) }
         if end == results.count { service.finish(end, succeed) } else { service.turns.take { self.replay(from: end) } }
     }
 
@@ -369,7 +369,7 @@ final class TransactionRun {
     }
 
     func end(_ result: CacheResult) {
-        if isUse { service.port.noteUses(of: wanted + overlay.keys) }
+        if isUse { service.port.noteUses(of: overlay.usedKeys) }
         endScript()
         release()
         guard listings > 0, !isSweeping, case .failed(let problem) = result, problem.kind == .tooLarge,
@@ -426,6 +426,7 @@ final class TransactionRun {
             return nil
         }
         let answer = failed ?? .transacted(own.summary(transaction.requests, results, calls: calls))
+        if isUse { service.port.noteUses(of: own.usedKeys) }
         own.forgetShown()
         shared = own
         return answer
