@@ -40,6 +40,8 @@ struct ReadyList: Sendable {
     private var stored = 0
     private var last: UInt64 = 0
     private var heap = PagedArray<UInt64>()
+    /// The place in the heap at which the search for leftovers goes on.
+    private var heapCursor = 0
 
     mutating func insert(_ ids: Range<UInt64>, _ store: borrowing MessageStore) {
         for id in ids { insert(id, store) }
@@ -48,11 +50,7 @@ struct ReadyList: Sendable {
     /// The id must not be in the ready list.
     mutating func insert(_ id: UInt64, _ store: borrowing MessageStore) {
         live += 1
-        guard stored == 0 || id > last else {
-            heap.append(id)
-            heap.siftUp(from: heap.count - 1, by: <)
-            return
-        }
+        guard stored == 0 || id > last else { return push(id) }
         if tail.count >= store.table.layout.readyListIDs { packTail(store.table.layout) }
         tail.append(id)
         stored += 1
@@ -65,7 +63,7 @@ struct ReadyList: Sendable {
         if live == 0 {
             clear()
         } else if stored + heap.count > 4 * live + 1_024 {
-            rebuild(store, key)
+            dropLeftovers(store, key)
         }
     }
 
@@ -194,14 +192,23 @@ struct ReadyList: Sendable {
         }
     }
 
-    private mutating func rebuild(_ store: borrowing MessageStore, _ key: Key) {
-        let ids = offered(store, key)
-        let live = live
-        self = ReadyList()
-        for id in ids { insert(id, store) }
-        // The message that is about to join may have left an id behind by an earlier stay in this ready list. It is
-        // counted when it joins; one id too many is passed over like any that stayed behind.
-        self.live = live
+    /// Looks at a few ids in the larger of the two parts, where at least half are leftovers.
+    private mutating func dropLeftovers(_ store: borrowing MessageStore, _ key: Key) {
+        for _ in 0..<16 {
+            if stored > heap.count {
+                let id = stored(at: offset, of: head)
+                popFront()
+                if store.isOffered(id, key) { push(id) }
+            } else {
+                heapCursor = (heapCursor + 1) % heap.count
+                if !store.isOffered(heap[heapCursor], key) { heap.removeFromHeap(at: heapCursor, by: <) }
+            }
+        }
+    }
+
+    private mutating func push(_ id: UInt64) {
+        heap.append(id)
+        heap.siftUp(from: heap.count - 1, by: <)
     }
 
     /// All ids that are in the ready list, in order.
