@@ -37,6 +37,14 @@ def protected():
             yield cluster, page
 
 
+def test_the_page_warns_of_a_store_that_is_nearly_full(browser):
+    with Cluster(1, flags=["--shards", 1, "--cache-store-bytes", "1MiB"]) as cluster:
+        cluster.start()
+        cluster[0].resp().must("SET", "large", "v" * 1_000_000)
+        with visit(browser, cluster[0], tolerated=("network",)) as page:
+            page.shows("nearly full of keys", "[role=alert]")
+
+
 def test_the_page_tells_of_each_lost_node_and_recovers_by_itself(protected):
     cluster, page = protected
     log_in(page, cluster.token)

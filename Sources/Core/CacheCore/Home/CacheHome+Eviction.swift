@@ -6,6 +6,8 @@ package import SynclinePrimitives
 extension CacheHome {
     /// A node whose policies or limit differ from this one's.
     package var dissenter: NodeID? { agreement.dissenter }
+    /// The shard's limit, or nil if all nodes have this one's.
+    package var agreedLimit: Int? { agreement.limit }
 
     /// Returns the bytes that eviction will make room for.
     func evictableBytes(_ context: HomeContext, limit: Int) -> Int {

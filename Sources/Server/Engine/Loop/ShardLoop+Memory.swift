@@ -16,9 +16,10 @@ extension ShardLoop {
     /// This loop's part of the node's account. The first loop also counts what all share.
     var memoryFigures: MemoryFigures {
         var figures = MemoryFigures()
-        // Without a limit, the sum of the shares must still be a number.
-        let share = min(context.configuration.replica.maxCacheBytes, 1 << 46)
         for case let hosted? in hosted {
+            let limit = hosted.replica.leadership.home.agreedLimit ?? context.configuration.replica.maxCacheBytes
+            // Without a limit, the sum of the shares must still be a number.
+            let share = min(limit, 1 << 46)
             let store = hosted.replica.state.cache.store
             let home = hosted.replica.leadership.home.memoryBytes
             let queues = hosted.replica.state.queues.memoryBytes
