@@ -73,7 +73,7 @@ package struct Router: Sendable {
         var openSends = OpenSends()
         /// Times it was sent on by a hint; a few are followed at once, then hints are taken with a pause.
         var hops = 0
-        var lastReason = "no leader is known"
+        var lastReason: String?
 
         init(_ caller: CallerToken, _ request: Request, deadline: Instant?) {
             self.caller = caller
@@ -465,7 +465,9 @@ package struct Router: Sendable {
             // Nobody may have read what it carried.
             releaseAcknowledgements(index, carrier: number)
             let isUnknown = pending.request.isMutation && !pending.openSends.isEmpty
-            let response = Response.unavailable(isUnknown ? .unknown : .notDone, reason: pending.lastReason)
+            let silence =
+                shards[index].leader == nil ? "no leader is known" : "the shard's leader did not answer in time"
+            let response = Response.unavailable(isUnknown ? .unknown : .notDone, reason: pending.lastReason ?? silence)
             finish(index, number, pending, response, now, &effects)
         }
     }
