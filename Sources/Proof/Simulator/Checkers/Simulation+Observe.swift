@@ -182,7 +182,10 @@ extension Simulation {
             // A disk may be emptied between its node's confirmation, which has a check of its own, and the commit.
             isDurable: { replica in
                 durableLog(of: replica, host.shard)?.contains(index, term) == true
-                    || nodes.contains { $0.id == replica.node && $0.hasForgotten }
+                    || nodes.contains {
+                        $0.id == replica.node && $0.hasForgotten
+                            && $0.confirmed[host.shard].map { ($0.term, $0.index) >= (term, index) } == true
+                    }
             },
             shard: host.shard,
             &violations

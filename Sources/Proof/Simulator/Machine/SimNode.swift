@@ -79,6 +79,8 @@ final class SimNode {
     var wallError: Int64 = 0
     /// Its disk was emptied, and it has not been filled since.
     var hasForgotten = false
+    /// The last entry of each shard that the node has confirmed, and the term of the leader that it told.
+    var confirmed: [Int: (index: LogIndex, term: Term)] = [:]
     /// Whether its next start has `--accept-data-loss`.
     var acceptsLoss = false
     var isDiskFull = false

@@ -141,6 +141,9 @@ extension Simulation {
                 &violations
             )
         case .appendReply(let reply):
+            if reply.accepted, node.confirmed[shard].map({ ($0.term, $0.index) < (reply.term, reply.index) }) ?? true {
+                node.confirmed[shard] = (reply.index, reply.term)
+            }
             Durability.acknowledges(
                 reply,
                 durable: node.disk.durable[shard],
