@@ -48,9 +48,10 @@ struct DedupWindow: Sendable {
         if pages.last?.records.count ?? Self.pageSize == Self.pageSize { beginPage() }
         let last = pages.count - 1
         index.insert(hash, number(page: last, offset: pages[last].records.count))
-        pages[last].names.append(contentsOf: entry.name.text.utf8)
+        let stored = Self.stored(entry.name)
+        pages[last].names += stored
         pages[last].records.append((entry.message, entry.expires, hash, UInt32(pages[last].names.count)))
-        nameBytes += entry.name.byteCount
+        nameBytes += stored.count
         if let replaced { forget(replaced, hash: hash) }
     }
 
@@ -68,10 +69,41 @@ struct DedupWindow: Sendable {
     func visit(_ body: (Entry) -> Void) {
         for (place, page) in pages.enumerated() {
             for (offset, record) in page.records.enumerated() where isRemembered(page: place, offset: offset) {
-                let name = Name(String(decoding: page.name(at: offset), as: UTF8.self))
+                let name = Self.name(stored: page.name(at: offset))
                 body(Entry(name: name, message: record.message, expires: record.expires))
             }
         }
+    }
+
+    /// The byte before a packed name. No text in UTF-8 has it.
+    private static var packedMark: UInt8 { 0xff }
+
+    /// Many ids are digests in hexadecimal, as all are that SQS derives from a body. Two of their digits share a byte.
+    private static func stored(_ name: Name) -> [UInt8] {
+        var bytes = Array(name.text.utf8)
+        guard bytes.count >= 16, bytes.count % 2 == 0,
+            bytes.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x66).contains($0) })
+        else { return bytes }
+        func value(_ digit: UInt8) -> UInt8 { digit - (digit < 0x61 ? 0x30 : 0x57) }
+        for place in 0..<bytes.count / 2 {
+            bytes[place + 1] = value(bytes[2 * place]) << 4 | value(bytes[2 * place + 1])
+        }
+        bytes[0] = packedMark
+        bytes.removeLast(bytes.count / 2 - 1)
+        return bytes
+    }
+
+    private static func name(stored bytes: ArraySlice<UInt8>) -> Name {
+        guard bytes.first == packedMark else { return Name(String(decoding: bytes, as: UTF8.self)) }
+        let length = 2 * (bytes.count - 1)
+        return Name(
+            String(unsafeUninitializedCapacity: length) { digits in
+                for (place, byte) in bytes.dropFirst().enumerated() {
+                    digits.putHexadecimal(UInt64(byte), at: 2 * place..<2 * place + 2)
+                }
+                return length
+            }
+        )
     }
 
     private mutating func beginPage() {
@@ -105,7 +137,7 @@ struct DedupWindow: Sendable {
     private func number(of name: Name, hash: UInt32) -> Slot? {
         index.find(hash) {
             let (page, offset) = place($0)
-            return pages[page].name(at: offset).elementsEqual(name.text.utf8)
+            return pages[page].name(at: offset).elementsEqual(Self.stored(name))
         }
     }
 
