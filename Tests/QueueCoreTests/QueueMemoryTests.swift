@@ -35,6 +35,42 @@ struct QueueMemoryTests {
         #expect(world.state.nextDue == nil && world.view("other")?.depth.ready == 4)
     }
 
+    @Test("dedup ids in hexadecimal take less room, and all come back as they were")
+    func packedIDs() {
+        let digits = String(repeating: "0123456789abcdef", count: 4)
+        let sizes = [digits, digits.uppercased(), digits + "0", digits + "0g", "ff"].map { text in
+            var window = DedupWindow()
+            window.insert(.init(name: Name(text), message: .zero, expires: 1))
+            var shown: [Name] = []
+            window.visit { shown.append($0.name) }
+            #expect(shown == [Name(text)] && window.find(Name(text), at: 0) == .zero)
+            return window.memoryBytes
+        }
+        #expect(sizes[1] - sizes[0] == 31)
+    }
+
+    @Test("a message with a key needs no timer while it waits, and still runs out")
+    mutating func keyed() {
+        setLifetime(1_000)
+        world.publish("q", 3) { $0.key = "k" }
+        world.nack("q", world.receive("q"))
+        #expect(world.state.queues[0].expiries.count == 1)
+        world.advance(1_000)
+        #expect(world.view("q")?.totals.expired == 3)
+    }
+
+    @Test("a ready list drops the ids that messages have left behind, and keeps the order of the rest")
+    mutating func leftovers() {
+        world.checksSnapshots = false
+        world.checksInvariants = false
+        let kept = world.publish("q", 3)
+        for _ in 0..<5_000 { world.settle("q", world.receive("q"), .giveBack(delayMilliseconds: 0)) }
+        for id in world.publish("q", 4_000) { world.apply(.cancelMessage("q", id)) }
+        world.state.checkInvariants()
+        #expect(world.state.queues[0].tenants[0].lists[0].reservedBytes < 16_000)
+        #expect(world.receive("q", 9).map(\.id) == kept)
+    }
+
     @Test("a message keeps its time through a delivery, and is not delivered after it")
     mutating func delivery() {
         setLifetime(1_000)

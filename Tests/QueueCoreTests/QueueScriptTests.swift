@@ -48,6 +48,7 @@ struct QueueInterpreter {
         case "send": return world.transfer(from: command[0]).map { send($0) } ?? "no transfer"
         case "resend": return send(sent[Int(command[0]) ?? 0].transfer)
         case "labels": return describe(world.state.query(.described(Name(command[0])), stamp: 0))
+        case "tasks": return describe(world.state.query(.moveTasks(Name(command[0])), stamp: 0))
         case "show": return show(command[0])
         case "peek":
             let states: [(String, MessageState)] = [
@@ -82,6 +83,8 @@ struct QueueInterpreter {
     private func amendment(_ command: Command) -> QueueAmendment {
         var amendment = QueueAmendment()
         (amendment.leaseMilliseconds, amendment.maxAttempts) = (command.number("lease"), command.number("attempts"))
+        amendment.ttlMilliseconds = command.number("ttl")
+        amendment.deadLetter = command.option("dead").map { $0 == "none" ? "" : Name($0) }
         for parts in command.arguments.dropFirst().map({ $0.components(separatedBy: ":") }) {
             if parts.count == 2 { amendment.labels[parts[0]] = parts[1] } else { amendment.removedLabels += parts }
         }
@@ -109,16 +112,12 @@ struct QueueInterpreter {
         case "hold": return settle(.hold(milliseconds: UInt64(delay)))
         case "delete": return .delete(queue)
         case "publish": return .publish(publish(command))
-        case "receive":
-            return .receive(
-                Receive(
-                    queue: queue,
-                    consumer: Name(command.option("consumer") ?? ""),
-                    count: command.number("count") ?? 1,
-                    maxBytes: command.number("bytes") ?? 0,
-                    leaseMilliseconds: command.number("lease") ?? 0,
-                    waitMilliseconds: command.number("wait") ?? 0
-                )
+        case "receive", "poll": return .receive(receive(command))
+        case "aim":
+            return .aimTransfer(
+                queue,
+                ticket: world.state.transfers[queue] ?? .zero,
+                lanes: command.number("lanes") ?? 1
             )
         case "ack": return settle(.ack)
         case "nack": return settle(.nack(delayMilliseconds: delay, reason: reason))
@@ -146,11 +145,27 @@ struct QueueInterpreter {
         }
     }
 
+    /// A `poll` is the receive of an SQS client.
+    private func receive(_ command: Command) -> Receive {
+        var receive = Receive(
+            queue: Name(command[0]),
+            consumer: Name(command.option("consumer") ?? ""),
+            count: command.number("count") ?? 1,
+            maxBytes: command.number("bytes") ?? 0,
+            leaseMilliseconds: command.number("lease") ?? 0,
+            waitMilliseconds: command.number("wait") ?? 0
+        )
+        receive.terms = command.number("perkey").map { ReceiveTerms(perKey: UInt16($0)) }
+        if command.name == "poll" { receive.terms = .sqs(attempt: Name(command.option("attempt") ?? "")) }
+        return receive
+    }
+
     private func redrive(_ command: Command) -> Redrive {
         var redrive = Redrive(queue: Name(command[0]), target: Name(command.option("to") ?? ""))
         (redrive.count, redrive.rate) = (command.number("count") ?? 0, command.number("rate") ?? 0)
         redrive.cause = command.option("cause").map { $0 == "rejected" ? .rejected : .attempts }
         redrive.message = names.first { $0.letter == command.option("only") }?.id
+        redrive.terms = command.number("task").map { MoveTerms(started: $0) }
         return redrive
     }
 
@@ -165,6 +180,7 @@ struct QueueInterpreter {
         if let value = command.option("overflow") { settings.overflow = value == "drop" ? .dropOldest : .reject }
         if let value = command.number("ttl") { settings.ttlMilliseconds = value }
         if let value = command.number("dedup") { settings.dedupMilliseconds = value }
+        if let value = command.number("perkey") { settings.perKey = value }
         return settings
     }
 
@@ -248,6 +264,8 @@ extension QueueInterpreter {
         case .queue(let view?):
             let labels = view.labels.entries.map { " \($0.name):\($0.value)" }.joined()
             return "lease=\(view.settings.leaseMilliseconds) attempts=\(view.settings.maxAttempts)" + labels
+        case .moveTasks(let tasks):
+            return tasks.map { "\($0.status), \($0.moved) of \($0.total)" }.joined(separator: "; ")
         case .refused(.exists): return "refused exists"
         case .refused(let error): return "refused \(error)"
         default: return "\(response)"

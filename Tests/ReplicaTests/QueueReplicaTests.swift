@@ -45,6 +45,25 @@ struct QueueReplicaTests {
         #expect(try solo.queue(receive).contents.count == 1_024)
     }
 
+    @Test(
+        "a leader refuses for a follower whose memory is full of replicated data",
+        arguments: [MemoryPart.queues, .connections]
+    )
+    func followerInShortage(largest: MemoryPart) throws {
+        var pair = try ReplicaPair()
+        pair.connect(version: PeerFeature.newestVersion)
+        let elected = pair.elect()
+        let leader = try #require(elected)
+        _ = try pair.ask(leader, publish([[1]]))
+        for shortage in [Shortage.memoryLimit(largest: largest), nil] {
+            pair.step(1 - leader, .storageShort(shortage))
+            for _ in 0..<10 { pair.pass(milliseconds: 50) }
+            #expect(try pair.ask(leader, .purge("q")) != .refused(.noQueue("q")))
+            let isRefused = "\(try pair.answer(leader, .queue(publish([[1]]))))".contains("memory of another node")
+            #expect(isRefused == (shortage != nil && largest == .queues))
+        }
+    }
+
     @Test("a body that has left the log is asked for, and a settled one is not")
     func bodiesOnDisk() throws {
         var solo = try SoloReplica()

@@ -97,7 +97,7 @@ struct ReplicaPair {
 
     /// Carries out what follows, on both sides, until nothing more does.
     @discardableResult
-    private mutating func step(_ place: Int, _ input: ReplicaInput) -> [ReplyEnvelope] {
+    mutating func step(_ place: Int, _ input: ReplicaInput) -> [ReplyEnvelope] {
         var replies: [ReplyEnvelope] = []
         var inputs = [(place, input)]
         while !inputs.isEmpty {

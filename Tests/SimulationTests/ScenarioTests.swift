@@ -114,6 +114,9 @@ struct ScenarioTests {
         #expect(probes[.bodyReadFromDisk] > 0 && probes[.snapshotInstalled] > 0)
     }
 
+    @Test("SQS clients reach every message, and FIFO groups keep their order", .slow)
+    func sqs() throws { _ = try run("sqs", seeds: 1..<13) }
+
     @Test("consumers end, expire and resume, and nobody loses a message that is leased to him", .slow)
     func queueConsumers() throws {
         let probes = try run("queue-consumers", seeds: 1..<9)
@@ -310,7 +313,7 @@ struct ScenarioTests {
             "tokens", "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
             "commits-lag", "commits-redis", "commits-moving", "commits-upgrade", "copied-disks", "forgotten-log",
             "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones", "convoys",
-            "cache-eviction", "commits-eviction", "dead-letters",
+            "cache-eviction", "commits-eviction", "dead-letters", "sqs",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

@@ -35,7 +35,7 @@ DEEP = "make test-deep runs it"
 # The suites that only drive the simulator's program, whose release build the slow tier gives them.
 SEEDS = {"SimulationTests.ScenarioTests", "SimulationTests.ReplayTests"}
 # The instrumented simulator is not optimised, so it gets only a few seeds of these scenarios.
-COVERING_SEEDS = {"trouble": 6, "damage": 2, "queue-snapshots": 1, "cache-volatile": 2, "commits-redis": 1,
+COVERING_SEEDS = {"trouble": 6, "damage": 2, "queue-snapshots": 1, "cache-volatile": 2, "commits-redis": 1, "sqs": 4,
                   "convoys": 1, "membership": 3}
 # The files for joining, backup and administration.
 NOT_SIMULATED = "/Backup/|NodeAdministrator|EmptyDirectory|PoolClaim"

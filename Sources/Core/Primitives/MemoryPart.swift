@@ -6,6 +6,9 @@ package enum MemoryPart: String, Sendable, CaseIterable {
     /// The rest of what the process holds, such as memory that the allocator has not given back yet.
     case other
 
+    /// Whether the part grows with what the shards' leaders accept.
+    package var isReplicated: Bool { [.store, .log, .queues, .locks].contains(self) }
+
     package var phrase: String {
         switch self {
         case .store: "the store"

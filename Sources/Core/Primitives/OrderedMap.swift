@@ -107,7 +107,7 @@ package struct OrderedMap<Key: Comparable, Value> {
 }
 
 extension OrderedMap: Sequence {
-    package struct Iterator: IteratorProtocol {
+    package struct Iterator: IteratorProtocol, Sequence {
         fileprivate let map: OrderedMap
         fileprivate var index: Int
 
@@ -118,6 +118,9 @@ extension OrderedMap: Sequence {
     }
 
     package func makeIterator() -> Iterator { Iterator(map: self, index: head) }
+
+    /// Returns the entries whose key is not below `key`, in order.
+    package func entries(from key: Key) -> Iterator { Iterator(map: self, index: index(of: key)) }
 
     package var underestimatedCount: Int { count }
 }

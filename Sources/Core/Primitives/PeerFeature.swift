@@ -5,9 +5,9 @@ package enum PeerFeature: Sendable {
     case rules(RuleSet)
     case cacheLeave, principals, questions, growth, transactions
     case healthReports, lineage, encryptedPrefixes, bodyRepair
-    case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms
+    case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms, memoryReluctance
 
-    package static let newestVersion: UInt16 = 13
+    package static let newestVersion: UInt16 = 14
 
     /// The first version that has the feature.
     package var version: UInt16 {
@@ -25,6 +25,7 @@ package enum PeerFeature: Sendable {
         case .rules(.sixth): 11
         case .pulses, .reluctanceReasons: 12
         case .rules(.seventh), .storeTerms: 13
+        case .rules(.eighth), .memoryReluctance: 14
         }
     }
 }

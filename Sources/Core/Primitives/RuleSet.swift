@@ -21,8 +21,11 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
     /// A queue's retention needs no record for each message, ticks forget old dedup ids, and tables reuse their lowest
     /// slots first.
     case seventh = 7
+    /// Queues keep the promises of SQS: receives have terms, a FIFO queue keeps its order, an amended retention applies
+    /// to stored messages, move tasks are recorded, and no transfer makes a lane that its queue does not know.
+    case eighth = 8
 
-    package static let newest: RuleSet = .seventh
+    package static let newest: RuleSet = .eighth
 
     package static func < (one: RuleSet, other: RuleSet) -> Bool { one.rawValue < other.rawValue }
 }

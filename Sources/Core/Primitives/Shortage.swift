@@ -11,6 +11,8 @@ package enum Shortage: Sendable, Equatable {
     case files
     /// The process holds nearly as much memory as it may.
     case memoryLimit(largest: MemoryPart)
+    /// The memory of a follower, for which its leader refuses.
+    case followerMemory
 
     /// Says of a node what it lacks.
     package var reason: String {
@@ -19,6 +21,7 @@ package enum Shortage: Sendable, Equatable {
         case .descriptors: "it has no file descriptors left for its log"
         case .memory: "it has no memory left for its log"
         case .files: "its disk takes no new files"
+        case .followerMemory: "the memory of another node that stores the shard is nearly full"
         case .memoryLimit(let part): "its memory is nearly full, with the largest part for \(part.phrase)"
         }
     }

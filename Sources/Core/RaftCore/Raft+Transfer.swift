@@ -215,6 +215,11 @@ extension Raft {
         return bestSuccessor { $0.confirmedRound > 0 && $0.next > commitBefore && isFit($0, .zero, now) }?.id
     }
 
+    /// A follower that has fallen silent stores nothing, and so does not count.
+    package func hasFollowerOutOfMemory(now: Instant) -> Bool {
+        followers.contains { $0.reluctance == .outOfMemory && now.since($0.lastHeard) < configuration.electionMax * 4 }
+    }
+
     private func mayTakeOver(_ follower: Progress) -> Bool {
         follower.reluctance == .willing || follower.reluctance < reluctance
     }

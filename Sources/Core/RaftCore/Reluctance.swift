@@ -16,5 +16,11 @@ package enum Reluctance: UInt8, ByteCodable, Comparable, Sendable {
     /// A node without the cache's lease, or one that is stopping.
     case unable = 5
 
-    package static func < (one: Reluctance, other: Reluctance) -> Bool { one.rawValue < other.rawValue }
+    /// Memory that is full of replicated data. Such a follower would be killed if its leader went on adding more.
+    case outOfMemory = 6
+
+    /// The place in the order, in which `unable` stays the gravest.
+    private var rank: UInt8 { self == .unable ? .max : rawValue }
+
+    package static func < (one: Reluctance, other: Reluctance) -> Bool { one.rank < other.rank }
 }

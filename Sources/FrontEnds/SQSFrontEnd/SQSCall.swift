@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import Synchronization
+import SynclineAccessCore
 import SynclineHTTPServer
 import SynclineLoopSupport
 import SynclineServices
@@ -46,6 +47,8 @@ final class SQSCall: Sendable {
         case .deleteMessage, .deleteMessageBatch: try delete(given, isBatch: action != .deleteMessage)
         case .changeMessageVisibility, .changeMessageVisibilityBatch:
             try changeVisibility(given, isBatch: action != .changeMessageVisibility)
+        case .getCallerIdentity:
+            answer(Site.identity(of: login.kind == .principal ? login.name : Principal.defaultName))
         default: Task { do { answer(try await administer(given)) } catch { fail(error) } }
         }
     }

@@ -27,6 +27,7 @@ package final class SQSServices: Sendable {
 package struct SQSConfiguration: Sendable {
     /// The scheme and host of queues' URLs, or nil for those of each request.
     package var url: String?
+    package var isVolumeEncrypted = false
     package var shardCount = 1
     /// The setting `max-message-bytes`.
     package var messageBytes = OutgoingMessage.maxBytes

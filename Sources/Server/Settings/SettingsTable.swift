@@ -141,6 +141,10 @@ extension SettingDefinition {
             .advanced(
                 "The scheme, host and port in the URLs of SQS queues. Without it, they are those of the request."
             ),
+        Self("encrypted-volume", .boolean, default: "false")
+            .advanced(
+                "Whether the data lies on an encrypted volume, which lets SQS queues have `SqsManagedSseEnabled`."
+            ),
         Self("auth", .choice(["off", "optional", "required"]), default: "off")
             .common(
                 "Whether clients must log in with a token. `optional` checks tokens, but also serves clients "

@@ -79,7 +79,8 @@ extension StorageError: CustomStringConvertible {
             switch failure.shortage ?? .files {
             case .space: "\(failure). New work is refused until space is freed on that disk."
             case .descriptors: "\(failure). New work is refused until files or connections are closed; raise the limit."
-            case .memory, .memoryLimit: "\(failure). New work is refused until memory is freed on that machine."
+            case .memory, .memoryLimit, .followerMemory:
+                "\(failure). New work is refused until memory is freed on that machine."
             case .files: "\(failure). New work is refused until that disk accepts files again; check its health."
             }
         case .locked(let path, let pid):

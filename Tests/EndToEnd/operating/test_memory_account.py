@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Metrics, INFO, the overview and the doctor tell of one account of memory."""
 
+import os
 import re
 
-from harness import HOST, Cluster, eventually, run, same
+import pytest
+
+from harness import HOST, Cluster, Refusal, eventually, run, same
 from support.cache import pipeline, store
 
 PARTS = {"store", "copies", "log", "queues", "locks", "connections", "requests", "other"}
@@ -46,3 +49,25 @@ def test_the_doctor_names_a_store_limit_that_differs():
         cluster[2].flags = ["--cache-store-bytes", "1MiB"]
         cluster.start()
         eventually("the doctor warns", lambda: "differ in cache-store-bytes" in doctor(cluster[0]))
+
+
+@pytest.mark.needs("mounts")
+def test_the_leaders_refuse_for_the_smallest_node_until_a_purge():
+    with Cluster(3, flags=["--shards", 1]) as cluster:
+        small, limit = cluster[2], 192 << 20
+        mount = f"mount -t tmpfs none /sys/fs/cgroup && echo {limit} >/sys/fs/cgroup/memory.max"
+        launch = f"""#!/bin/sh\nexec unshare -m sh -c '{mount} && exec "$0" "$@"' {small.binary} "$@"\n"""
+        small.binary = cluster.write("limited", launch)
+        os.chmod(small.binary, 0o700)
+        cluster.start()
+        client, refusals = cluster[0].resp(), []
+        for first in range(0, limit // 500, 100):
+            lines = [f"QUEUE.PUBLISH jobs x KEY {number:0500}\r\n" for number in range(first, first + 100)]
+            client.socket.sendall("".join(lines).encode())
+            replies = [client.reply() for _ in lines]
+            if refusals := [each for each in replies if isinstance(each, Refusal) and "another node" in str(each)]:
+                break
+        assert refusals
+        assert "Give all nodes more memory" in doctor(cluster[0])
+        client.must("QUEUE.PURGE", "jobs")
+        eventually("new data is taken", lambda: client("SET", "again", 1) == "OK", within=90)

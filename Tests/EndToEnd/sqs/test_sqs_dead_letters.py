@@ -34,14 +34,14 @@ def task_of(dead, status):
 
 
 @pytest.mark.parametrize("count", [1, "1000"])
-def test_a_policy_is_returned_without_blanks_and_can_be_removed(node, queue, dead, count):
+def test_a_policy_is_returned_as_it_was_given_and_can_be_removed(node, queue, dead, count):
     def native():
         return [stats(node, queue.name)["settings"][name] for name in ("dead_letter", "max_attempts")]
 
     queue.set(RedrivePolicy=dead.as_target(count))
-    assert queue.attributes()["RedrivePolicy"] == dead.as_target(int(count)).replace(" ", "")
+    assert queue.attributes()["RedrivePolicy"] == dead.as_target(count)
     assert native() == [dead.name, int(count)]
-    queue.create(RedrivePolicy=dead.as_target(count)).set(RedrivePolicy="")
+    queue.create(RedrivePolicy=dead.as_target(int(count))).set(RedrivePolicy="")
     assert "RedrivePolicy" not in queue.attributes() and native() == ["", 0]
 
 
@@ -69,6 +69,7 @@ def test_many_sources_share_a_target_and_get_their_messages_back(sqs, new, dead)
         sent[source.arn] = source.send(MessageAttributes={"n": text("1", "Number")})["MessageId"]
         source.take(VisibilityTimeout=0)
         source.hide(source.take(), 0)
+        assert not source.receive()
     dead.reaches(6, 0, 0)
     letters = dead.receive(AttributeNames=["All"], MessageAttributeNames=["All"], VisibilityTimeout=0)
     assert {each["Attributes"]["DeadLetterQueueSourceArn"]: each["MessageId"] for each in letters} == sent
@@ -92,6 +93,7 @@ def test_a_dead_letter_keeps_its_stamps_and_a_redrive_clears_the_second(sqs, sou
 
     source.send()
     first = source.take(VisibilityTimeout=1)
+    bury(source, 0)
     letter = dead.take(VisibilityTimeout=0)
     # Each shard has its own clock, which is turned into the calendar anew for each answer.
     for stamp in "SentTimestamp", "ApproximateFirstReceiveTimestamp":
@@ -100,10 +102,10 @@ def test_a_dead_letter_keeps_its_stamps_and_a_redrive_clears_the_second(sqs, sou
     assert received(source.take()) > received(first) + 900
 
 
-def test_the_receipt_of_a_message_that_has_moved_away_counts_as_gone(node, source, dead):
+def test_the_receipt_of_a_message_that_has_moved_away_counts_as_gone(source, dead):
     source.send()
     late = source.take(VisibilityTimeout=0)
-    eventually("the letter has left", lambda: stats(node, source.name)["moved_out_total"] == 1)
+    bury(source, 0)
     source.delete(late)
     assert dead.counts() == [1, 0, 0]
 
@@ -113,8 +115,9 @@ def test_a_dead_letter_of_a_fifo_queue_frees_its_group(new, fifo):
     fifo.set(RedrivePolicy=dead.as_target())
     fifo.send_message_batch(Entries=entries(*[{"MessageBody": body, "MessageGroupId": "a"} for body in "12"]))
     fifo.take(VisibilityTimeout=0)
+    second = fifo.take()
     letter = dead.take()
-    assert (letter["Body"], letter["Attributes"]["MessageGroupId"], fifo.take()["Body"]) == ("1", "a", "2")
+    assert (letter["Body"], letter["Attributes"]["MessageGroupId"], second["Body"]) == ("1", "a", "2")
 
 
 def test_the_sources_of_a_queue_are_listed_in_pages(sqs, new, queue, dead):
@@ -126,18 +129,16 @@ def test_the_sources_of_a_queue_are_listed_in_pages(sqs, new, queue, dead):
     assert [page["queueUrls"] for page in pages] == [urls[:2], urls[2:]]
 
 
-def test_a_task_moves_only_dead_letters_of_all_lanes_to_its_destination(node, sqs, source, dead, queue):
+def test_a_task_moves_the_messages_of_all_lanes_to_its_destination(node, sqs, source, dead, queue):
     node.resp().must("QUEUE.UPDATE", source.name, "LANES", 3)
-    dead.send("sent here")
     for count in 4, 2:
-        sent = bury(source, count)
-        dead.reaches(count + 1, 0, 0)
+        sent = [dead.send("sent here")["MessageId"], *bury(source, count - 1)]
+        dead.reaches(count, 0, 0)
         sqs.start_message_move_task(SourceArn=dead.arn, DestinationArn=queue.arn)
         task = task_of(dead, "COMPLETED")
         assert (task["DestinationArn"], task["ApproximateNumberOfMessagesMoved"]) == (queue.arn, count)
         assert sorted(queue.take()["MessageId"] for _ in sent) == sorted(sent)
-        dead.reaches(1, 0, 0)
-    assert dead.take()["Body"] == "sent here"
+        dead.reaches(0, 0, 0)
 
 
 def test_a_task_whose_destination_is_full_fails_and_loses_nothing(node, sqs, source, dead, queue):

@@ -117,9 +117,11 @@ def test_a_message_is_made_visible_twice_but_not_taken_from_the_next_worker(queu
     queue.hide(first, 0)
     assert queue.take()["Attributes"]["ApproximateReceiveCount"] == "2"
     for seconds in 0, 600:
-        with refused(INVALID, "ReceiptHandle"):
-            queue.hide(first, seconds)
+        queue.hide(first, seconds)
     assert queue.counts() == [0, 1, 0]
+    queue.delete(first)
+    with refused(INVALID, "Message does not exist or is not available for visibility timeout change"):
+        queue.hide(first, 1)
 
 
 def test_a_receipt_that_was_never_given_for_this_queue_is_refused(new, queue):

@@ -85,6 +85,7 @@ def test_a_policy_and_a_move_task_need_grants_for_their_targets(node, clients, n
     for _ in range(3):
         queue.send_message_batch(Entries=entries(*[{"MessageBody": "x"}] * 10))
         queue.receive(VisibilityTimeout=0)
+    queue.receive()
     dead.reaches(30, 0, 0)
     task = {"SourceArn": dead.arn, "DestinationArn": queue.arn, "MaxNumberOfMessagesPerSecond": 1}
     for client in clients.values():

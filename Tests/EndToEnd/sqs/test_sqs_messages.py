@@ -122,12 +122,12 @@ def test_groups_of_a_standard_queue_are_tenants_without_a_limit_or_an_order(node
     assert queue.counts() == [300, 2, 0] and 100 < stats(node, queue.name)["tenants"] <= 256
 
 
-def test_a_fifo_queue_delivers_each_group_in_order_and_one_at_a_time(node, fifo):
+def test_a_fifo_queue_delivers_each_group_in_order(node, fifo):
     sent = [fifo.send(body, MessageGroupId=body[0], DelaySeconds=0) for body in ("a1", "a2", "b1")]
     numbers = [int(each["SequenceNumber"]) for each in sent]
     assert numbers == sorted(set(numbers)) and native(node, fifo, sent[0])["key"] == "a"
-    first, other = fifo.receive(AttributeNames=["All"], ReceiveRequestAttemptId="again")
-    assert (first["Body"], other["Body"], fifo.receive(ReceiveRequestAttemptId="again")) == ("a1", "b1", [])
+    first, other = fifo.take(), fifo.take()
+    assert (first["Body"], other["Body"], fifo.receive()) == ("a1", "b1", [])
     assert first["Attributes"].items() >= {"MessageGroupId": "a", "SequenceNumber": sent[0]["SequenceNumber"],
                                            "MessageDeduplicationId": hashlib.sha256(b"a1").hexdigest()}.items()
     fifo.delete(first)
@@ -155,7 +155,10 @@ def test_the_scope_says_whether_groups_share_their_ids(node, new, scope, stored,
 
 
 def test_a_queue_with_lanes_keeps_its_ids_and_its_order(node, fifo):
-    node.resp().must("QUEUE.UPDATE", fifo.name, "LANES", 4)
+    fifo.delete_queue()
+    node.resp().must("QUEUE.DECLARE", fifo.name, "LANES", 4)
+    fifo.set(ContentBasedDeduplication="true")
+    assert fifo.attributes()["DeduplicationScope"] == "messageGroup"
     rounds = []
     for turn in range(2):
         batch = entries(*[{"MessageBody": f"{turn}-{group}", "MessageGroupId": str(group)} for group in range(10)])

@@ -144,10 +144,12 @@ def test_a_full_disk_gives_5xx_and_loses_no_message_or_dead_letter():
         end = by_json("ChangeMessageVisibility", QueueUrl="jobs", ReceiptHandle=doomed["ReceiptHandle"],
                       VisibilityTimeout=0)
         end.to(node)
+        look = by_json("ReceiveMessage", QueueUrl="jobs", VisibilityTimeout=600)
+        look.to(node)
         os.remove(f"{disk}/filler")
-        eventually("the node writes again", lambda: end.to(node).status < 500)
+        eventually("the node writes again", lambda: end.to(node).status < 500 and look.to(node).status == 200)
         node.kill()
         node.start()
         dead.reaches(1, 0, 0)
         assert dead.take()["Body"] == "doomed"
-        assert queue.counts()[0] in (stored, stored + (answer.status == 500))
+        eventually("all are counted", lambda: sum(queue.counts()) in (stored, stored + (answer.status == 500)))

@@ -40,7 +40,7 @@ def test_query_manages_queues(ask, sqs, queue):
     ask("SetQueueAttributes", QueueUrl=url, Attribute_1_Name="RedrivePolicy", Attribute_1_Value=queue.as_target())
     found = ask("GetQueueAttributes", QueueUrl=url, AttributeName_1="DelaySeconds", AttributeName_2="RedrivePolicy")
     assert dict(zip(found("Attribute/Name"), found("Attribute/Value"))) == {
-        "DelaySeconds": "7", "RedrivePolicy": queue.as_target().replace(" ", "")}
+        "DelaySeconds": "7", "RedrivePolicy": queue.as_target()}
     assert ask("ListDeadLetterSourceQueues", QueueUrl=queue.url)("QueueUrl") == [url]
     ask("TagQueue", QueueUrl=url, **numbered("Tag", tags[11]))
     ask("UntagQueue", QueueUrl=url, TagKey_1="key 00", TagKey_2="key 01")
@@ -94,6 +94,7 @@ def test_query_has_move_tasks(ask, new, queue):
     for _ in range(3):
         source.send_message_batch(Entries=entries(*[{"MessageBody": "x"}] * 10))
         source.receive(VisibilityTimeout=0)
+    source.receive()
     queue.reaches(30, 0, 0)
     [handle] = ask("StartMessageMoveTask", SourceArn=queue.arn, MaxNumberOfMessagesPerSecond=1)("TaskHandle")
     assert int(ask("CancelMessageMoveTask", TaskHandle=handle)("ApproximateNumberOfMessagesMoved")[0]) < 30
@@ -165,5 +166,6 @@ def test_urls_follow_the_request_and_arns_its_region(node, new, queue):
     assert unsigned.to(node).json["Attributes"] == {"QueueArn": queue.arn}
     abroad = Queue(endpoint(node).client("eu-west-1"), queue.name)
     assert abroad.attributes()["QueueArn"] == f"arn:aws:sqs:eu-west-1:{ACCOUNT}:{queue.name}"
-    for arn in queue.name, f"arn:aws:sqs:eu-west-1:123456789012:{queue.name}":
-        assert queue.arn in new(RedrivePolicy=queue.as_target().replace(queue.arn, arn)).attributes()["RedrivePolicy"]
+    foreign = f"arn:aws:sqs:eu-west-1:123456789012:{queue.name}"
+    for arn, shown in (queue.name, queue.arn), (foreign, foreign):
+        assert shown in new(RedrivePolicy=queue.as_target().replace(queue.arn, arn)).attributes()["RedrivePolicy"]

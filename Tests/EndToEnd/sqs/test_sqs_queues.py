@@ -89,7 +89,6 @@ def test_a_natively_declared_queue_has_the_defaults_of_the_labels(node, sqs):
 @pytest.mark.parametrize("name, harmless, promising", [
     ("Policy", "", '{"Statement": [{"Effect": "Deny"}]}'), ("KmsMasterKeyId", "", "alias/key"),
     ("SqsManagedSseEnabled", "false", "true"),
-    ("RedriveAllowPolicy", '{"redrivePermission": "allowAll"}', '{"redrivePermission": "denyAll"}'),
 ])
 def test_a_protection_that_is_not_there_is_refused(new, name, harmless, promising):
     queue = new(KmsDataKeyReusePeriodSeconds=300, **{name: harmless})

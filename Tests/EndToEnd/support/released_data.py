@@ -63,6 +63,7 @@ def fill(cluster, admin):
         fill_databases(cluster[1], name)
         fill_commits(three, name)
         fill_transfers(cluster[2], name)
+        fill_fifo(cluster[2], name)
         fill_transactions(cluster[2], name)
         one.must("SET", f"sealed:{name}", f"{SEALED} {name}")
         access[name] = secrets.token_hex(24)
@@ -122,6 +123,20 @@ def fill_transfers(node, stage):
     eventually("one is back", lambda: client.must("QUEUE.PEEK", queue))
     # A message that was never delivered has its time from the queue's retention alone.
     client.must("QUEUE.PUBLISH", queue, "waiting")
+
+
+def fill_fifo(node, stage):
+    """A batch is in flight under an attempt id, its retention is amended, and a move task waits for it."""
+    queue, other = f"batch-{stage}.fifo", f"other-{stage}.fifo"
+    for name in queue, other:
+        sqs(node, "CreateQueue", QueueName=name, Attributes={"FifoQueue": "true", "ContentBasedDeduplication": "true"})
+    for body in "a1", "a2", "a3", "b1":
+        sqs(node, "SendMessage", QueueUrl=queue, MessageBody=body, MessageGroupId=body[0])
+    sqs(node, "ReceiveMessage", QueueUrl=queue, MaxNumberOfMessages=2, VisibilityTimeout=3_600,
+        ReceiveRequestAttemptId=stage)
+    sqs(node, "SetQueueAttributes", QueueUrl=queue, Attributes={"MessageRetentionPeriod": "1209600"})
+    sqs(node, "StartMessageMoveTask", SourceArn=queue, DestinationArn=other)
+    eventually("the free group has moved", lambda: node.resp().must("QUEUE.PEEK", other))
 
 
 def fill_commits(client, prefix):
@@ -223,6 +238,8 @@ def state(cluster, kept):
         "wide": [message("wide", name) for name in kept["wide"]],
         "transfers": [transferred(f"{queue}-{stage}") for queue in ("sqs", "graves") for stage in STAGES],
         "labels": [sqs(cluster[1], "ListQueueTags", QueueUrl=f"sqs-{stage}") for stage in STAGES],
+        "move tasks": [sqs(cluster[1], "ListMessageMoveTasks", SourceArn=f"batch-{stage}.fifo") for stage in STAGES],
+        "fifo": [transferred(f"{queue}-{stage}.fifo") for queue in ("batch", "other") for stage in STAGES],
         "receipt": one("QUEUE.EXTEND", "jobs", kept["receipt"], "LEASE", HOUR),
         "dedup": one("QUEUE.PUBLISH", "jobs", "again", "ID", "once"),
         "keys": [two("GET", f"key:{i}") for i in range(0, 2000, 7)],

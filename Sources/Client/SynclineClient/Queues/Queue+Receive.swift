@@ -19,8 +19,16 @@ extension Queue {
         lease: Duration? = nil,
         maxBytes: Int? = nil
     ) async throws(SynclineError) -> [QueueMessage] {
+        try await receive(count: count, perKey: 1, wait: wait, lease: lease, maxBytes: maxBytes)
+    }
+
+    /// Receives up to `perKey` messages of each key, in order. Nobody gets more of a key until they are all settled.
+    public func receive(count: Int, perKey: Int, wait: Duration = .zero, lease: Duration? = nil, maxBytes: Int? = nil)
+        async throws(SynclineError) -> [QueueMessage]
+    {
         func make(_ wait: LockWait) -> Command {
-            let command = receiveCommand(count: count, wait: wait, lease: lease)
+            var command = receiveCommand(count: count, wait: wait, lease: lease)
+            if perKey != 1 { command.append("PERKEY", "\(perKey)") }
             return maxBytes.map { command.appending("MAXBYTES", "\($0)") } ?? command
         }
         let handle = WaitHandle()

@@ -33,6 +33,8 @@ public struct QueueOptions: Sendable, Hashable {
     public var ttl: Duration?
     /// The ids of messages are remembered for this long, which is at most one day (default 5 minutes).
     public var dedupWindow: Duration?
+    /// A receive gets at most this many messages of one key. With 0 (the default) it gets one unless it asks for more.
+    public var perKey: Int?
     private var others: [[String]] = []
 
     /// Creates options that name no setting.
@@ -48,7 +50,7 @@ public struct QueueOptions: Sendable, Hashable {
         let named: KeyValuePairs<String, (any CustomStringConvertible)?> = [
             "LANES": lanes, "LEASE": lease?.wholeMilliseconds, "MAXATTEMPTS": maxAttempts, "DEADLETTER": deadLetter,
             "MAXLEN": maxLength, "MAXBYTES": maxBytes, "OVERFLOW": overflow?.word, "TTL": ttl?.wholeMilliseconds,
-            "DEDUP": dedupWindow?.wholeMilliseconds,
+            "DEDUP": dedupWindow?.wholeMilliseconds, "PERKEY": perKey,
         ]
         var command = Command(name, queue)
         for case (let option, let value?) in named { command.append(option, value.description) }

@@ -11,7 +11,8 @@ extension QueueCommand: ByteCodable {
         case .update(let name, let settings): writer.put(Byte(2), name, settings)
         case .delete(let name): writer.put(Byte(3), name)
         case .publish(let publish): writer.put(Byte(Self.publishTag), publish)
-        case .receive(let receive): writer.put(Byte(5), receive)
+        case .receive(let receive):
+            if let terms = receive.terms { writer.put(Byte(24), receive, terms) } else { writer.put(Byte(5), receive) }
         case .settle(let settle): writer.put(Byte(6), settle)
         case .openConsumer(let open): writer.put(Byte(7), open)
         case .closeConsumer(let name): writer.put(Byte(8), name)
@@ -20,7 +21,8 @@ extension QueueCommand: ByteCodable {
         case .purge(let name): writer.put(Byte(11), name)
         case .pause(let name, let side): writer.put(Byte(12), name, side)
         case .resume(let name, let side): writer.put(Byte(13), name, side)
-        case .redrive(let redrive): writer.put(Byte(14), redrive)
+        case .redrive(let redrive):
+            if let terms = redrive.terms { writer.put(Byte(25), redrive, terms) } else { writer.put(Byte(14), redrive) }
         case .cancelRedrive(let name): writer.put(Byte(15), name)
         case .cancelWait(let request): writer.put(Byte(16), request)
         case .tick(let term): writer.put(Byte(17), term)
@@ -30,6 +32,7 @@ extension QueueCommand: ByteCodable {
         case .provide(let name): writer.put(Byte(21), name)
         case .transfer(let transfer): writer.put(Byte(Self.transferTag), transfer)
         case .endTransfer(let name, let ticket, let taken): writer.put(Byte(23), name, ticket, taken)
+        case .aimTransfer(let name, let ticket, let lanes): writer.put(Byte(26), name, ticket, lanes)
         }
     }
 
@@ -58,6 +61,15 @@ extension QueueCommand: ByteCodable {
         case 21: self = try .provide(reader.read())
         case Self.transferTag: self = try .transfer(reader.read())
         case 23: self = try .endTransfer(reader.read(), ticket: reader.read(), taken: reader.read())
+        case 24:
+            var receive: Receive = try reader.read()
+            receive.terms = try ReceiveTerms(decoding: &reader)
+            self = .receive(receive)
+        case 25:
+            var redrive: Redrive = try reader.read()
+            redrive.terms = try MoveTerms(decoding: &reader)
+            self = .redrive(redrive)
+        case 26: self = try .aimTransfer(reader.read(), ticket: reader.read(), lanes: reader.read())
         case let tag: throw .unknownTag(what: "queue command", value: UInt64(tag))
         }
     }

@@ -13,6 +13,7 @@ extension QueueQuery: ByteCodable {
         case .described(let name): writer.put(Byte(7), name)
         case .find(let name, let uuid): writer.put(Byte(8), name, uuid)
         case .transfer(let name, let ticket): writer.put(Byte(9), name, ticket)
+        case .moveTasks(let name): writer.put(Byte(10), name)
         }
     }
 
@@ -27,6 +28,7 @@ extension QueueQuery: ByteCodable {
         case 7: self = try .described(reader.read())
         case 8: self = try .find(reader.read(), reader.read())
         case 9: self = try .transfer(reader.read(), ticket: reader.read())
+        case 10: self = try .moveTasks(reader.read())
         case let tag: throw .unknownTag(what: "queue query", value: UInt64(tag))
         }
     }

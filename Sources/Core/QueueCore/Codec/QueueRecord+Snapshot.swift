@@ -6,6 +6,7 @@ extension QueueRecord: FieldList {
         try coder.field(&name)
         lane = LaneMap.parse(name)?.lane ?? 0
         tag = Receipt.tag(of: name)
+        isFIFO = LaneMap.isFIFO(name)
         try coder.field(&settings)
         try coder.field(&declared)
         try flags(&coder)

@@ -22,6 +22,7 @@ extension QueueResponse: ByteCodable {
         case .renewed(let milliseconds): writer.put(Byte(16), milliseconds)
         case .queue(let view?) where view.labels != QueueLabels(): writer.put(Byte(24), view, view.labels)
         case .transferred(let count): writer.put(Byte(25), count)
+        case .moveTasks(let tasks): writer.put(Byte(26), tasks)
         case .queue(let view): writer.put(Byte(17), view)
         case .queues(let views, let next): writer.put(Byte(18), views, next)
         case .messages(let views): writer.put(Byte(19), views)
@@ -65,6 +66,7 @@ extension QueueResponse: ByteCodable {
             view.labels = try reader.read()
             self = .queue(view)
         case 25: self = try .transferred(reader.read())
+        case 26: self = try .moveTasks(reader.read())
         case let tag: throw .unknownTag(what: "queue response", value: UInt64(tag))
         }
     }
@@ -169,6 +171,29 @@ extension QueueResponse {
         case .messages(let views): return .messages(views.map(older))
         case .page(let views, let next): return .page(views.map(older), next: next)
         case .message(let view): return .message(view.map(older))
+        default: return self
+        }
+    }
+
+    package var hasSettings: Bool {
+        switch self {
+        case .queue, .queues, .refused: true
+        default: false
+        }
+    }
+
+    /// The response as a node reads it that does not know rule set 8.
+    package var withoutPerKey: QueueResponse {
+        switch self {
+        case .queue(var view):
+            view?.settings.perKey = 0
+            return .queue(view)
+        case .queues(var views, let next):
+            for place in views.indices { views[place].settings.perKey = 0 }
+            return .queues(views, next: next)
+        case .refused(.exists(var settings)):
+            settings.perKey = 0
+            return .refused(.exists(settings))
         default: return self
         }
     }

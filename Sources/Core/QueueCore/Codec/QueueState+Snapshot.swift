@@ -6,11 +6,16 @@ package import SynclinePrimitives
 // names those that a snapshot needs beside it.
 
 extension QueueState {
-    /// Below rule set 6, version 1 is written, which lacks the additions. Version 2 lacks the retentions.
-    private static var formatVersion: UInt8 { 3 }
+    /// Below rule set 6, version 1 is written, which lacks the additions. Version 2 lacks the retentions, and
+    /// version 3 what rule set 8 has added.
+    private static var formatVersion: UInt8 { 4 }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.put(Byte(rules < .sixth ? 1 : rules == .sixth ? 2 : Self.formatVersion), shard, Fixed(digest))
+        writer.put(
+            Byte(rules < .sixth ? 1 : rules == .sixth ? 2 : rules == .seventh ? 3 : Self.formatVersion),
+            shard,
+            Fixed(digest)
+        )
         writer.put(stamp, term, leaseFloor, turn, totals)
         writer.table(consumers)
         #if PLANTED_BUGS
@@ -29,6 +34,7 @@ extension QueueState {
         for slot in 0..<queues.end where rules >= .seventh && queues.contains(slot) {
             writer.put(isPlanted("retentionNotInSnapshot") ? [] : queues[slot].retentions)
         }
+        if rules >= .eighth { encodeSQSAdditions(into: &writer) }
     }
 
     /// A copy for nothing but `encode`, while this state goes on. It lacks the indexes: they are not in a snapshot, and
@@ -40,6 +46,8 @@ extension QueueState {
         copy.groupIndex = SlotIndex()
         copy.consumerIndex = LookupTable()
         copy.waitIndex = LookupTable()
+        copy.attempts = AttemptTable()
+        copy.attempts.records = attempts.records
         copy.originIndex = LookupTable()
         copy.waitTimers = DeadlineHeap()
         copy.dueQueues = DeadlineHeap()
@@ -92,9 +100,10 @@ extension QueueState {
             queues[slot].retentions = try reader.list(limit: Retention.limit, "retentions")
             try reader.require(queues[slot].retentions.allSatisfy { $0.last >> 12 <= applied.rawValue }, "retentions")
         }
+        if version > 3 { try decodeSQSAdditions(&reader) }
         guard rebuild() else { throw .invalidValue(what: "queue snapshot: a name stands twice") }
         if let fault = inconsistency() { throw .invalidValue(what: "queue snapshot: \(fault)") }
-        if version < Self.formatVersion { rules = version == 1 ? .fifth : .sixth }
+        if version < Self.formatVersion { rules = version == 1 ? .fifth : version == 2 ? .sixth : .seventh }
     }
 
     private func encodeAdditions(into writer: inout ByteWriter) {

@@ -41,6 +41,16 @@ package struct LaneMap: Sendable, Equatable {
         return (Name(queue), lane)
     }
 
+    /// Whether the lane is of a queue whose name is that of a FIFO queue in SQS.
+    package static func isFIFO(_ lane: Name) -> Bool {
+        guard let bytes = parse(lane)?.queue.text.utf8, (6...80).contains(bytes.count),
+            bytes.suffix(5).elementsEqual(".fifo".utf8)
+        else { return false }
+        return bytes.dropLast(5).allSatisfy {
+            (0x30...0x39).contains($0) || (0x61...0x7a).contains($0 | 0x20) || "-_".utf8.contains($0)
+        }
+    }
+
     /// What decides a lane's shard: its name, of which only what stands in the first braces counts if there is
     /// anything (the hash tag of the Redis Cluster specification), and its number. So lane n of `{orders}.dead` lives
     /// with lane n of `orders`, and dead letters move from one to the other in one command.

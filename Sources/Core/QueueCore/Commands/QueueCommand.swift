@@ -150,6 +150,7 @@ package struct Receive: Sendable, Equatable {
     package var waitMilliseconds: UInt64
     /// The number of lanes that the sender knows of; another number is refused. Zero is not checked.
     package var lanes: UInt64
+    package var terms: ReceiveTerms?
 
     package init(
         queue: Name,
@@ -240,6 +241,7 @@ package struct Redrive: Sendable, Equatable {
     package var cause: DeadCause?
     /// Only this dead letter.
     package var message: MessageID?
+    package var terms: MoveTerms?
 
     package init(queue: Name, count: UInt64 = 0, rate: UInt64 = 0, target: Name = "", cause: DeadCause? = nil) {
         self.queue = queue
@@ -254,9 +256,9 @@ package struct Redrive: Sendable, Equatable {
 ///
 /// Queues are addressed by lane: `orders` is the first, `orders#3` the fourth (see `LaneMap`).
 package enum QueueCommand: Sendable, Equatable {
-    case declare(Name, QueueSettings)
+    indirect case declare(Name, QueueSettings)
     /// Changes the settings of a queue that exists. Messages keep the TTL they were published with.
-    case update(Name, QueueSettings)
+    indirect case update(Name, QueueSettings)
     case delete(Name)
     indirect case publish(Publish)
     case receive(Receive)
@@ -282,6 +284,8 @@ package enum QueueCommand: Sendable, Equatable {
     indirect case transfer(Transfer)
     /// The target has stored the first `taken` letters of the lane's transfer, and will never store the others.
     case endTransfer(Name, ticket: LogIndex, taken: UInt64)
+    /// The queue to which the lane's transfer goes has this many lanes.
+    case aimTransfer(Name, ticket: LogIndex, lanes: UInt64)
     // Proposed by a leader about itself; `term` is its term, and the command does nothing in an entry of another term.
     /// Whatever the entry's stamp has made due is carried out, up to a bound; `QueueState.nextDue` tells of the rest.
     case tick(term: Term)
@@ -314,6 +318,7 @@ package enum QueueQuery: Sendable, Equatable {
     case find(Name, MessageUUID)
     /// The messages of a lane's transfer, or none if that has ended.
     case transfer(Name, ticket: LogIndex)
+    case moveTasks(Name)
 }
 
 extension QueueCommand {
@@ -322,7 +327,8 @@ extension QueueCommand {
         switch self {
         case .declare(let lane, _), .update(let lane, _), .delete(let lane), .cancelMessage(let lane, _),
             .purge(let lane), .pause(let lane, _), .resume(let lane, _), .cancelRedrive(let lane),
-            .create(let lane, _, _), .amend(let lane, _), .provide(let lane), .endTransfer(let lane, _, _):
+            .create(let lane, _, _), .amend(let lane, _), .provide(let lane), .endTransfer(let lane, _, _),
+            .aimTransfer(let lane, _, _):
             lane
         case .publish(let publish): publish.queue
         case .transfer(let transfer): transfer.publish.queue
@@ -336,6 +342,11 @@ extension QueueCommand {
     /// The first rules that know the command.
     package var rules: RuleSet {
         switch self {
+        case .aimTransfer: .eighth
+        case .receive(let receive) where receive.terms != nil: .eighth
+        case .redrive(let redrive) where redrive.terms != nil: .eighth
+        case .declare(_, let settings), .update(_, let settings): settings.perKey > 0 ? .eighth : .first
+        case .create(_, let settings, _) where settings.perKey > 0: .eighth
         case .create, .amend, .provide, .transfer, .endTransfer: .sixth
         case .settle(let settle) where settle.settlement.outlastsLease: .sixth
         case .redrive(let redrive) where redrive.message != nil: .sixth
@@ -354,7 +365,7 @@ extension QueueCommand {
         switch self {
         case .declare, .update, .publish, .redrive, .create, .amend, .provide, .transfer: true
         case .receive, .openConsumer, .delete, .settle, .closeConsumer, .resumeConsumer, .cancelMessage, .purge, .pause,
-            .resume, .cancelRedrive, .cancelWait, .tick, .expireConsumer, .endTransfer:
+            .resume, .cancelRedrive, .cancelWait, .tick, .expireConsumer, .endTransfer, .aimTransfer:
             false
         }
     }
@@ -365,7 +376,7 @@ extension QueueQuery {
     package var lane: Name? {
         switch self {
         case .queue(let lane), .peek(let lane, _, _), .page(let lane, _, _, _), .message(let lane, _): lane
-        case .described(let lane), .find(let lane, _), .transfer(let lane, _): lane
+        case .described(let lane), .find(let lane, _), .transfer(let lane, _), .moveTasks(let lane): lane
         case .queues, .consumer: nil
         }
     }
@@ -374,6 +385,7 @@ extension QueueQuery {
     package var rules: RuleSet {
         switch self {
         case .described, .find, .transfer: .sixth
+        case .moveTasks: .eighth
         case .page: .second
         case .queue, .queues, .peek, .message, .consumer: .first
         }

@@ -194,6 +194,8 @@ package enum QueueResponse: Sendable, Equatable {
     case page([MessageView], next: MessageID?)
     indirect case message(MessageView?)
     indirect case consumer(ConsumerView?)
+    /// A lane's latest tasks, the oldest first.
+    case moveTasks([MoveTask])
     indirect case refused(QueueError)
 }
 

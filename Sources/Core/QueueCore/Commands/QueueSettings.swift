@@ -28,8 +28,21 @@ package struct QueueSettings: Sendable, Equatable {
     package var ttlMilliseconds: UInt64 = 0
     /// How long an application id is remembered; also how long an idle producer's sequences are.
     package var dedupMilliseconds: UInt64 = 300_000
+    /// The most messages of one key in a receive. With zero, a receive gets one unless it asks for more.
+    package var perKey: UInt64 = 0
 
     package init() {}
+
+    /// Returns why a queue with these settings cannot have the others, if it is a FIFO queue.
+    package func refusal(ofChangeTo new: QueueSettings, in lane: Name) -> QueueError? {
+        guard LaneMap.isFIFO(lane) else { return nil }
+        if new.lanes > lanes {
+            return .invalid("more lanes would reorder the groups of a FIFO queue; declare a new queue with LANES")
+        }
+        let window = QueueSettings().dedupMilliseconds
+        return new.dedupMilliseconds < min(window, dedupMilliseconds)
+            ? .invalid("a FIFO queue remembers its deduplication ids for at least \(window) milliseconds") : nil
+    }
 
     /// Whether these are the defaults, however many lanes there are.
     package var isPlain: Bool {
@@ -49,7 +62,12 @@ extension QueueSettings: FieldList {
         try coder.field(&deadLetter)
         try coder.field(&maxLength)
         try coder.field(&maxBytes)
-        try coder.field(&overflow)
+        var tag = overflow.rawValue
+        var addition = perKey > 0 ? perKey : nil
+        try coder.byte(&tag, followedBy: &addition)
+        guard let known = Overflow(rawValue: tag) else { throw .unknownTag(what: "Overflow", value: UInt64(tag)) }
+        overflow = known
+        perKey = addition ?? 0
         try coder.field(&ttlMilliseconds)
         try coder.field(&dedupMilliseconds)
     }
@@ -80,6 +98,9 @@ extension QueueState {
         }
         guard settings.dedupMilliseconds <= QueueLimits.dedupMilliseconds else {
             return .invalid("a dedup window is at most \(QueueLimits.dedupMilliseconds) milliseconds")
+        }
+        guard settings.perKey <= QueueLimits.receiveCount else {
+            return .invalid("a receive has at most \(QueueLimits.receiveCount) messages of a key")
         }
         return check(lease: settings.leaseMilliseconds) ?? check(ttl: settings.ttlMilliseconds)
     }

@@ -72,12 +72,15 @@ struct OutgoingTransfer: FieldList, Sendable {
     var ticket: LogIndex
     var purpose: Purpose
     var letters: [Letter] = []
+    /// The lane that gets the letters, or nil until the target's queue has been asked whether it has such a lane.
+    var aim: Name?
 
     mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
         try coder.field(&target)
         try coder.field(&ticket)
         try coder.field(&purpose)
         try coder.field(&letters)
+        aim = target
     }
 }
 

@@ -45,6 +45,7 @@ package struct QueueLimits: Sendable, Equatable {
     package static let consumerBytes = 1_100
     package static let tenantBytes = 128
     package static let dedupBytes = 512
+    static let attemptBytes = 128
     package static let reasonBytes = 1_024
     package static let labelBytes = 256
     package static let headers = 64
@@ -115,5 +116,19 @@ package struct QueueLimits: Sendable, Equatable {
         case holdAfterRedelivery
         /// A restarted replica keeps messages beyond the lifetime that their queue gave them.
         case retentionNotInSnapshot
+        /// The messages of a batch each come back to the front of their group.
+        case batchReturnsReversed
+        /// A move task takes the later messages of a group whose first is in flight.
+        case taskPassesFlight
+        /// A message overtakes the earlier ones of its FIFO group that had a longer delay.
+        case delayOvertaken
+        /// A repeated send is stored again after a change of the deduplication scope.
+        case scopeForgetsIds
+        /// Dead letters make a lane of which their new queue does not know.
+        case unknownLaneMade
+        /// Dead letters go on waiting for a queue that they are no longer meant for.
+        case lettersStranded
+        /// A receive that is repeated gets none of its messages.
+        case attemptIgnored
     }
 #endif

@@ -45,6 +45,22 @@ struct ExtraRecord: HeapRecord {
     var cause = ReturnCause.none
     /// Whether `QueueState.messageOrigins` has an entry for it.
     var hasOrigin = false
+    /// Whether it has blocked its group together with others, to which `nextInGroup` and `previousInGroup` then lead.
+    var isInBatch = false
+    var lifetime = Lifetime.queue
+    var receiver = Receiver.native
+
+    enum Lifetime: UInt8, ByteCodable {
+        /// The queue's, noted in `expires`.
+        case queue
+        /// The queue's, noted in a `Retention`.
+        case retained
+        /// One that an amended retention leaves as it is.
+        case own
+    }
+
+    /// The kind of the latest receive.
+    enum Receiver: UInt8, ByteCodable { case native, sqs, repeatedSQS }
 
     mutating func countFailure() {
         if failures < .max { failures += 1 }
@@ -63,7 +79,7 @@ struct GroupRecord: SlotRecord {
     var last: Slot = noSlot
     var ready: Int32 = 0
     var readyBytes: UInt64 = 0
-    /// The message that is in flight, or held back by a nack or return with a delay.
+    /// The latest of the messages that are in flight, being moved, or held back by a nack or return with a delay.
     var blocker: Slot = noSlot
     /// Messages in any state that have this key.
     var live: Int32 = 0
@@ -123,6 +139,7 @@ struct WaitRecord: HeapRecord {
     var deadline: UInt64
     /// Log index at which it began: orders equal deadlines.
     var index: UInt64
+    var terms: ReceiveTerms?
     var next: Slot = noSlot
     var previous: Slot = noSlot
     var nextOfConsumer: Slot = noSlot
@@ -166,6 +183,8 @@ struct RedriveJob: Sendable, Equatable {
     var began: UInt64
     /// Lanes that did not take a transfer. Their later letters are passed over, or they could overtake.
     var refusedBy: [Name] = []
+    /// The progress of a redrive that goes by ids, and not by the list of dead letters.
+    var walk: RedriveWalk?
 
     static let maxRefusals = 64
 }
@@ -181,6 +200,10 @@ struct QueueRecord: HeapRecord {
     var isDoomed = false
     /// Made for a publish or for dead letters, and nobody has said yet how it is to behave.
     var isUndeclared = false
+    var isFIFO: Bool
+    /// Whether its dead letters are becoming ready again, because the queue that they waited for was taken away.
+    var isReviving = false
+    var standing = LaneStanding.known
     var depth = QueueDepth()
     /// Of messages ready, in flight and delayed.
     var bytes: UInt64 = 0
@@ -201,6 +224,8 @@ struct QueueRecord: HeapRecord {
     /// Ready messages whose extra records have a lifetime, and the lifetimes of those without such a record.
     var expiries = DeadlineHeap()
     var retentions: [Retention] = []
+    /// The last amended lifetime, which overrides those of all messages up to its `last`.
+    var amendedRetention: Retention?
     /// Messages in state dead.
     var deaths = DeadlineHeap()
     var firstInFlight: Slot = noSlot
@@ -213,6 +238,7 @@ struct QueueRecord: HeapRecord {
     var lastWait: Slot = noSlot
     var waits: Int32 = 0
     var redrive: RedriveJob?
+    var moveTasks: [MoveTask] = []
     var transfer: OutgoingTransfer?
     /// The stamp at which a dead-letter queue that had no room is tried again, or zero.
     var nextTransfer: UInt64 = 0
@@ -232,6 +258,7 @@ struct QueueRecord: HeapRecord {
         self.declared = declared
         lane = LaneMap.parse(name)?.lane ?? 0
         tag = Receipt.tag(of: name)
+        isFIFO = LaneMap.isFIFO(name)
     }
 
     static let vacant = QueueRecord(name: "", settings: QueueSettings(), declared: .zero)
@@ -276,6 +303,13 @@ struct MessageStore: Sendable {
         let group = extras[record.extra].group
         return group == noSlot || (groups[group].first == record.extra && groups[group].blocker == noSlot)
     }
+
+    /// Whether the message has no lifetime but that of a `Retention`.
+    func isRetained(_ record: MessageRecord) -> Bool {
+        record.extra == noSlot || extras[record.extra].lifetime == .retained
+    }
+
+    func group(of record: MessageRecord) -> Slot { record.extra == noSlot ? noSlot : extras[record.extra].group }
 
     func bytes(_ record: MessageRecord) -> UInt64 {
         UInt64(record.extra == noSlot ? record.plainBytes : extras[record.extra].bytes)

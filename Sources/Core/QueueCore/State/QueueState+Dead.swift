@@ -112,10 +112,16 @@ extension QueueState {
         queues[target].bytes += bytes
         queues[target].totals.movedIn += 1
         if let key { joinGroup(extra, key, in: target) }
-        let ttl = queues[target].settings.ttlMilliseconds
-        store.extras[extra].expires = ttl > 0 ? context.stamp + ttl : 0
+        renewLifetime(of: extra, in: target)
         mark(target)
         return true
+    }
+
+    mutating func renewLifetime(of extra: Slot, in queue: Slot) {
+        let ttl = queues[queue].settings.ttlMilliseconds
+        store.extras[extra].expires = ttl > 0 ? stamp + ttl : 0
+        // An amended retention would count from the publish.
+        if rules >= .eighth { store.extras[extra].lifetime = .own }
     }
 
     mutating func enterDead(_ id: UInt64) {
@@ -135,6 +141,44 @@ extension QueueState {
         queues[queue].deaths.remove(at: store.extras[record.extra].heapPlace, &store.extras)
         unlist(store.extras[record.extra].dead, in: queue)
         mark(queue)
+    }
+
+    // MARK: Revival
+
+    /// Makes a letter ready again, before the others of its key.
+    /// - Parameter origin: The origin of a letter that is none any more. A message that only a task set aside has none.
+    mutating func revive(_ id: UInt64, forgetting origin: Name = "") {
+        let revived = record(id)
+        let group = store.group(of: revived)
+        let head = group != noSlot && store.groups[group].blocker == noSlot ? store.groups[group].first : noSlot
+        leaveDead(id)
+        queues[Slot(revived.queue)].bytes += store.bytes(revived)
+        if deads[store.extras[revived.extra].dead].letter.origin == origin {
+            deads.remove(exchange(&store.extras[revived.extra].dead, with: noSlot))
+        }
+        guard !isBlocker(revived.extra) else { return rejoin(revived.extra) }
+        enterReady(id, atFront: true, byID: keepsOrder(Slot(revived.queue)))
+        if head != noSlot, store.groups[group].first != head { withdraw(record(store.extras[head].id)) }
+    }
+
+    mutating func beginReviving(_ queue: Slot) {
+        queues[queue].isReviving = rules >= .eighth && queues[queue].depth.dead > 0 && !isPlanted("lettersStranded")
+    }
+
+    /// Takes the latest first, since each goes to the front of its key. Returns the work done.
+    mutating func reviveDead(in queue: Slot, quota: Int) -> Int {
+        guard queues[queue].isReviving, queues[queue].transfer == nil else { return 0 }
+        var revived = 0
+        var dead = queues[queue].lastDead
+        while dead != noSlot, revived < quota, queues[queue].depth.dead > 0 {
+            let id = store.extras[deads[dead].extra].id
+            dead = deads[dead].previous
+            guard record(id).state == .dead else { continue }
+            revive(id, forgetting: queues[queue].name)
+            revived += 1
+        }
+        queues[queue].isReviving = queues[queue].depth.dead > 0
+        return revived
     }
 
     // MARK: The list of dead letters

@@ -30,7 +30,7 @@ extension QueueResponse {
             view.labels.entries.reduce(21) {
                 StableHash.combine($0, StableHash.fnv1a($1.name.utf8) &* 31 &+ StableHash.fnv1a($1.value.utf8))
             }
-        case .renewed, .queue, .queues, .messages, .message, .consumer, .page: 18
+        case .renewed, .queue, .queues, .messages, .message, .consumer, .page, .moveTasks: 18
         case .refused(let error): 19 &+ error.code &* 31
         }
     }

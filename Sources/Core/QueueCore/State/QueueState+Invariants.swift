@@ -212,12 +212,14 @@ extension QueueState {
     private func faultyGroups() -> String? {
         var live = Array(repeating: Int32(0), count: Int(store.groups.end))
         var ready = live
+        var blockers = 0
         for slot in 0..<store.extras.end where store.extras.contains(slot) {
             let group = store.extras[slot].group
             guard group != noSlot else { continue }
             live[Int(group)] += 1
+            if isBlocker(slot) { blockers += 1 }
             if state(of: slot).state == .ready { ready[Int(group)] += 1 }
-            if state(of: slot).state == .inFlight, store.groups[group].blocker != slot {
+            if state(of: slot).state == .inFlight, !isBlocker(slot) {
                 return "two messages of group \(group) may be in flight"
             }
         }
@@ -242,13 +244,18 @@ extension QueueState {
             guard findGroup(GroupKey(queue: group.queue, key: group.key)) == slot else {
                 return "group \(slot) is not found by its key"
             }
-            guard group.blocker != noSlot else { continue }
-            let blocker = state(of: group.blocker).state
-            guard store.extras[group.blocker].group == slot, blocker == .inFlight || blocker == .delayed else {
-                return "group \(slot) is held up by nobody"
+            previous = noSlot
+            extra = group.blocker
+            while extra != noSlot {
+                blockers -= 1
+                guard store.extras[extra].group == slot, state(of: extra).state != .ready, isBlocker(extra),
+                    store.extras[extra].previousInGroup == previous
+                else { return "group \(slot) is held up by nobody" }
+                previous = extra
+                extra = store.extras[extra].nextInGroup
             }
         }
-        return nil
+        return blockers == 0 ? nil : "a batch is linked wrongly"
     }
 
     private func faultyConsumers() -> String? {

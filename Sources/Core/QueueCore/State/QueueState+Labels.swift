@@ -38,7 +38,10 @@ extension QueueState {
         if let refusal = refusal(of: labels, for: queues[queue].labels) { return .refused(refusal) }
         setLabels(labels, of: queue)
         if amendment.withoutLabels != .vacant {
+            let hadTarget = queues[queue].settings.deadLetter != ""
             configure(queue, amendment.applied(to: queues[queue].settings), context, into: &effects)
+            if rules >= .eighth, amendment.ttlMilliseconds != nil { amendRetention(of: queue, context) }
+            if hadTarget, amendment.deadLetter == "" { beginReviving(queue) }
             mark(queue)
         }
         return describe(queue, context.stamp)

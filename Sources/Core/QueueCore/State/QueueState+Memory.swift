@@ -8,6 +8,7 @@ extension QueueState {
             store.table.memoryBytes + store.extras.memoryBytes + store.groups.memoryBytes + groupIndex.memoryBytes
         bytes += queues.memoryBytes + deads.memoryBytes + consumers.memoryBytes + waits.memoryBytes
         bytes += messageOrigins.memoryBytes + originIndex.memoryBytes + labelBytes
+        bytes += groupDelays.memoryBytes + attempts.memoryBytes
         for queue in 0..<queues.end {
             let timers =
                 queues[queue].leases.count + queues[queue].delays.count + queues[queue].expiries.count
@@ -31,5 +32,6 @@ extension QueueState {
         deads.reuseLowestFirst()
         consumers.reuseLowestFirst()
         waits.reuseLowestFirst()
+        attempts.records.reuseLowestFirst()
     }
 }

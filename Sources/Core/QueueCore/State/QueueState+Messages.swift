@@ -18,11 +18,17 @@ extension QueueState {
         store.table.find(id.rawValue).map { store.table[$0] }.flatMap { Slot($0.queue) == queue ? $0 : nil }
     }
 
-    /// The extra record of a message, made when it has none.
+    /// The extra record of a message, made when it has none. It holds the lifetime from now on.
     mutating func makeExtra(_ id: UInt64) -> Slot {
         let position = position(id)
         let record = store.table[position]
-        if record.extra != noSlot { return record.extra }
+        if record.extra != noSlot {
+            guard store.isRetained(record) else { return record.extra }
+            store.extras[record.extra].expires = expiry(of: record)
+            store.extras[record.extra].lifetime = .queue
+            leaveRetention(record)
+            return record.extra
+        }
         let extra = store.extras.insert(ExtraRecord(id: id, expires: expiry(of: record), bytes: record.plainBytes))
         leaveRetention(record)
         store.table[position].extra = extra
@@ -31,7 +37,8 @@ extension QueueState {
 
     // MARK: Ready
 
-    mutating func enterReady(_ id: UInt64, atFront: Bool) {
+    /// - Parameter byID: Whether the front of its group lies behind those with lower ids that stand there.
+    mutating func enterReady(_ id: UInt64, atFront: Bool, byID: Bool = false) {
         let position = position(id)
         store.table[position].state = .ready
         let record = store.table[position]
@@ -47,7 +54,7 @@ extension QueueState {
         if store.extras[extra].dead != noSlot { list(store.extras[extra].dead, in: queue) }
         let group = store.extras[extra].group
         guard group != noSlot else { return offer(record) }
-        linkMember(extra, bytes, group, atFront: atFront)
+        linkMember(extra, bytes, group, before: atFront ? front(of: group, behind: byID ? id : 0) : noSlot)
         if store.groups[group].blocker != noSlot {
             queues[queue].held += 1
             queues[queue].heldBytes += bytes
@@ -79,6 +86,7 @@ extension QueueState {
         if isBlocked {
             queues[queue].held -= 1
             queues[queue].heldBytes -= bytes
+            if blocks { joinBatch(extra, of: group) }
         } else if blocks {
             store.groups[group].blocker = extra
             queues[queue].held += UInt64(store.groups[group].ready)
@@ -90,30 +98,7 @@ extension QueueState {
         }
     }
 
-    /// Lets the next of its key go on, if this message held it up.
-    mutating func unblock(_ extra: Slot) {
-        let group = extra == noSlot ? noSlot : store.extras[extra].group
-        guard group != noSlot, store.groups[group].blocker == extra else { return }
-        store.groups[group].blocker = noSlot
-        let queue = store.groups[group].queue
-        queues[queue].held -= UInt64(store.groups[group].ready)
-        queues[queue].heldBytes -= store.groups[group].readyBytes
-        mark(queue)
-    }
-
-    func isBlocker(_ extra: Slot) -> Bool {
-        let group = store.extras[extra].group
-        return group != noSlot && store.groups[group].blocker == extra
-    }
-
-    mutating func offerHead(of group: Slot) {
-        guard group != noSlot, store.groups[group].blocker == noSlot else { return }
-        let first = store.groups[group].first
-        guard first != noSlot else { return }
-        offer(record(store.extras[first].id))
-    }
-
-    private mutating func offer(_ record: MessageRecord) {
+    mutating func offer(_ record: MessageRecord) {
         let list = ReadyList.Key(queue: Slot(record.queue), tenant: Int(record.tenant), priority: record.priority)
         offer(record.id..<record.id + 1, to: list)
     }
@@ -195,6 +180,7 @@ extension QueueState {
         store.extras[extra].previousInFlight = noSlot
         mark(queue)
         leaveConsumer(extra)
+        attempts.forget(message: id)
     }
 
     mutating func leaveConsumer(_ extra: Slot) {
@@ -268,12 +254,11 @@ extension QueueState {
         let queue = Slot(record.queue)
         if countsBytes { queues[queue].bytes -= store.bytes(record) }
         leaveQueue(record)
+        if store.isRetained(record) { leaveRetention(record) }
         if record.extra != noSlot {
             if store.extras[record.extra].dead != noSlot { deads.remove(store.extras[record.extra].dead) }
             if store.extras[record.extra].hasOrigin { removeOrigin(of: record.extra) }
             store.extras.remove(record.extra)
-        } else {
-            leaveRetention(record)
         }
         store.table.remove(position(id))
         effects.deadBodies.add(MessageID(rawValue: id))
@@ -294,6 +279,7 @@ extension QueueState {
             if store.groups[group].live == 0 {
                 groupIndex.remove(SlotIndex.hash(GroupKey(queue: queue, key: store.groups[group].key)), group)
                 store.groups.remove(group)
+                if groupDelays.count > 0 { groupDelays[group] = nil }
             }
         }
         let tenant = Int(record.tenant)
@@ -301,26 +287,6 @@ extension QueueState {
         if tenant > 0, queues[queue].tenants[tenant].live == 0 {
             queues[queue].tenantIndex.removeValue(forKey: queues[queue].tenants[tenant].name)
             queues[queue].tenants[tenant] = TenantRecord(name: "")
-        }
-    }
-
-    /// Makes the message one of its key in this queue, at no place yet.
-    mutating func joinGroup(_ extra: Slot, _ key: Name, in queue: Slot) {
-        let groupKey = GroupKey(queue: queue, key: key)
-        let group: Slot
-        if let found = findGroup(groupKey) {
-            group = found
-        } else {
-            group = store.groups.insert(GroupRecord(key: key, queue: queue))
-            groupIndex.insert(SlotIndex.hash(groupKey), group)
-        }
-        store.groups[group].live += 1
-        store.extras[extra].group = group
-    }
-
-    func findGroup(_ wanted: GroupKey) -> Slot? {
-        groupIndex.find(SlotIndex.hash(wanted)) {
-            store.groups[$0].queue == wanted.queue && store.groups[$0].key == wanted.key
         }
     }
 
@@ -338,46 +304,6 @@ extension QueueState {
         }
         queues[queue].tenantIndex[name] = tenant
         return tenant
-    }
-
-    // MARK: A key's list
-
-    private mutating func linkMember(_ extra: Slot, _ bytes: UInt64, _ group: Slot, atFront: Bool) {
-        let first = store.groups[group].first
-        let last = store.groups[group].last
-        if first == noSlot {
-            store.groups[group].first = extra
-            store.groups[group].last = extra
-        } else if atFront {
-            store.extras[extra].nextInGroup = first
-            store.extras[first].previousInGroup = extra
-            store.groups[group].first = extra
-        } else {
-            store.extras[extra].previousInGroup = last
-            store.extras[last].nextInGroup = extra
-            store.groups[group].last = extra
-        }
-        store.groups[group].ready += 1
-        store.groups[group].readyBytes += bytes
-    }
-
-    private mutating func unlinkMember(_ extra: Slot, _ bytes: UInt64, _ group: Slot) {
-        let next = store.extras[extra].nextInGroup
-        let previous = store.extras[extra].previousInGroup
-        if next == noSlot {
-            store.groups[group].last = previous
-        } else {
-            store.extras[next].previousInGroup = previous
-        }
-        if previous == noSlot {
-            store.groups[group].first = next
-        } else {
-            store.extras[previous].nextInGroup = next
-        }
-        store.extras[extra].nextInGroup = noSlot
-        store.extras[extra].previousInGroup = noSlot
-        store.groups[group].ready -= 1
-        store.groups[group].readyBytes -= bytes
     }
 
     // MARK: Bodies

@@ -154,14 +154,35 @@ extension QueueState {
         var ids = (0..<publish.messages.count).map { Published(id: MessageID(entry: context.index, ordinal: $0)) }
         guard !publish.messages.isPlain, queues[queue].settings.dedupMilliseconds > 0 else { return ids }
         var own = LookupTable<Name, MessageID>()
+        func original(of id: Name) -> MessageID? { own[id] ?? queues[queue].dedup.find(id, at: servedTime(context)) }
         for (ordinal, message) in publish.messages.detailed.enumerated() where message.dedup.byteCount > 0 {
-            if let earlier = own[message.dedup] ?? queues[queue].dedup.find(message.dedup, at: servedTime(context)) {
+            if let earlier = original(of: message.dedup) ?? alias(of: message, in: queue).flatMap(original) {
                 ids[ordinal] = Published(id: earlier, isDuplicate: true)
             } else {
-                own[message.dedup] = ids[ordinal].id
+                own[rememberedID(of: message, in: queue)] = ids[ordinal].id
             }
         }
         return ids
+    }
+
+    /// A FIFO queue that deduplicates by group has the key in front of each id. Both forms are looked up, because a
+    /// send may be repeated after that setting has changed.
+    private func alias(of message: PublishMessage, in queue: Slot) -> Name? {
+        guard keepsOrder(queue), !isPlanted("scopeForgetsIds") else { return nil }
+        let prefix = message.key.text + " "
+        let id = message.dedup.text
+        let other =
+            id.utf8.starts(with: prefix.utf8)
+            ? String(decoding: id.utf8.dropFirst(prefix.utf8.count), as: UTF8.self) : prefix + id
+        return Name(other)
+    }
+
+    /// A FIFO queue of several lanes deduplicates by group, since no lane knows the ids of another.
+    private func rememberedID(of message: PublishMessage, in queue: Slot) -> Name {
+        guard queues[queue].settings.lanes > 1, let other = alias(of: message, in: queue),
+            other.byteCount > message.dedup.byteCount
+        else { return message.dedup }
+        return other
     }
 
     /// Does at once what `insert` would do for each. They all go to the end of one ready list, without extra records.
@@ -204,7 +225,7 @@ extension QueueState {
         let settings = queues[queue].settings
         if message.dedup.byteCount > 0, settings.dedupMilliseconds > 0 {
             let expires = servedTime(context) + settings.dedupMilliseconds
-            queues[queue].dedup.insert(.init(name: message.dedup, message: id, expires: expires))
+            queues[queue].dedup.insert(.init(name: rememberedID(of: message, in: queue), message: id, expires: expires))
         }
         let ttl = message.ttlMilliseconds > 0 ? message.ttlMilliseconds : settings.ttlMilliseconds
         let due: UInt64
@@ -213,19 +234,18 @@ extension QueueState {
         case .after(let milliseconds): due = context.stamp + UInt64(clamping: milliseconds)
         case .at(let stamp): due = stamp
         }
-        if message.key.byteCount > 0 || ttl != settings.ttlMilliseconds || !mayRetain(in: queue) || due > context.stamp
-        {
+        let isOwn = rules >= .eighth ? message.ttlMilliseconds > 0 : ttl != settings.ttlMilliseconds
+        let hasKey = message.key.byteCount > 0
+        let mayWait = due > context.stamp || hasKey && keepsOrder(queue) && queues[queue].delays.count > 0
+        let isRetained = !isOwn && !mayWait && mayRetain(in: queue) && (!hasKey || rules >= .eighth)
+        if hasKey || !isRetained {
             let extra = makeExtra(id.rawValue)
-            if ttl > 0 { store.extras[extra].expires = context.stamp + ttl }
-            if message.key.byteCount > 0 { joinGroup(extra, message.key, in: queue) }
-        } else {
-            retain(id.rawValue..<id.rawValue + 1, in: queue)
+            if ttl > 0, !isRetained { store.extras[extra].expires = context.stamp + ttl }
+            if rules >= .eighth { store.extras[extra].lifetime = isRetained ? .retained : isOwn ? .own : .queue }
+            if hasKey { joinGroup(extra, message.key, in: queue) }
         }
-        if due > context.stamp {
-            enterDelayed(id.rawValue, due: due)
-        } else {
-            enterReady(id.rawValue, atFront: false)
-        }
+        if isRetained { retain(id.rawValue..<id.rawValue + 1, in: queue) }
+        arrive(id.rawValue, in: queue, due: due)
     }
 
     /// Adds a message that is in no state yet.

@@ -28,6 +28,7 @@ extension QueueState {
         case .described(let name): queueIndex[name].map { describe($0, stamp) } ?? .queue(nil)
         case .find(let name, let uuid): self.query(.message(name, id(of: uuid)), stamp: stamp)
         case .transfer(let name, let ticket): .messages(leavingMessages(of: name, ticket))
+        case .moveTasks(let name): queueIndex[name].map { .moveTasks(queues[$0].moveTasks) } ?? .refused(.noQueue(name))
         case .consumer(let id): .consumer(consumerIndex[id].map { view(consumer: $0, stamp) })
         }
     }
@@ -155,9 +156,4 @@ extension QueueState {
             ageMilliseconds: stamp - min(stamp, record.since)
         )
     }
-}
-
-extension OrderedMap where Key: Sendable {
-    /// The entries whose key is not below `key`, in order.
-    func entries(from key: Key) -> DropFirstSequence<Self> { dropFirst(position(of: key)) }
 }

@@ -13,6 +13,11 @@ extension QueueState {
             guard isFirst || queues[queue].settings == settings else {
                 return respond(.refused(.exists(queues[queue].settings)), context, into: &effects)
             }
+            if keepsOrder(queue), queues[queue].totals != QueueTotals(),
+                let refusal = queues[queue].settings.refusal(ofChangeTo: settings, in: name)
+            {
+                return respond(.refused(refusal), context, into: &effects)
+            }
             if isFirst { mark(queue) }
             configure(queue, settings, context, into: &effects)
             return respond(.declared(created: false), context, into: &effects)
@@ -33,8 +38,14 @@ extension QueueState {
         into effects: inout QueueEffects
     ) {
         if settings.ttlMilliseconds != queues[queue].settings.ttlMilliseconds { closeRetention(of: queue) }
+        if settings.deadLetter == "", queues[queue].settings.deadLetter != "", let first = queues[queue].deaths.first,
+            store.extras[first.slot].receiver != .native
+        {
+            beginReviving(queue)
+        }
         queues[queue].settings = settings
         queues[queue].nextTransfer = 0
+        if queues[queue].standing == .stray { queues[queue].standing = .known }
         queues[queue].isUndeclared = false
         if rules > .first { _ = deadLetterQueue(of: queue, context, into: &effects) }
     }
@@ -88,6 +99,11 @@ extension QueueState {
         guard settings.lanes >= lanes else {
             return respond(.refused(.lanesLowered(from: lanes)), context, into: &effects)
         }
+        if keepsOrder(queue), queues[queue].lane == 0,
+            let refusal = queues[queue].settings.refusal(ofChangeTo: settings, in: name)
+        {
+            return respond(.refused(refusal), context, into: &effects)
+        }
         var raised = queues[queue].settings
         raised.lanes = settings.lanes
         // A dead-letter queue's lanes are raised with those of its queue, which says nothing else about it.
@@ -131,6 +147,9 @@ extension QueueState {
         fresh.isConsumePaused = queues[old].isConsumePaused
         fresh.isUndeclared = queues[old].isUndeclared
         fresh.dwell = queues[old].dwell
+        changeTask(of: old, from: .running, to: .purged)
+        changeTask(of: old, from: .cancelling, to: .cancelled)
+        fresh.moveTasks = queues[old].moveTasks
         swap(&fresh.labels, &queues[old].labels)
         swap(&fresh.dedup, &queues[old].dedup)
         swap(&fresh.producers, &queues[old].producers)

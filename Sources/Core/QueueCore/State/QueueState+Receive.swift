@@ -27,8 +27,15 @@ extension QueueState {
             maxBytes: receive.maxBytes,
             leaseMilliseconds: receive.leaseMilliseconds,
             deadline: context.stamp + receive.waitMilliseconds,
-            index: context.index.rawValue
+            index: context.index.rawValue,
+            terms: receive.terms
         )
+        if let terms = receive.terms {
+            let repeated = repeatAttempt(of: wait, context, into: &effects)
+            guard repeated.isEmpty, !terms.onlyRepeats else {
+                return respond(.received(repeated), context, into: &effects)
+            }
+        }
         // Whoever waits already goes first, and would have been served.
         if canServe(queue), queues[queue].firstWait == noSlot {
             let deliveries = take(wait, context, into: &effects)
@@ -54,9 +61,13 @@ extension QueueState {
         UInt32(clamping: consumers[consumer].inFlight) < consumers[consumer].credit
     }
 
-    private func canServe(_ queue: Slot) -> Bool {
-        !queues[queue].isConsumePaused && !queues[queue].isDoomed && !queues[queue].active.isEmpty && budget > 0
+    private func canServe(_ queue: Slot) -> Bool { !queues[queue].active.isEmpty && mayDeliver(from: queue) }
+
+    private func mayDeliver(from queue: Slot) -> Bool {
+        !queues[queue].isConsumePaused && !queues[queue].isDoomed && budget > 0
             && queues[queue].depth.inFlight < UInt64(limits.inFlightPerQueue)
+            // Letters are revived from the last to the first, which begins when no transfer is open.
+            && !(queues[queue].isReviving && queues[queue].isFIFO && queues[queue].transfer == nil)
     }
 
     /// Hands what can be delivered to the receives that wait, first come first served but for `nextWait`.
@@ -96,21 +107,43 @@ extension QueueState {
         var deliveries: [Delivery] = []
         var bytes: UInt64 = 0
         let queue = wait.queue
-        let lease = wait.leaseMilliseconds > 0 ? wait.leaseMilliseconds : queues[queue].settings.leaseMilliseconds
-        while UInt64(deliveries.count) < wait.count, canServe(queue),
-            wait.consumer == noSlot || hasCredit(wait.consumer), let id = nextOffered(queue)
+        // The message that may follow the last one although their key is blocked now, and how many more may.
+        var follower: UInt64?
+        var roomInBatch: UInt64 = 0
+        while UInt64(deliveries.count) < wait.count, mayDeliver(from: queue),
+            wait.consumer == noSlot || hasCredit(wait.consumer),
+            let id = follower ?? nextOffered(queue)
         {
+            let isFollower = follower.take() != nil
             budget -= 1
             let record = record(id)
-            if case let expires = expiry(of: record), expires > 0, expires <= context.stamp {
+            if hasRunOut(record) {
                 expire(id, into: &effects)
+                continue
+            }
+            if isSpent(record, at: wait.terms) {
+                guard !isFollower else { continue }
+                leaveReady(id, blocks: true)
+                die(id, .attempts, store.extras[record.extra].cause.text, context, into: &effects)
                 continue
             }
             let size = store.bytes(record)
             if wait.maxBytes > 0, !deliveries.isEmpty, bytes + size > wait.maxBytes { break }
             bytes += size
-            chargeTenant(queue, size)
-            deliveries.append(deliver(id, wait.consumer, lease, context))
+            if !isFollower { chargeTenant(queue, size) }
+            deliveries.append(deliver(id, to: wait, context))
+            guard let terms = wait.terms else { continue }
+            roomInBatch = (isFollower ? roomInBatch : batchSize(by: terms, in: queue)) - 1
+            if roomInBatch > 0 { follower = successor(of: record) }
+        }
+        if let key = attemptKey(of: wait) {
+            attempts.insert(
+                .init(
+                    key: key,
+                    messages: deliveries.map(\.id.rawValue),
+                    expires: servedTime(context) + AttemptTable.milliseconds
+                )
+            )
         }
         return deliveries
     }
@@ -139,20 +172,25 @@ extension QueueState {
         min(QueueLimits.tenantQuantum, QueueLimits.messageCost + Int64(clamping: bytes))
     }
 
-    private mutating func deliver(
-        _ id: UInt64,
-        _ consumer: Slot,
-        _ leaseMilliseconds: UInt64,
-        _ context: ApplyContext
-    ) -> Delivery {
+    private mutating func deliver(_ id: UInt64, to wait: WaitRecord, _ context: ApplyContext) -> Delivery {
         let extra = makeExtra(id)
+        let lease = lease(of: wait)
+        store.extras[extra].receiver = wait.terms?.isSQS == true ? .sqs : .native
         leaveReady(id, blocks: true)
-        enterInFlight(id, consumer: consumer, due: context.stamp + leaseMilliseconds, context)
-        let record = record(id)
-        let details = store.extras[extra]
-        let queue = Slot(record.queue)
-        queues[queue].totals.delivered += 1
+        enterInFlight(id, consumer: wait.consumer, due: context.stamp + lease, context)
+        queues[wait.queue].totals.delivered += 1
         totals.delivered += 1
+        return describeDelivery(of: id, leaseMilliseconds: lease)
+    }
+
+    func lease(of wait: WaitRecord) -> UInt64 {
+        wait.leaseMilliseconds > 0 ? wait.leaseMilliseconds : queues[wait.queue].settings.leaseMilliseconds
+    }
+
+    func describeDelivery(of id: UInt64, leaseMilliseconds: UInt64) -> Delivery {
+        let record = record(id)
+        let details = store.extras[record.extra]
+        let queue = Slot(record.queue)
         return Delivery(
             id: MessageID(rawValue: id),
             receipt: Receipt(
@@ -171,7 +209,7 @@ extension QueueState {
             cause: details.cause,
             deadLetter: details.dead == noSlot ? nil : deads[details.dead].letter,
             firstDelivered: details.firstDelivered,
-            origin: origin(of: extra)
+            origin: origin(of: record.extra)
         )
     }
 
@@ -185,6 +223,7 @@ extension QueueState {
         let queue = wait.queue
         let slot = waits.insert(wait)
         waitIndex[wait.request] = slot
+        if let key = attemptKey(of: wait) { attempts.waits[key] = slot }
         waitTimers.insert(slot, due: wait.deadline, order: wait.index, &waits)
         let last = queues[queue].lastWait
         waits[slot].previous = last
@@ -203,6 +242,7 @@ extension QueueState {
         let wait = waits[slot]
         waitTimers.remove(at: wait.heapPlace, &waits)
         waitIndex.removeValue(forKey: wait.request)
+        if let key = attemptKey(of: wait) { attempts.waits[key] = nil }
         if wait.next == noSlot {
             queues[wait.queue].lastWait = wait.previous
         } else {

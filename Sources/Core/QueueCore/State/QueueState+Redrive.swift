@@ -18,6 +18,7 @@ extension QueueState {
             left: redrive.count == 0 ? listed : min(redrive.count, listed),
             began: context.stamp
         )
+        beginWalkIfNeeded(in: queue, context)
         var job = RedriveJob(redrive: redrive, examine: 0, left: 0, began: context.stamp)
         _ = stepRedrive(queue, limits.workPerCommand, &job, context, into: &effects)
         mark(queue)
@@ -32,6 +33,11 @@ extension QueueState {
             return respond(.redrive(moved: 0, left: 0), context, into: &effects)
         }
         queues[queue].redrive = nil
+        changeTask(
+            of: queue,
+            from: .running,
+            to: queues[queue].transfer?.purpose == .redrive ? .cancelling : .cancelled
+        )
         if queues[queue].transfer?.purpose == .redrive { queues[queue].transfer?.purpose = .cancelledRedrive }
         effects.events.append(.redriveEnded(name, moved: job.moved))
         mark(queue)
@@ -47,8 +53,9 @@ extension QueueState {
         into effects: inout QueueEffects
     ) -> Int {
         guard var job = queues[queue].redrive else { return 0 }
-        var looked = 0
-        while looked < quota, job.examine > 0, job.left > 0, job.nextDue <= context.stamp, queues[queue].transfer == nil
+        var looked = walk(&job, in: queue, quota: quota, context)
+        while job.walk == nil, looked < quota, job.examine > 0, job.left > 0, job.nextDue <= context.stamp,
+            queues[queue].transfer == nil
         {
             let dead = job.redrive.message.map { letter($0, listedIn: queue) } ?? queues[queue].firstDead
             guard dead != noSlot else { job.examine = 0; break }
@@ -72,7 +79,10 @@ extension QueueState {
         if job.examine == 0, queues[queue].transfer?.purpose != .redrive { job.left = 0 }
         report = job
         queues[queue].redrive = job.left == 0 ? nil : job
-        if job.left == 0 { effects.events.append(.redriveEnded(queues[queue].name, moved: job.moved)) }
+        if job.left == 0 {
+            effects.events.append(.redriveEnded(queues[queue].name, moved: job.moved))
+            changeTask(of: queue, from: .running, to: job.outcome)
+        }
         return looked
     }
 
@@ -129,8 +139,7 @@ extension QueueState {
                 invariantFailure("room that was made for a redriven message is not there")
             }
         } else {
-            let ttl = queues[queue].settings.ttlMilliseconds
-            store.extras[extra].expires = ttl > 0 ? context.stamp + ttl : 0
+            renewLifetime(of: extra, in: queue)
         }
         deads.remove(store.extras[extra].dead)
         store.extras[extra].dead = noSlot
@@ -148,15 +157,16 @@ extension QueueState {
 extension RedriveJob {
     /// The stamp at which the next may be moved.
     var nextDue: UInt64 {
-        guard redrive.rate > 0 else { return 0 }
+        let resumes = walk?.resumes ?? 0
+        guard redrive.rate > 0 else { return resumes }
         let (whole, overflow) = moved.multipliedReportingOverflow(by: 1_000)
-        return began + (overflow ? QueueLimits.stamp : min(whole / redrive.rate, QueueLimits.stamp))
+        return max(resumes, began + (overflow ? QueueLimits.stamp : min(whole / redrive.rate, QueueLimits.stamp)))
     }
 }
 
 extension Redrive {
     /// Returns nil for a letter that is not meant.
-    fileprivate func target(of letter: DeadLetter) -> Name? {
+    func target(of letter: DeadLetter) -> Name? {
         guard cause == nil || cause == letter.cause else { return nil }
         return target.byteCount == 0 ? letter.origin : target
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
 
-/// The lifetime of a queue's messages in a range of ids, as far as they have no extra record. They run out in the order
+/// The lifetime of a queue's messages in a range of ids, as far as they have only waited. They run out in the order
 /// of their ids, so none needs a timer. A changed setting begins a new range, and stored messages keep their time.
 struct Retention: FieldList, Sendable {
     /// The most ranges of one queue. Beyond them, messages get extra records.
@@ -16,7 +16,7 @@ struct Retention: FieldList, Sendable {
     /// A stamp before which none of the messages runs out.
     var due: UInt64
     var count: UInt64 = 0
-    /// Whether the queue's setting is unchanged since the range began.
+    /// Whether the queue's setting is unchanged since the range began, or for an amended one whether any are left.
     var isOpen = true
 
     mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
@@ -56,7 +56,7 @@ extension QueueState {
         queues[queue].retentions[place].isOpen = false
     }
 
-    /// Is due when a message gets an extra record, or ends without one.
+    /// Is due when a retained message gets its lifetime noted, or ends.
     mutating func leaveRetention(_ record: MessageRecord) {
         guard let place = retention(of: record) else { return }
         let queue = Slot(record.queue)
@@ -66,30 +66,81 @@ extension QueueState {
 
     /// Returns the stamp at which the message runs out, or zero if it never does.
     func expiry(of record: MessageRecord) -> UInt64 {
-        guard record.extra == noSlot else { return store.extras[record.extra].expires }
+        if let amended = amendedLifetime(of: record) { return amended > 0 ? record.published + amended : 0 }
+        guard store.isRetained(record) else { return store.extras[record.extra].expires }
         guard let place = retention(of: record) else { return 0 }
         return record.published + queues[Slot(record.queue)].retentions[place].milliseconds
     }
 
+    func hasRunOut(_ record: MessageRecord) -> Bool {
+        let expires = expiry(of: record)
+        return expires > 0 && expires <= stamp
+    }
+
+    /// Gives the stored messages the queue's lifetime, in one step however many there are. Their old timers still go
+    /// off, and then find that the time has not come.
+    mutating func amendRetention(of queue: Slot, _ context: ApplyContext) {
+        let lifetime = queues[queue].settings.ttlMilliseconds
+        let last = MessageID(entry: context.index, ordinal: 0).rawValue
+        let isWatched = lifetime > 0 && queues[queue].depth.total > 0
+        queues[queue].retentions = []
+        queues[queue].amendedRetention = Retention(
+            milliseconds: lifetime,
+            first: 0,
+            last: last,
+            due: stamp,
+            isOpen: isWatched
+        )
+    }
+
+    @inline(__always) private func amendedLifetime(of record: MessageRecord) -> UInt64? {
+        guard let amended = queues[Slot(record.queue)].amendedRetention, record.id <= amended.last,
+            record.extra == noSlot || store.extras[record.extra].lifetime != .own
+        else { return nil }
+        return amended.milliseconds
+    }
+
     /// Removes messages whose retention is over, and returns the work done.
     mutating func expireRetained(in queue: Slot, quota: Int, into effects: inout QueueEffects) -> Int {
-        guard quota > 0, let place = queues[queue].retentions.firstIndex(where: { $0.due <= stamp }) else { return 0 }
+        guard quota > 0 else { return 0 }
+        if var range = queues[queue].amendedRetention, range.isOpen, range.due <= stamp {
+            // A delivery is left to its consumer, and its message is looked at when it comes back.
+            let found = search(&range, of: queue, quota: quota) {
+                amendedLifetime(of: $0) != nil && (!hasRunOut($0) || $0.state == .ready || $0.state == .delayed)
+            }
+            for id in found.expired { expire(id, into: &effects) }
+            range.isOpen = !found.isAtEnd
+            queues[queue].amendedRetention = range
+            return found.work
+        }
+        guard let place = queues[queue].retentions.firstIndex(where: { $0.due <= stamp }) else { return 0 }
         var range = queues[queue].retentions[place]
+        let found = search(&range, of: queue, quota: quota) { store.isRetained($0) }
+        for id in found.expired { expire(id, into: &effects) }
+        range.count -= UInt64(found.expired.count)
+        if range.count > 0 { queues[queue].retentions[place] = range }
+        return found.work
+    }
+
+    /// Moves the start of a range past the messages that have run out.
+    private func search(_ range: inout Retention, of queue: Slot, quota: Int, isMeant: (MessageRecord) -> Bool) -> (
+        expired: [UInt64], work: Int, isAtEnd: Bool
+    ) {
         var expired: [UInt64] = []
         var visits = 0
+        var goesOn = true
         store.table.forEach(from: range.first, through: range.last) { record in
             range.first = record.id
             range.due = record.published + range.milliseconds
-            guard expired.count + visits / Retention.visitsPerWork < quota else { return false }
+            goesOn = expired.count + visits / Retention.visitsPerWork < quota
+            guard goesOn else { return false }
             visits += 1
-            guard Slot(record.queue) == queue, record.extra == noSlot else { return true }
-            if range.due <= stamp { expired.append(record.id) }
-            return range.due <= stamp
+            guard Slot(record.queue) == queue, isMeant(record) else { return true }
+            goesOn = range.due <= stamp
+            if goesOn { expired.append(record.id) }
+            return goesOn
         }
-        for id in expired { expire(id, into: &effects) }
-        range.count -= UInt64(expired.count)
-        if range.count > 0 { queues[queue].retentions[place] = range }
-        return min(quota, expired.count + visits / Retention.visitsPerWork)
+        return (expired, min(quota, expired.count + visits / Retention.visitsPerWork), goesOn)
     }
 
     func faultyRetentions() -> String? {
@@ -98,7 +149,7 @@ extension QueueState {
         guard counts.contains(where: { !$0.isEmpty }) else { return nil }
         var isWatched = true
         store.table.forEach { record in
-            guard record.extra == noSlot, let place = retention(of: record) else { return true }
+            guard store.isRetained(record), let place = retention(of: record) else { return true }
             counts[Int(record.queue)][place] &-= 1
             isWatched = queues[Slot(record.queue)].retentions[place].due <= expiry(of: record)
             return isWatched

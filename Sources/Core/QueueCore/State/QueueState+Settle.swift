@@ -11,6 +11,9 @@ extension QueueState {
         for receipt in settle.receipts {
             var outcome =
                 receipt.tag == queues[queue].tag ? judge(receipt, context, in: queue) : SettleOutcome.foreign
+            if case .giveBack = settle.settlement, outcome == .done, !mayGiveBack(receipt.message.rawValue) {
+                outcome = .stale
+            }
             if outcome == .done { carryOut(settle.settlement, receipt.message.rawValue, context, into: &effects) }
             if outcome == .stale { outcome = settleLate(settle.settlement, receipt, queue, context, into: &effects) }
             outcomes.append(outcome)
@@ -28,7 +31,7 @@ extension QueueState {
 
     /// Returns the command that gives back those of the deliveries that are under way, or nil if none is.
     package func givingBack(_ receipts: [Receipt]) -> QueueCommand? {
-        let open = receipts.filter(isOutstanding)
+        let open = receipts.filter { isOutstanding($0) && mayGiveBack($0.message.rawValue) }
         guard let first = open.first else { return nil }
         let queue = queues[Slot(record(first.message.rawValue).queue)].name
         return .settle(Settle(queue: queue, receipts: open, settlement: .giveBack(delayMilliseconds: 0)))
@@ -114,6 +117,7 @@ extension QueueState {
             comeBack(id, .givenBack, delay: UInt64(clamping: delay), context, into: &effects)
         case .hold(0): carryOut(.nack(delayMilliseconds: 0, reason: ""), id, context, into: &effects)
         case .extend(let milliseconds), .hold(let milliseconds):
+            attempts.forget(message: id)
             extendLease(record.extra, queue, to: context.stamp + milliseconds)
         case .reject(let reason):
             store.extras[record.extra].countFailure()
@@ -160,11 +164,12 @@ extension QueueState {
             totals.leasesExpired += 1
         }
         let maxAttempts = queues[queue].settings.maxAttempts
-        if cause.isFailure, maxAttempts > 0, UInt64(store.extras[extra].failures) >= maxAttempts {
+        if cause.isFailure, maxAttempts > 0, UInt64(store.extras[extra].failures) >= maxAttempts,
+            store.extras[extra].receiver == .native
+        {
             return die(id, .attempts, reason.isEmpty ? cause.text : reason, context, into: &effects)
         }
-        let expires = store.extras[extra].expires
-        if expires > 0, expires <= context.stamp {
+        if hasRunOut(record) {
             queues[queue].totals.expired += 1
             totals.expired += 1
             return discard(id, into: &effects)
@@ -179,8 +184,7 @@ extension QueueState {
             #endif
             enterDelayed(id, due: context.stamp + delay)
         } else {
-            unblock(extra)
-            enterReady(id, atFront: true)
+            rejoin(extra)
         }
     }
 

@@ -44,9 +44,15 @@ extension QueueState {
             used += 1
         }
         while used < quota, let node = queues[queue].expiries.first, node.due <= context.stamp {
-            expire(node.order, into: &effects)
+            if hasRunOut(record(node.order)) {
+                expire(node.order, into: &effects)
+            } else {
+                queues[queue].expiries.remove(at: 0, &store.extras)
+                store.extras[node.slot].expires = 0
+            }
             used += 1
         }
+        used += reviveDead(in: queue, quota: quota - used)
         used += expireRetained(in: queue, quota: quota - used, into: &effects)
         var report = RedriveJob(redrive: Redrive(queue: ""), examine: 0, left: 0, began: 0)
         used += stepRedrive(queue, quota - used, &report, context, into: &effects)
@@ -58,13 +64,15 @@ extension QueueState {
 
     /// A delayed message is due, or its lifetime ran out first.
     private mutating func wake(_ node: DeadlineHeap.Node, _ context: ApplyContext, into effects: inout QueueEffects) {
-        let expires = store.extras[node.slot].expires
-        if expires > 0, expires <= context.stamp { return expire(node.order, into: &effects) }
+        if hasRunOut(record(node.order)) { return expire(node.order, into: &effects) }
         leaveDelayed(node.order)
+        guard store.extras[node.slot].due == node.due else {
+            // The timer was that of a lifetime which has been amended since.
+            store.extras[node.slot].expires = 0
+            return enterDelayed(node.order, due: store.extras[node.slot].due)
+        }
         // What was held back goes on where it was; what was published with a delay joins its key's end.
-        let wasHeld = isBlocker(node.slot)
-        if wasHeld { unblock(node.slot) }
-        enterReady(node.order, atFront: wasHeld)
+        if isBlocker(node.slot) { rejoin(node.slot) } else { enterReady(node.order, atFront: false) }
     }
 
     /// When a tick has something to do in the queue; nil when it has not.
@@ -75,6 +83,8 @@ extension QueueState {
         if let delay = queues[queue].delays.first { due = min(due, delay.due) }
         if let expiry = queues[queue].expiries.first { due = min(due, expiry.due) }
         for retention in queues[queue].retentions { due = min(due, retention.due) }
+        if let amended = queues[queue].amendedRetention, amended.isOpen { due = min(due, amended.due) }
+        if queues[queue].isReviving, queues[queue].transfer == nil { due = 0 }
         if rules >= .seventh, let expiry = queues[queue].dedup.firstExpiry {
             due = min(due, expiry + origins.paused + QueueLimits.dedupSlackMilliseconds)
         }

@@ -9,8 +9,15 @@ extension QueueState {
             return respond(.transferred(last.ticket == transfer.ticket ? last.taken : 0), context, into: &effects)
         }
         var target = queueIndex[transfer.publish.queue]
-        if target == nil, transfer.publish.declares {
-            target = makeUndeclaredQueue(transfer.publish.queue, lanes: transfer.publish.lanes, context, into: &effects)
+        // Only a queue's first lane says which others there are, so one that is made here must stand alone.
+        let makesAnyLane = rules < .eighth || isPlanted("unknownLaneMade")
+        if target == nil, transfer.publish.declares, makesAnyLane || LaneMap.parse(transfer.publish.queue)?.lane == 0 {
+            target = makeUndeclaredQueue(
+                transfer.publish.queue,
+                lanes: makesAnyLane ? transfer.publish.lanes : 1,
+                context,
+                into: &effects
+            )
         }
         var taken: UInt64 = 0
         for (ordinal, message) in transfer.publish.messages.enumerated() {
@@ -55,7 +62,7 @@ extension QueueState {
         }
         setOrigin(item.origin, of: extra)
         if message.key.byteCount > 0 { joinGroup(extra, message.key, in: queue) }
-        enterReady(id.rawValue, atFront: false)
+        arrive(id.rawValue, in: queue, due: 0)
     }
 
     func check(_ transfer: Transfer) -> QueueError? {

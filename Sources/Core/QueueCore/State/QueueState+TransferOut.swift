@@ -16,8 +16,12 @@ extension QueueState {
 
     /// Returns the lane to which dead letters wait to be transferred, if any do.
     func awaitedTarget(of queue: Slot) -> Name? {
-        guard queues[queue].depth.dead > 0, queues[queue].transfer == nil, !queues[queue].isDoomed,
-            let target = deadLetterLane(of: queue), !isBeside(queue, target)
+        guard queues[queue].depth.dead > 0 || queues[queue].standing == .stray && queues[queue].listed > 0,
+            queues[queue].transfer == nil,
+            !queues[queue].isDoomed, !queues[queue].isReviving
+        else { return nil }
+        if queues[queue].standing == .stray { return LaneMap.parse(queues[queue].name)?.queue }
+        guard let target = deadLetterLane(of: queue), !isBeside(queue, target)
         else { return nil }
         return target
     }
@@ -26,7 +30,11 @@ extension QueueState {
         guard let target = awaitedTarget(of: queue), queues[queue].nextTransfer <= context.stamp else { return }
         // A target that was full is tried with one letter, because all that is sent goes into its log.
         let count = queues[queue].nextTransfer == 0 ? limits.workPerQueue : 1
-        beginTransfer(queues[queue].deaths.prefix(count).map(\.slot), of: queue, to: target, .deadLetters, context)
+        let letters =
+            queues[queue].standing == .stray
+            ? strayLetters(of: queue, limit: count) : queues[queue].deaths.prefix(count).map(\.slot)
+
+        beginTransfer(letters, of: queue, to: target, .deadLetters, context)
     }
 
     /// Sets aside as many of the letters as one command can carry, and returns how many.
@@ -39,6 +47,11 @@ extension QueueState {
         _ context: ApplyContext
     ) -> Int {
         var transfer = OutgoingTransfer(target: target, ticket: context.index, purpose: purpose)
+        if rules < .eighth || LaneMap.parse(target)?.lane == 0 && !LaneMap.isFIFO(target)
+            || isPlanted("unknownLaneMade")
+        {
+            transfer.aim = target
+        }
         var room = min(QueueLimits.transferBytes, limits.publishBytes)
         for extra in extras {
             room -= Int(store.extras[extra].bytes)
@@ -46,7 +59,11 @@ extension QueueState {
             let id = store.extras[extra].id
             let wasReady = record(id).state == .ready
             if wasReady {
-                leaveReady(id)
+                // The target may refuse, so the rest of its group has to wait.
+                leaveReady(id, blocks: purpose == .redrive && queues[queue].redrive?.walk != nil)
+                if store.extras[extra].dead == noSlot {
+                    store.extras[extra].dead = deads.insert(DeadRecord(extra: extra, letter: .vacant))
+                }
                 enterDead(id)
             }
             deads[store.extras[extra].dead].isLeaving = true
@@ -74,7 +91,12 @@ extension QueueState {
             return item
         }
         let lanes = queues[queue].settings.lanes
-        let publish = Publish(queue: open.target, messages: [], declares: open.purpose == .deadLetters, lanes: lanes)
+        let publish = Publish(
+            queue: open.aim ?? open.target,
+            messages: [],
+            declares: open.purpose == .deadLetters,
+            lanes: lanes
+        )
         return Transfer(
             publish: publish,
             sender: UInt32(shard.rawValue) << 16 | UInt32(queue),
@@ -111,8 +133,11 @@ extension QueueState {
         } else {
             queues[queue].totals.redriven += moved
             totals.redriven += moved
+            countInTask(moved, of: queue, isCancelled: open.purpose == .cancelledRedrive)
             for letter in refused.reversed() where letter.wasReady { revive(letter.id) }
-            for letter in refused { passOver(store.extras[record(letter.id).extra].dead, in: queue) }
+            for dead in refused.map({ store.extras[record($0.id).extra].dead }) where dead != noSlot {
+                passOver(dead, in: queue)
+            }
         }
         guard var job = queues[queue].redrive else { return }
         if open.purpose == .redrive {
@@ -133,14 +158,4 @@ extension QueueState {
         return open
     }
 
-    /// Makes a letter ready again, before the others of its key.
-    private mutating func revive(_ id: UInt64) {
-        let revived = record(id)
-        let group = store.extras[revived.extra].group
-        let head = group != noSlot && store.groups[group].blocker == noSlot ? store.groups[group].first : noSlot
-        leaveDead(id)
-        queues[Slot(revived.queue)].bytes += store.bytes(revived)
-        enterReady(id, atFront: true)
-        if head != noSlot { withdraw(record(store.extras[head].id)) }
-    }
 }

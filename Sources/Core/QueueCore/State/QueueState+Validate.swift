@@ -26,7 +26,7 @@ extension QueueState {
         case .amend(let name, let amendment): check(name) ?? check(amendment)
         case .provide(let name): check(name)
         case .transfer(let transfer): check(transfer)
-        case .cancelWait, .tick, .endTransfer, .expireConsumer: nil
+        case .cancelWait, .tick, .endTransfer, .aimTransfer, .expireConsumer: nil
         }
     }
 
@@ -117,8 +117,11 @@ extension QueueState {
     private func check(_ receive: Receive) -> QueueError? {
         if let refusal = check(receive.queue) { return refusal }
         if receive.consumer.byteCount > 0, let refusal = check(consumer: receive.consumer) { return refusal }
-        guard (1...QueueLimits.receiveCount).contains(receive.count) else {
+        guard (1...QueueLimits.receiveCount).contains(receive.count) || receive.terms?.onlyRepeats == true else {
             return .invalid("a receive must ask for 1 to \(QueueLimits.receiveCount) messages")
+        }
+        guard receive.terms?.attempt.byteCount ?? 0 <= QueueLimits.attemptBytes else {
+            return .invalid("the id of a receive may have at most \(QueueLimits.attemptBytes) bytes")
         }
         guard receive.waitMilliseconds <= QueueLimits.waitMilliseconds else {
             return .invalid("a wait may be at most \(QueueLimits.waitMilliseconds) milliseconds")

@@ -12,7 +12,8 @@ package import SynclinePrimitives
 ///
 /// **Keys.** Of each ordering key only the first message stands in a ready list, and none while one is in flight or
 /// held back by a nack or return with a delay. A message joins the end of its key's order when it first becomes ready,
-/// so one published with a delay holds nobody up; priority counts between keys, never within one.
+/// so one published with a delay holds nobody up, except in a FIFO queue. Priority counts between keys, never within
+/// one. A receive may take the next messages of a key together with the first, and all of them then block the key.
 ///
 /// **Fencing.** Every delivery of a message has a higher number, which its receipt carries. A settled message is
 /// removed, so a receipt whose message is not found is answered `gone`: ids are never reused, so the message existed
@@ -36,6 +37,9 @@ package struct QueueState: Sendable {
     var queueIndex = LookupTable<Name, Slot>()
     var queueNames = OrderedMap<Name, Slot>()
     var groupIndex = SlotIndex()
+    /// For the groups of FIFO queues that had delayed messages, the time at which the last of those is due.
+    var groupDelays = LookupTable<Slot, UInt64>()
+    var attempts = AttemptTable()
     var deads = Slots<DeadRecord>()
     var consumers = Slots<ConsumerRecord>()
     var consumerIndex = LookupTable<Name, Slot>()
@@ -173,6 +177,9 @@ package struct QueueState: Sendable {
         case .transfer(let transfer): accept(transfer, context, into: &effects)
         case .endTransfer(let name, let ticket, let taken):
             endTransfer(name, ticket, taken: taken, context, into: &effects)
+        case .aimTransfer(let name, let ticket, let lanes):
+            aimTransfer(of: name, ticket: ticket, lanes: lanes, context)
+            respond(.noted, context, into: &effects)
         case .tick(let term): tick(term, context, into: &effects)
         case .expireConsumer(let id, let opened, let term):
             expireConsumer(id, opened: opened, term: term, context, into: &effects)

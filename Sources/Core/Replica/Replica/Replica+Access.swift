@@ -36,7 +36,7 @@ extension Request {
         case .cluster where isLeader(): return .answer(.cluster(ClusterState.notBegun))
         case .cluster: return .notLeader(hint: nil)
         default:
-            return .answer(.busy(reason: "the shard's leader runs an older version, which does not know the request"))
+            return .answer(.busy(reason: Response.olderLeader))
         }
         // A shard that an older node leads has no principals. An older follower proves nothing, as it may have halted.
         return isLeader() ? .answer(.access(answer)) : .notLeader(hint: nil)

@@ -34,9 +34,11 @@ extension Replica {
         }
         // The system shard's leader grants the leases, so it may be the very reason why a follower lacks one.
         let own: Reluctance =
-            if fitness.lacksLease, shard != .system {
+            if case .memoryLimit(let largest) = shortage, largest.isReplicated {
+                .outOfMemory
+            } else if fitness.lacksLease, shard != .system {
                 .unable
-            } else if shortage != nil {
+            } else if shortage != nil, shortage != .followerMemory {
                 .full
             } else {
                 fitness.isAskedToDecline ? .asked : .willing
@@ -47,9 +49,13 @@ extension Replica {
     /// An older program would close the link on a reason that it does not know.
     mutating func hideReluctanceFromOlderPeers() {
         func hide(in envelopes: inout [Envelope], versions: PeerVersions) {
-            for place in envelopes.indices where !versions.supports(.reluctanceReasons, at: envelopes[place].to) {
+            for place in envelopes.indices where !versions.supports(.memoryReluctance, at: envelopes[place].to) {
                 guard case .heartbeatReply(var reply) = envelopes[place].message else { continue }
-                reply.reluctance = min(reply.reluctance, .asked)
+                if !versions.supports(.reluctanceReasons, at: envelopes[place].to) {
+                    reply.reluctance = min(reply.reluctance, .asked)
+                } else if reply.reluctance == .outOfMemory {
+                    reply.reluctance = .full
+                }
                 envelopes[place].message = .heartbeatReply(reply)
             }
         }

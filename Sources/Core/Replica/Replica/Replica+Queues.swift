@@ -25,6 +25,8 @@ extension Replica {
                 if !supports(.rules(.sixth), at: node) {
                     found.answer.response = found.answer.response.withoutHistories
                 }
+            } else if response.hasSettings, !supports(.rules(.eighth), at: node) {
+                found.answer.response = response.withoutPerKey
             }
             reply(found, id, to: node, &effects)
         case .access(let response): reply(.answer(.access(response)), id, to: node, &effects)

@@ -87,7 +87,7 @@ extension Replica {
             return
         }
         if nextRules < .newest, case .queue(let change) = command, change.rules > nextRules {
-            return refuse(routed, to: from, Self.olderRules, &effects)
+            return refuse(routed, to: from, nextRules < .sixth ? Self.olderRules : Response.beforeEighthRules, &effects)
         }
         if let refusal = state.validate(command, by: nextRules) {
             return reply(refusal, routed.id, to: from, &effects)
@@ -325,5 +325,19 @@ extension Replica {
     /// whole replica around it.
     mutating func reply(_ reply: RoutedReply, _ id: RequestID, to node: NodeID, _ effects: inout ReplicaEffects) {
         effects.replies.append(ReplyEnvelope(to: node, id: id, reply: reply))
+    }
+}
+
+extension Response {
+    static let beforeEighthRules = "the shard takes this request after the upgrade of all its nodes to 0.10.0"
+    static let olderLeader = "the shard's leader runs an older version, which does not know the request"
+
+    /// Whether nothing was done because an upgrade is under way, so that the request may be sent in an older form.
+    package var awaitsUpgrade: Bool {
+        if case .busy(let reason) = self {
+            reason == Self.beforeEighthRules || reason == Self.olderLeader
+        } else {
+            false
+        }
     }
 }

@@ -39,7 +39,9 @@ extension Replica {
         let turn = idle.firstIndex { $0.key > leadership.transfers.last } ?? 0
         for (lane, ticket) in (idle[turn...] + idle[..<turn]).prefix(room) {
             (leadership.transfers.open[lane], leadership.transfers.last) = ((ticket, .distantFuture), lane)
-            let read = Request.queueQuery(.transfer(lane, ticket: ticket), .readIndex)
+            let query =
+                state.queues.queueToAsk(forTransferFrom: lane).map(QueueQuery.queue) ?? .transfer(lane, ticket: ticket)
+            let read = Request.queueQuery(query, .readIndex)
             effects.transferCalls.append(TransferCall(lane: lane, ticket: ticket, term: raft.term, request: read))
         }
     }
@@ -52,6 +54,8 @@ extension Replica {
         guard case .queue(let answer) = response else { return }
         if case .transferred(let count) = answer.response {
             proposeInternal(.queue(.endTransfer(lane, ticket: ticket, taken: count)), now, &effects)
+        } else if case .queue(let view) = answer.response {
+            proposeInternal(.queue(.aimTransfer(lane, ticket: ticket, lanes: view?.settings.lanes ?? 1)), now, &effects)
         } else if var transfer = state.queues.transfer(from: lane, date: state.calendar.date(of:)) {
             transfer.publish.messages = MessageList(answer.contents.compactMap { try? $0?.unpacked() })
             guard transfer.publish.messages.count == transfer.items.count else { return }

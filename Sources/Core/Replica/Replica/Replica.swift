@@ -97,6 +97,7 @@ package struct Replica: Sendable {
             drive(.tick, now, &effects)
             if raft.hasForgotten { tellStanding(now, &effects) }
             keepTime(now, &effects)
+            watchMemoryOfFollowers(now: now)
             freeRoom(now, &effects)
         case .date(let milliseconds): clock.wall = (milliseconds, now)
         case .message(let from, .vote(let request), let number) where request.transfer && isLeading:

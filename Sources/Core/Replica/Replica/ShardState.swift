@@ -135,7 +135,7 @@ package struct ShardState: Sendable {
             finish(id, .cluster(answer), into: &effects)
         case .placement(let table):
             if table.version == (placement?.version ?? 0) &+ 1 { placement = table }
-        case .rules(let newer): raise(to: newer)
+        case .rules(let newer): raise(to: newer, context)
         case .date(let milliseconds): note(ClockEntry(date: milliseconds, isAgreed: false), after: before)
         case .clock(let entry): note(entry, after: before)
         }
@@ -168,12 +168,14 @@ package struct ShardState: Sendable {
         effects.responses.append((index.rawValue, response))
     }
 
-    private mutating func raise(to newer: RuleSet) {
+    private mutating func raise(to newer: RuleSet, _ context: ApplyContext) {
         if rules == .first, newer > rules { queues.forgetPlainDeclarations() }
         if rules < .fourth, newer >= .fourth {
             cache.beginHistory(after: applied, hasGap: !cache.transactions.isUnused)
         }
+        let mayHaveStrayLanes = rules >= .sixth && rules < .eighth && newer >= .eighth
         rules = max(rules, newer)
+        if mayHaveStrayLanes { queues.doubtUndeclaredLanes(context) }
     }
 
     private mutating func note(_ entry: ClockEntry, after before: UInt64) {
@@ -223,10 +225,11 @@ package struct ShardState: Sendable {
         let lastToken = applied.rawValue + locks.tokenOffset
         applied = point.index
         locks = LockState(limits: locks.limits)
-        raise(to: .newest)
+        let context = ApplyContext(index: point.index, term: point.term, stamp: stamp, request: .internal)
+        raise(to: .newest, context)
         isJustRestored = true
         locks.raiseTokens(above: lastToken, at: applied)
-        queues.endConsumers(ApplyContext(index: point.index, term: point.term, stamp: stamp, request: .internal))
+        queues.endConsumers(context)
         cache.restore(at: point.index)
         requests = RequestTable()
         placement = nil

@@ -15,6 +15,9 @@ enum MessageOperations {
     private static let mostBytes: UInt64 = 8 << 20
     /// The default for RESP. It is lower, so that the answers of pipelined commands do not fill the node's memory.
     private static let respBytes: UInt64 = 1 << 20
+    private static let perKey = Field("PERKEY n", json: "per_key", .number(1...QueueLimits.receiveCount)).or(1).means(
+        "The most messages of one key. Nobody gets more of that key until all of them are settled."
+    )
     private static let bytes = Field("MAXBYTES n", json: "max_bytes", .number(1...mostBytes)).optional.means(
         "The answer's limit in bytes. It stops before the message that would exceed this, but it has at least one. "
             + "The default is \(respBytes >> 20) MiB by RESP and \(mostBytes >> 20) MiB by HTTP."
@@ -39,7 +42,7 @@ enum MessageOperations {
         QueueDefinition("receive", "Leases messages to the caller, or returns none if none came in time.")
             .note("Settle each message before its lease runs out, or it is delivered again.")
             .command(.queueReceive, "QUEUE.RECEIVE", "write blocking").route(.post, "/v1/queues/{name}/receive")
-            .takes([name, count, wait, lease, bytes, consumer]) { try receive($0[count], $0) }
+            .takes([name, count, wait, lease, bytes, consumer, perKey]) { try receive($0[count], $0) }
             .answers(.single(.named("messages", DeliveryEncoder.list))) {
                 if case .received(let messages) = $0 { messages } else { nil }
             },
@@ -81,7 +84,7 @@ enum MessageOperations {
     ]
 
     private static func receive(_ count: UInt64, _ given: Arguments) throws -> QueueOperation {
-        let receive = try Receive(
+        var receive = try Receive(
             queue: given[name],
             consumer: given[consumer],
             count: count,
@@ -89,6 +92,7 @@ enum MessageOperations {
             leaseMilliseconds: given[lease] ?? 0,
             waitMilliseconds: given[wait]
         )
+        if case let most = try given[perKey], most > 1 { receive.terms = ReceiveTerms(perKey: UInt16(most)) }
         return .receive(receive)
     }
 

@@ -25,6 +25,8 @@ package struct QueueSetting: AnyField {
             .means("The lifetime of a message that has none of its own; 0 keeps it forever."),
         Self("DEDUP ms", "dedup_ms", \.dedupMilliseconds, .number(0...QueueLimits.dedupMilliseconds))
             .means("The time for which the queue remembers the deduplication ids of messages."),
+        Self("PERKEY n", "per_key", \.perKey, .number(0...QueueLimits.receiveCount))
+            .means("The most messages of one key or FIFO group in a receive; with 0, one unless it asks for more."),
     ]
 
     private(set) var info: FieldInfo

@@ -74,7 +74,7 @@ struct Ordering: Equatable {
             mayWait = receive.waitMilliseconds > 0
             bytes = Int(clamping: receive.maxBytes)
         case .settle: kind = .consume
-        case .stats, .list, .describe, .listUsable, .consumer, .renewConsumer: kind = .queueRead
+        case .stats, .list, .describe, .listUsable, .moveTasks, .consumer, .renewConsumer: kind = .queueRead
         case .peek, .message, .find:
             kind = .queueRead
             isExclusive = true

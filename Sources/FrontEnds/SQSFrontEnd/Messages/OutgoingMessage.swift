@@ -17,11 +17,11 @@ struct OutgoingMessage {
     private var delaySeconds: UInt64?
     let byteCount: Int
 
-    init(_ given: Parameters, isFIFO: Bool, sender: String?) throws {
+    init(_ given: Parameters, isFIFO: Bool, sender: String?, trace: String? = nil) throws {
         let body = try given.required("MessageBody")
         guard body.isXMLText else {
             let allowed = "#x9, #xA, #xD, #x20 to #xD7FF, #xE000 to #xFFFD and #x10000 to #x10FFFF"
-            throw SQSError(.invalidContents, "MessageBody may contain only the characters \(allowed).")
+            throw SQSError(.invalidContents, "Invalid characters found. MessageBody may contain only \(allowed).")
         }
         let fields = try given.map("MessageAttributes")
         guard fields.count <= MessageAttribute.maxCount else {
@@ -38,8 +38,15 @@ struct OutgoingMessage {
         if let trace = system.first { note(ReservedHeader.trace, trace.value) }
         if let sender { note(ReservedHeader.sender, Array(sender.utf8)) }
         try place(given, isFIFO: isFIFO)
-        guard message.headers.reduce(0, { $0 + $1.name.utf8.count + $1.value.count }) <= QueueLimits.headerBytes else {
+        let headerBytes = message.headers.reduce(0) { $0 + $1.name.utf8.count + $1.value.count }
+        guard headerBytes <= QueueLimits.headerBytes else {
             throw SQSError.invalid("MessageAttributes", mustBe: "at most \(QueueLimits.headerBytes) bytes together")
+        }
+        // A proxy may have added the trace, so it must not get the message refused.
+        if system.isEmpty, let trace,
+            headerBytes + ReservedHeader.trace.utf8.count + trace.utf8.count <= QueueLimits.headerBytes
+        {
+            note(ReservedHeader.trace, Array(trace.utf8))
         }
     }
 
@@ -48,14 +55,9 @@ struct OutgoingMessage {
     }
 
     private mutating func place(_ given: Parameters, isFIFO: Bool) throws {
-        func id(_ name: String) throws -> Name? {
-            guard let text = try given.text(name) else { return nil }
-            if (1...128).contains(text.utf8.count), text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) {
-                return Name(text)
-            }
-            throw SQSError.invalid(name, mustBe: "1 to 128 printable ASCII characters without blanks")
-        }
-        let (group, dedup) = try (id("MessageGroupId"), id("MessageDeduplicationId"))
+
+        let group = try given.id("MessageGroupId")
+        let dedup = try given.id("MessageDeduplicationId")
         if isFIFO {
             guard delaySeconds.take() ?? 0 == 0 else {
                 throw SQSError.invalid(

@@ -10,16 +10,20 @@ import SynclineServices
 extension SQSCall {
     /// The bytes after which a receive takes no further message.
     private static let receiveBytes = UInt64(QueueAnswer.maxBytes)
+    static let receiveCounts: ClosedRange<UInt64> = 1...10
 
     func receive(_ parameters: Parameters) throws {
         let queue = try parameters.queue()
-        let count = try parameters.number("MaxNumberOfMessages", 1...10) ?? 1
+        let count = try parameters.number("MaxNumberOfMessages", Self.receiveCounts) ?? 1
         let lease = try parameters.number("VisibilityTimeout", QueueAttribute.timeouts).map(QueueAttribute.lease) ?? 0
         let wait = try parameters.number("WaitTimeSeconds", QueueAttribute.waits)
         let selection = try MessageSelection(parameters, isFIFO: queue.isFIFO)
+        let hasAttempt = try queue.isFIFO && parameters.text("ReceiveRequestAttemptId") ?? "" != ""
+        let attempt = hasAttempt ? try parameters.id("ReceiveRequestAttemptId") : nil
         try withProfile(of: queue, to: .read) { [self] profile in
             var receive = Receive(queue: queue, count: count, maxBytes: Self.receiveBytes, leaseMilliseconds: lease)
             receive.waitMilliseconds = (wait ?? profile.waitSeconds) * 1_000
+            receive.terms = .sqs(attempt: attempt ?? "")
             let places = receive.waitMilliseconds > 0 ? try takePlaces() : []
             submit(.receive(receive)) { [self] result in
                 withExtendedLifetime(places) {}

@@ -9,13 +9,13 @@ extension SQSCall {
         let queue = try parameters.queue()
         let (isFIFO, sender) = (queue.isFIFO, login.kind == .principal ? login.name : nil)
         let batch = try Batch(parameters, isBatch: isBatch).map {
-            try OutgoingMessage($1, isFIFO: isFIFO, sender: sender)
+            try OutgoingMessage($1, isFIFO: isFIFO, sender: sender, trace: site.trace)
         }
         guard !isFIFO || batch.items.allSatisfy(\.hasGroup) else { throw SQSError.missing("MessageGroupId") }
         guard !isBatch || batch.items.reduce(0, { $0 + $1.byteCount }) <= OutgoingMessage.maxBytes else {
             throw SQSError(
                 .batchTooLong,
-                "The messages of a batch may have \(OutgoingMessage.maxBytes) bytes together."
+                "Batch requests cannot be longer than \(OutgoingMessage.maxBytes) bytes."
             )
         }
         func takesAll(_ profile: QueueProfile) -> Bool {
@@ -26,9 +26,10 @@ extension SQSCall {
 
     private func publish(_ all: Batch<OutgoingMessage>, to queue: Name, _ profile: QueueProfile) throws {
         guard !all.items.contains(where: { $0.lacksDedup(in: profile) }) else {
-            throw SQSError.invalid(
-                "MessageDeduplicationId",
-                mustBe: "given unless the queue has ContentBasedDeduplication"
+            throw SQSError(
+                .invalidValue,
+                "The queue should either have ContentBasedDeduplication enabled "
+                    + "or MessageDeduplicationId provided explicitly."
             )
         }
         let batch = try all.map { _, message in
@@ -36,7 +37,7 @@ extension SQSCall {
             throw SQSError.invalid(
                 "MessageBody",
                 mustBe: "at most \(profile.messageBytes) bytes, with the message's attributes"
-            )
+            ).led(by: "Message must be shorter than \(profile.messageBytes) bytes")
         }
         let confirm: @Sendable (ServiceResult) throws -> Void = { [self] result in
             guard case .published(let stored) = try result.succeeded(), stored.count == batch.items.count else {

@@ -7,7 +7,10 @@ import SynclineServices
 extension SQSCall {
     private typealias Entry = (receipt: Receipt, settlement: Settlement)
 
-    private static let invalidReceipt = SQSError(.invalidReceipt, "The ReceiptHandle was not issued by this queue.")
+    private static let invalidReceipt = SQSError(
+        .invalidReceipt,
+        "The ReceiptHandle is not a valid receipt handle of this queue."
+    )
 
     /// In a FIFO queue, a late deletion would let the group go on while another consumer still has the message.
     func delete(_ parameters: Parameters, isBatch: Bool) throws {
@@ -40,7 +43,7 @@ extension SQSCall {
     /// A command has one settlement, so entries with different timeouts go one group after the other.
     private func settle(_ batch: Batch<Entry>, in queue: Name, _ outcomes: [Result<SettleOutcome, Problem>?]) throws {
         guard let first = outcomes.firstIndex(where: { $0 == nil }) else {
-            return answer(try batch.map { try Self.judge(outcomes[$0]?.get(), of: $1.settlement) }.answer)
+            return answer(try batch.map { try Self.judge(outcomes[$0]?.get(), of: $1.settlement, in: queue) }.answer)
         }
         let settlement = batch.items[first].settlement
         let places = batch.items.indices.filter { batch.items[$0].settlement == settlement }
@@ -59,13 +62,19 @@ extension SQSCall {
         }
     }
 
-    private static func judge(_ outcome: SettleOutcome?, of settlement: Settlement) throws -> Fields {
+    private static func judge(_ outcome: SettleOutcome?, of settlement: Settlement, in queue: Name) throws -> Fields {
         switch (outcome, settlement) {
         case (.done, _), (.gone, .ack), (.gone, .remove), (.stale, .remove): return []
+        // Another worker has the message by now, and its timeout stays as it is.
+        case (.stale, _) where !queue.isFIFO: return []
         case (.gone, _), (.stale, _):
+            let reason =
+                outcome == .stale
+                ? "The receipt handle has expired"
+                : "Message does not exist or is not available for visibility timeout change"
             throw SQSError(
                 .invalidValue,
-                "The ReceiptHandle has expired, because its delivery has ended.",
+                "The value for parameter ReceiptHandle is invalid. Reason: \(reason).",
                 cause: .stale
             )
         case (.foreign, _), (.forged, _), (nil, _): throw invalidReceipt

@@ -33,6 +33,14 @@ struct Parameters {
         return text
     }
 
+    func id(_ name: String) throws -> Name? {
+        guard let text = try text(name) else { return nil }
+        if (1...128).contains(text.utf8.count), text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) {
+            return Name(text)
+        }
+        throw SQSError.invalid(name, mustBe: "1 to 128 printable ASCII characters without blanks")
+    }
+
     func number(_ name: String, _ range: ClosedRange<UInt64>) throws -> UInt64? {
         guard let value = self[name] else { return nil }
         let number: UInt64? =

@@ -49,8 +49,10 @@ struct SQSError: Error, Equatable {
         SQSError(.missing, "The request must contain the parameter \(name).")
     }
 
+    private static let noQueuePhrase = "The specified queue does not exist"
+
     static func noQueue(_ name: String) -> SQSError {
-        SQSError(.noQueue, "The queue \(name.quoted) does not exist.", cause: .noQueue)
+        SQSError(.noQueue, "Its name is \(name.quoted).", cause: .noQueue).led(by: noQueuePhrase)
     }
 
     var code: String {
@@ -101,7 +103,11 @@ extension SQSError {
             }
         let text = problem.kind == .limit ? "a limit is reached (\(problem.detail))" : problem.detail
         self.init(kind, text.prefix(1).uppercased() + text.dropFirst() + ".", cause: problem.kind)
+        if kind == .noQueue { self = led(by: Self.noQueuePhrase) }
     }
 
     func turned(into kind: Kind) -> SQSError { SQSError(kind, message, cause: cause) }
+
+    /// Amazon has one code for many causes, so programs tell them apart by its phrases.
+    func led(by phrase: String) -> SQSError { SQSError(kind, "\(phrase). \(message)", cause: cause) }
 }

@@ -31,6 +31,8 @@ enum SQSAction: String, CaseIterable {
     case listMessageMoveTasks = "ListMessageMoveTasks"
     case addPermission = "AddPermission"
     case removePermission = "RemovePermission"
+    /// The action of STS with which infrastructure tools check their credentials.
+    case getCallerIdentity = "GetCallerIdentity"
 
     /// Whether no rate applies, as for all settlements: refusing them would only make more work.
     var isFree: Bool {

@@ -8,7 +8,10 @@ struct XMLWriter {
 
     func write(_ fields: Fields, into text: inout ByteBuffer) {
         text.writeStaticString(#"<?xml version="1.0" encoding="UTF-8"?>"#)
-        text.writeString("<\(action)Response xmlns=\"http://queue.amazonaws.com/doc/2012-11-05/\">")
+        let namespace =
+            action == SQSAction.getCallerIdentity.rawValue
+            ? "https://sts.amazonaws.com/doc/2011-06-15/" : "http://queue.amazonaws.com/doc/2012-11-05/"
+        text.writeString("<\(action)Response xmlns=\"\(namespace)\">")
         for field in fields { write(field.name, field.value, into: &text) }
         text.writeString("</\(action)Response>")
     }

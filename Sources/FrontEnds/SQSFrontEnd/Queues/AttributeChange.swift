@@ -5,8 +5,6 @@ import SynclineQueueCore
 
 /// The attributes that a request sets, checked and put into the queues' own terms.
 struct AttributeChange {
-    private static let allowAll = JSONValue.object(("redrivePermission", .string("allowAll")))
-
     private let queue: Name
     private(set) var named: [QueueAttribute] = []
     private(set) var amendment = QueueAmendment()
@@ -16,7 +14,7 @@ struct AttributeChange {
         for (name, text) in try parameters.texts("Attributes") {
             let attribute = try QueueAttribute(named: name)
             guard queue.isFIFO || !attribute.isForFIFO else {
-                throw SQSError(.attributeName, "Only a FIFO queue has the attribute \(name).")
+                throw SQSError(.attributeName, "Only a FIFO queue has it.").led(by: "Unknown Attribute \(name)")
             }
             try set(attribute, to: text)
             named.append(attribute)
@@ -40,13 +38,16 @@ struct AttributeChange {
         let name = attribute.rawValue
         func number(_ range: ClosedRange<UInt64>) throws -> UInt64 {
             if let number = UInt64(text), range.contains(number) { return number }
-            throw SQSError(.attributeValue, "\(name) must be \(range.rule).")
+            throw SQSError(.attributeValue, "Invalid value for the parameter \(name). It must be \(range.rule).")
         }
         func word(_ first: String, _ second: String) throws -> String {
             if text.utf8.count < 32, let word = [first, second].first(where: { $0.lowercased() == text.lowercased() }) {
                 return word
             }
-            throw SQSError(.attributeValue, "\(name) must be \(first) or \(second).")
+            throw SQSError(
+                .attributeValue,
+                "Invalid value for the parameter \(name). It must be \(first) or \(second)."
+            )
         }
         func unsupported(_ only: String, _ remedy: String) -> SQSError {
             SQSError(.unsupported, "\(name) can only be \(only); \(remedy).")
@@ -68,12 +69,10 @@ struct AttributeChange {
         case .fifoQueue: if try word("true", "false") != String(queue.isFIFO) { throw Self.wrongKind }
         case .policy: if !text.isEmpty { throw unsupported("empty", grants) }
         case .kmsMasterKeyId: if !text.isEmpty { throw unsupported("empty", volume) }
-        case .sqsManagedSseEnabled:
-            if try !text.isEmpty && word("true", "false") == "true" { throw unsupported("false", volume) }
-        case .redriveAllowPolicy where text.isEmpty: amendment.removedLabels.append(name)
+        case .sqsManagedSseEnabled: amendment.labels[name] = text.isEmpty ? "false" : try word("true", "false")
         case .redriveAllowPolicy:
-            guard (try? JSONParser.parse(text)) == Self.allowAll else { throw unsupported(Self.allowAll.text, grants) }
-            amendment.labels[name] = Self.allowAll.text
+            if !text.isEmpty { _ = try RedriveAllowPolicy(text) }
+            keep(text, as: attribute)
         case .kmsDataKeyReusePeriodSeconds: break
         case .queueArn, .createdTimestamp, .lastModifiedTimestamp, .approximateNumberOfMessages,
             .approximateNumberOfMessagesNotVisible, .approximateNumberOfMessagesDelayed:
@@ -82,28 +81,22 @@ struct AttributeChange {
     }
 
     static let wrongKind = SQSError.invalid("FifoQueue", mustBe: "true exactly if the queue's name ends in .fifo")
-    static let wrongTarget = SQSError.invalid(
-        "The deadLetterTargetArn of RedrivePolicy",
-        mustBe: "that of another queue that exists and is of the same kind"
-    )
 
     private mutating func setRedrivePolicy(_ text: String) throws {
-        (amendment.deadLetter, amendment.maxAttempts) = ("", 0)
-        guard !text.isEmpty else { return }
-        let (targetKey, countKey) = ("deadLetterTargetArn", "maxReceiveCount")
-        guard let members = (try? JSONParser.parse(text))?.members,
-            members.allSatisfy({ [targetKey, countKey].contains($0.name) })
-        else {
-            throw SQSError.invalid("RedrivePolicy", mustBe: "a JSON object with \(targetKey) and \(countKey)")
+        let policy = text.isEmpty ? nil : try RedrivePolicy(text)
+        if let policy, policy.target == queue || policy.target.isFIFO != queue.isFIFO {
+            throw RedrivePolicy.wrongTarget
         }
-        let policy = Parameters(members)
-        let counts: ClosedRange<UInt64> = 1...1_000
-        do { amendment.maxAttempts = try policy.number(countKey, counts) ?? 10 } catch {
-            throw SQSError.invalid("The \(countKey) of RedrivePolicy", mustBe: counts.rule)
+        amendment.deadLetter = policy?.target ?? ""
+        amendment.maxAttempts = policy?.receives ?? 0
+        keep(text, as: .redrivePolicy)
+    }
+
+    private mutating func keep(_ text: String, as attribute: QueueAttribute) {
+        if text.isEmpty {
+            amendment.removedLabels.append(attribute.rawValue)
+        } else {
+            amendment.labels[attribute.rawValue] = text
         }
-        guard let target = try? policy.queue(targetKey), target != queue, target.isFIFO == queue.isFIFO else {
-            throw Self.wrongTarget
-        }
-        amendment.deadLetter = target
     }
 }

@@ -37,7 +37,7 @@ enum QueueAttribute: String, CaseIterable {
 
     init(named name: String) throws {
         guard let known = Self(rawValue: name) else {
-            throw SQSError(.attributeName, "\(name.quoted) is not an attribute of a queue.")
+            throw SQSError(.attributeName, "Unknown Attribute \(String(name.unicodeScalars.prefix(80))).")
         }
         self = known
     }
@@ -52,7 +52,8 @@ enum QueueAttribute: String, CaseIterable {
         switch self {
         case .queueArn: return site.arn(of: view.name)
         case .approximateNumberOfMessages: return String(view.depth.ready)
-        case .approximateNumberOfMessagesNotVisible: return String(view.depth.inFlight)
+        // SQS has no count for dead letters that are still in their own queue.
+        case .approximateNumberOfMessagesNotVisible: return String(view.depth.inFlight + view.depth.dead)
         case .approximateNumberOfMessagesDelayed: return String(view.depth.delayed)
         case .visibilityTimeout:
             return settings.leaseMilliseconds == Self.shortestLease ? "0" : seconds(settings.leaseMilliseconds)
@@ -60,18 +61,14 @@ enum QueueAttribute: String, CaseIterable {
         case .messageRetentionPeriod:
             return settings.ttlMilliseconds == 0
                 ? String(Self.retentions.upperBound) : seconds(settings.ttlMilliseconds)
-        case .redrivePolicy:
-            guard settings.deadLetter.isSQSName, settings.maxAttempts > 0 else { return nil }
-            return JSONValue.object(
-                ("deadLetterTargetArn", .string(site.arn(of: settings.deadLetter))),
-                ("maxReceiveCount", .number(settings.maxAttempts))
-            ).text
+        case .redrivePolicy: return RedrivePolicy(settings)?.text(given: label, at: site)
         case .createdTimestamp, .lastModifiedTimestamp, .delaySeconds, .receiveMessageWaitTimeSeconds:
             return label ?? "0"
         case .maximumMessageSize: return label ?? String(min(limit, OutgoingMessage.maxBytes))
         case .fifoQueue: return view.name.isFIFO ? "true" : nil
         case .contentBasedDeduplication, .sqsManagedSseEnabled: return label ?? "false"
-        case .deduplicationScope: return label ?? "queue"
+        // Each lane remembers only the ids of its own groups.
+        case .deduplicationScope: return settings.lanes > 1 ? "messageGroup" : label ?? "queue"
         case .fifoThroughputLimit: return label ?? "perQueue"
         case .redriveAllowPolicy, .policy, .kmsMasterKeyId, .kmsDataKeyReusePeriodSeconds: return label
         }

@@ -4,51 +4,53 @@ import SynclinePrimitives
 import SynclineQueueCore
 import SynclineServices
 
-/// A queue's latest move task. A label holds its beginning, and the queue's own counts give its progress.
-private struct MoveTask {
-    private static let label = "MoveTask"
-    /// The label of the last cancelled task. It is apart, so that a late cancellation overwrites no newer task.
-    private static let cancelledLabel = "CancelledMoveTask"
-
-    let redrive: Redrive
-    /// The time of the start, in milliseconds since 1970.
-    let started: UInt64
-    /// The queue's count of redriven messages at the start.
-    let base: UInt64
-    let total: UInt64
-
-    var handle: String { Base64.encode(Array("\(redrive.queue) \(started)".utf8)) }
-    var recording: QueueOperation {
-        setting(Self.label, "\(started) \(base) \(total) \(redrive.rate) \(redrive.target)")
+extension MoveTask {
+    /// Reads the task that a node before 0.10.0 kept in labels. The queue's own counts give its progress.
+    fileprivate init?(labelledIn view: QueueView) {
+        let words = view.labels["MoveTask"]?.split(separator: " ", omittingEmptySubsequences: false) ?? []
+        let numbers = words.prefix(4).compactMap { UInt64($0) }
+        guard words.count == 5, numbers.count == 4 else { return nil }
+        self.init(started: numbers[0], target: Name(String(words[4])), rate: numbers[3], total: numbers[2])
+        moved = min(total, view.totals.redriven - min(numbers[1], view.totals.redriven))
+        status = moved == total ? .completed : view.redriveLeft > 0 ? .running : .targetRefused
+        if view.labels[Self.cancelledLabel] == String(started) { status = .cancelled }
     }
-    var cancelling: QueueOperation { setting(Self.cancelledLabel, String(started)) }
 
-    static func queue(ofHandle handle: String) -> Name? {
+    fileprivate static let cancelledLabel = "CancelledMoveTask"
+
+    fileprivate static func handle(started: UInt64, in queue: Name) -> String {
+        Base64.encode(Array("\(queue) \(started)".utf8))
+    }
+
+    fileprivate static func queue(ofHandle handle: String) -> Name? {
         Base64.decode(handle).flatMap { Name(address: String(decoding: $0.prefix { $0 != 0x20 }, as: UTF8.self)) }
     }
 
-    private func setting(_ label: String, _ value: String) -> QueueOperation {
-        var amendment = QueueAmendment()
-        amendment.labels[label] = value
-        return .amend(redrive.queue, amendment)
+    private var words: (status: String, failure: String?) {
+        switch status {
+        case .running: ("RUNNING", nil)
+        case .cancelling: ("CANCELLING", nil)
+        case .cancelled: ("CANCELLED", nil)
+        case .completed: ("COMPLETED", nil)
+        case .purged: ("FAILED", "The queue was purged.")
+        case .sourceUnknown: ("FAILED", "CouldNotDetermineMessageSource")
+        case .targetRefused:
+            ("FAILED", "\(total - min(total, moved)) of the messages found their destination full or deleted.")
+        }
     }
 
-    func moved(in view: QueueView) -> UInt64 { min(total, view.totals.redriven - min(base, view.totals.redriven)) }
-
-    func isCancelled(in view: QueueView) -> Bool { view.labels[Self.cancelledLabel] == String(started) }
-
-    func isRunning(in view: QueueView) -> Bool {
-        view.redriveLeft > 0 && moved(in: view) < total && !isCancelled(in: view)
-    }
-}
-
-extension MoveTask {
-    init?(_ view: QueueView) {
-        let words = view.labels[Self.label]?.split(separator: " ", omittingEmptySubsequences: false) ?? []
-        let numbers = words.prefix(4).compactMap { UInt64($0) }
-        guard words.count == 5, numbers.count == 4 else { return nil }
-        redrive = Redrive(queue: view.name, rate: numbers[3], target: Name(String(words[4])))
-        (started, base, total) = (numbers[0], numbers[1], numbers[2])
+    fileprivate func entry(in queue: Name, at site: Site) -> Fields {
+        Fields(
+            ("TaskHandle", .text(status == .running ? Self.handle(started: started, in: queue) : nil)),
+            ("Status", .string(words.status)),
+            ("FailureReason", .text(words.failure)),
+            ("SourceArn", .string(site.arn(of: queue))),
+            ("DestinationArn", .text(target == "" ? nil : site.arn(of: target))),
+            ("MaxNumberOfMessagesPerSecond", rate == 0 ? nil : .number(rate)),
+            ("ApproximateNumberOfMessagesMoved", .number(moved)),
+            ("ApproximateNumberOfMessagesToMove", .number(total)),
+            ("StartedTimestamp", .number(started))
+        )
     }
 }
 
@@ -77,64 +79,46 @@ extension SQSCall {
         let source = try await view(of: redrive.queue)
         // Lanes that have finished would otherwise begin again while the others refuse.
         guard source.redriveLeft == 0 else { throw Problem(refused: .redriving) }
-        guard case .redrive(let moved, let left) = try await perform(.redrive(redrive)) else {
-            throw Problem.unanswered
-        }
-        let task = MoveTask(
-            redrive: redrive,
-            started: UInt64(clamping: WallClock.milliseconds),
-            base: source.totals.redriven,
-            total: moved + left
+        // The start also names the task, whatever the clock of the last one's node said.
+        let started = max(
+            UInt64(clamping: WallClock.milliseconds),
+            (try await tasks(of: redrive.queue).all.first?.started ?? 0) + 1
         )
-        try await record(task.recording, "started")
-        return Fields(("TaskHandle", .string(task.handle)))
+        redrive.terms = MoveTerms(started: started, rate: redrive.rate)
+        try await perform(.redrive(redrive))
+        return Fields(("TaskHandle", .string(MoveTask.handle(started: started, in: redrive.queue))))
     }
 
     func cancelMoveTask(_ parameters: Parameters) async throws -> Fields {
         let handle = try parameters.required("TaskHandle")
         let unknown = SQSError(.notFound, "No running move task has this TaskHandle.", cause: .notFound)
         guard let queue = MoveTask.queue(ofHandle: handle) else { throw unknown }
-        try require(.cancelRedrive(queue))
-        let source = try await view(of: queue)
-        guard let task = MoveTask(source), task.handle == handle, task.isRunning(in: source) else { throw unknown }
+        let found = try await tasks(of: queue)
+        guard let task = found.all.first, MoveTask.handle(started: task.started, in: queue) == handle,
+            task.status == .running
+        else { throw unknown }
         guard case .redrive(let moved, _) = try await perform(.cancelRedrive(queue)) else { throw Problem.unanswered }
-        try await record(task.cancelling, "cancelled")
-        return Fields(("ApproximateNumberOfMessagesMoved", .number(max(moved, task.moved(in: source)))))
+        if found.isLabelled {
+            var amendment = QueueAmendment()
+            amendment.labels[MoveTask.cancelledLabel] = String(task.started)
+            // The label's own failure would claim that nothing was done.
+            _ = try? await perform(.amend(queue, amendment))
+        }
+        return Fields(("ApproximateNumberOfMessagesMoved", .number(max(moved, task.moved))))
     }
 
     func listMoveTasks(_ parameters: Parameters) async throws -> Fields {
         let queue = try parameters.queue("SourceArn")
-        _ = try parameters.number("MaxResults", 1...10)
-        try require(.cancelRedrive(queue))
-        let source = try await view(of: queue)
-        guard let task = MoveTask(source) else { return [] }
-        let (isRunning, redrive) = (task.isRunning(in: source), task.redrive)
-        let left = task.total - task.moved(in: source)
-        let status =
-            isRunning ? "RUNNING" : task.isCancelled(in: source) ? "CANCELLED" : left > 0 ? "FAILED" : "COMPLETED"
-        let reason = "\(left) of the messages found their destination full or deleted, or had left the queue."
-        let entry = Fields(
-            ("TaskHandle", .text(isRunning ? task.handle : nil)),
-            ("Status", .string(status)),
-            ("FailureReason", .text(status == "FAILED" ? reason : nil)),
-            ("SourceArn", .string(site.arn(of: queue))),
-            ("DestinationArn", .text(redrive.target == "" ? nil : site.arn(of: redrive.target))),
-            ("MaxNumberOfMessagesPerSecond", redrive.rate == 0 ? nil : .number(redrive.rate)),
-            ("ApproximateNumberOfMessagesMoved", .number(task.moved(in: source))),
-            ("ApproximateNumberOfMessagesToMove", .number(task.total)),
-            ("StartedTimestamp", .number(task.started))
-        )
-        return Fields(("Results", .array([.object(entry)])))
+        let limit = try parameters.number("MaxResults", 1...UInt64(MoveTask.limit)) ?? 1
+        let entries = try await tasks(of: queue).all.prefix(Int(limit)).map {
+            JSONValue.object($0.entry(in: queue, at: site))
+        }
+        return Fields(("Results", JSONValue.array(entries).unlessEmpty))
     }
 
-    /// The label's own failure would claim that nothing was done.
-    private func record(_ operation: QueueOperation, _ done: String) async throws {
-        do { try await perform(operation) } catch {
-            throw SQSError(
-                .unknown,
-                "The move task was \(done), but ListMessageMoveTasks may not show that.",
-                cause: .unknown
-            )
-        }
+    private func tasks(of queue: Name) async throws -> (all: [MoveTask], isLabelled: Bool) {
+        guard case .moveTasks(let tasks) = try await perform(.moveTasks(queue)) else { throw Problem.unanswered }
+        guard tasks.isEmpty, let older = MoveTask(labelledIn: try await view(of: queue)) else { return (tasks, false) }
+        return ([older], true)
     }
 }

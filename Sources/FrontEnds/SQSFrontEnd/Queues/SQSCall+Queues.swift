@@ -16,10 +16,11 @@ extension SQSCall {
                 mustBe: "1 to 80 letters, digits, - and _, including .fifo at the end for a FIFO queue"
             )
         }
-        let change = try AttributeChange(parameters, of: queue)
+        let change = try attributes(parameters, of: queue)
         guard !queue.isFIFO || change.named.contains(.fifoQueue) else { throw AttributeChange.wrongKind }
         var wanted = QueueView(name: queue, settings: QueueSettings())
         (wanted.settings.maxAttempts, wanted.settings.ttlMilliseconds) = (0, 345_600_000)
+        if queue.isFIFO { wanted.settings.perKey = Self.receiveCounts.upperBound }
         wanted.labels = try parameters.tags(parameters["tags"] == nil ? "Tags" : "tags")
         wanted = change.applied(to: wanted)
         let created = QueueAttribute.createdTimestamp.rawValue
@@ -29,15 +30,17 @@ extension SQSCall {
         var found = may(.describe(queue)) ? try await find(queue) : nil
         if found == nil || found?.labels[created] == nil && may(creation) {
             try require(creation)
-            try await check(change, leaving: wanted)
+            var adopted = wanted
+            adopted.settings.lanes = found?.settings.lanes ?? 1
+            try await check(change, leaving: adopted)
             if case .stats(let view) = try await self.change(creation) { found = view }
         }
         guard let found else { throw Problem.unanswered }
         let changed = change.applied(to: found)
-        if let other = change.named.first(where: { value($0, in: found) != value($0, in: changed) }) {
+        if let other = change.named.first(where: { differs($0, between: found, and: changed) }) {
             throw SQSError(
                 .nameExists,
-                "The queue '\(queue)' exists with another value of \(other.rawValue).",
+                "A queue already exists with the same name and a different value for attribute \(other.rawValue).",
                 cause: .exists
             )
         }
@@ -62,7 +65,7 @@ extension SQSCall {
 
     func setAttributes(_ parameters: Parameters) async throws {
         let queue = try parameters.queue()
-        let change = try AttributeChange(parameters, of: queue)
+        let change = try attributes(parameters, of: queue)
         guard parameters["Attributes"] != nil else { throw SQSError.missing("Attributes") }
         try require(.amend(queue, change.amendment))
         try await check(change, leaving: change.applied(to: view(of: queue)))
@@ -70,7 +73,30 @@ extension SQSCall {
     }
 
     private func value(_ attribute: QueueAttribute, in view: QueueView) -> String? {
-        attribute.value(in: view, at: site, limit: services.configuration.messageBytes)
+        if attribute == .sqsManagedSseEnabled, !services.configuration.isVolumeEncrypted { return "false" }
+        return attribute.value(in: view, at: site, limit: services.configuration.messageBytes)
+    }
+
+    private func differs(_ attribute: QueueAttribute, between one: QueueView, and other: QueueView) -> Bool {
+        switch attribute {
+        case .redrivePolicy: RedrivePolicy(one.settings) != RedrivePolicy(other.settings)
+        case .redriveAllowPolicy: RedriveAllowPolicy(of: one) != RedriveAllowPolicy(of: other)
+        default: value(attribute, in: one) != value(attribute, in: other)
+        }
+    }
+
+    private func attributes(_ parameters: Parameters, of queue: Name) throws -> AttributeChange {
+        let change = try AttributeChange(parameters, of: queue)
+        if change.amendment.labels[QueueAttribute.sqsManagedSseEnabled.rawValue] == "true",
+            !services.configuration.isVolumeEncrypted
+        {
+            throw SQSError(
+                .unsupported,
+                "SqsManagedSseEnabled needs the data directories on an encrypted volume; "
+                    + "declare that with the setting encrypted-volume."
+            )
+        }
+        return change
     }
 
     private func check(_ change: AttributeChange, leaving view: QueueView) async throws {
@@ -78,7 +104,19 @@ extension SQSCall {
         {
             throw SQSError(.attributeValue, "FifoThroughputLimit must be perQueue while DeduplicationScope is queue.")
         }
-        if let target = change.target, try await find(target) == nil { throw AttributeChange.wrongTarget }
+        if view.settings.lanes > 1, change.amendment.labels[QueueAttribute.deduplicationScope.rawValue] == "queue" {
+            throw SQSError(.attributeValue, "DeduplicationScope must be messageGroup in a queue of several lanes.")
+        }
+        guard let name = change.target else { return }
+        guard let target = try await find(name) else {
+            throw RedrivePolicy.wrongTarget.led(by: "Dead letter target does not exist")
+        }
+        guard RedriveAllowPolicy(of: target)?.allows(view.name) != false else {
+            throw SQSError(
+                .invalidValue,
+                "The RedriveAllowPolicy of '\(name)' does not let '\(view.name)' name it in a RedrivePolicy."
+            )
+        }
     }
 
     // MARK: Lists
@@ -108,8 +146,12 @@ extension SQSCall {
             throw SQSError.invalid("NextToken", mustBe: "that of an earlier answer")
         }
         var names: [Name] = []
+        var least = 1
         repeat {
-            let result = try await perform(.listUsable(prefix: prefix, after: after, limit: QueueLimits.pageEntries))
+            // One more than the page tells whether another follows. Queues that are left out make the steps grow.
+            let wanted = max(limit + 1 - names.count, least)
+            least = min(4 * least, QueueLimits.pageEntries)
+            let result = try await perform(.listUsable(prefix: prefix, after: after, limit: wanted))
             guard case .list(let views, let next) = result else { throw Problem.unanswered }
             names += views.filter { $0.name.isSQSName && isShown($0) }.map(\.name)
             after = next

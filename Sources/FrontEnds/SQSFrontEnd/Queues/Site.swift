@@ -23,6 +23,19 @@ struct Site {
         return .string("\(url ?? "\(scheme)://\(host)")/\(Self.account)/\(queue)")
     }
 
+    static func identity(of user: String) -> Fields {
+        Fields(
+            ("Arn", .string("arn:aws:iam::\(account):user/\(user)")),
+            ("UserId", .string(user)),
+            ("Account", .string(account))
+        )
+    }
+
+    /// The trace that the client is in, unless it is too long to be one.
+    var trace: String? {
+        headers.first(name: "x-amzn-trace-id").flatMap { (1...1_024).contains($0.utf8.count) ? $0 : nil }
+    }
+
     func arn(of queue: Name) -> String {
         let region = headers.first(name: "authorization").flatMap(Signature.init)?.region ?? ""
         return "arn:aws:sqs:\(region.isPlainName ? region : "us-east-1"):\(Self.account):\(queue)"

@@ -178,6 +178,7 @@ struct Node: Sendable {
     ) -> SQSServices {
         var configuration = SQSConfiguration()
         configuration.url = settings.sqsURL
+        configuration.isVolumeEncrypted = settings.isVolumeEncrypted
         configuration.shardCount = settings.shards
         configuration.messageBytes = settings.maxMessageBytes
         configuration.bodyBytes = http.configuration.messagesBodyBytes

@@ -15,6 +15,7 @@ struct Checkers {
     var deadlocks: DeadlockCheck
     var queues: [QueueModel]
     var transfers = TransferRules()
+    var sqs = SQSRules()
     /// The last forced release of each lock, as a log index.
     var breaks = LookupTable<LockModel.ObjectKey, LogIndex>()
     var reads = LinearizableReads()

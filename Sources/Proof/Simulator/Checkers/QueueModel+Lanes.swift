@@ -13,7 +13,7 @@ extension QueueModel {
                 settings = given
                 isUndeclared = false
             } else if case .transfer(let transfer) = step.command {
-                settings.lanes = transfer.publish.lanes
+                settings.lanes = rules < .eighth ? transfer.publish.lanes : 1
             } else if let given = step.givenSettings {
                 settings.lanes = given.lanes
             } else if let origin = lanes.first(where: { $0.exists && Self.deadLetterLane(of: $0) == name }) {

@@ -7,6 +7,7 @@ import SynclineReplica
 extension QueueModel {
     /// No answer tells that a transfer has begun, so the state is asked, and its choice of letters is checked.
     mutating func noteTransfers(_ step: Step, _ state: QueueState, _ violations: inout ViolationLog) {
+        if case .aimTransfer = step.command { return }
         for (name, ticket) in state.transfers where ticket == step.outcome.index {
             guard let lane = lane(name), lanes[lane].transfer == nil,
                 let transfer = state.transfer(from: name, date: { $0 })
@@ -30,6 +31,11 @@ extension QueueModel {
             }
             lanes[lane].transfer = (transfer, isCounted: job != nil)
         }
+    }
+
+    mutating func noteAim(of name: Name, _ state: QueueState) {
+        guard let lane = lane(name), let aimed = state.transfer(from: name, date: { $0 }) else { return }
+        lanes[lane].transfer?.command = aimed
     }
 
     mutating func endTransfer(_ name: Name, _ ticket: LogIndex, _ taken: UInt64) {

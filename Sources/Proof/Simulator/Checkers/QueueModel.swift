@@ -224,6 +224,7 @@ struct QueueModel {
         case .endTransfer(let name, let ticket, let taken):
             endTransfer(name, ticket, taken)
             resolveRedrives(step, state, &violations)
+        case .aimTransfer(let name, _, _): noteAim(of: name, state)
         case .receive, .cancelWait: break
         }
     }

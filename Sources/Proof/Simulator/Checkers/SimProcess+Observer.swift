@@ -135,7 +135,7 @@ extension Simulation {
             return true
         }
         violations.expect(
-            kept == checkers.queues[shard].bodies(at: job.index),
+            swarm.hasSQSUsers || kept == checkers.queues[shard].bodies(at: job.index),
             .queueBodies,
             "node \(node.index) keeps the wrong bodies beside snapshot \(job.index) of shard \(shard)"
         )

@@ -228,9 +228,13 @@ extension Simulation {
     private func committed(_ outcome: Witness.Outcome, _ shard: Int) {
         countProbes(outcome)
         noteWorld(Self.summary(outcome, shard))
-        checkers.queues[shard].apply(outcome, checkers.witnesses[shard].state.queues, &violations)
-        checkers.transfers.apply(outcome, shard, checkers.queues, &violations)
-        checkQueueClients(outcome, shard)
+        if swarm.hasSQSUsers {
+            checkers.sqs.apply(outcome, checkers.witnesses[shard].state.queues, &violations)
+        } else {
+            checkers.queues[shard].apply(outcome, checkers.witnesses[shard].state.queues, &violations)
+            checkers.transfers.apply(outcome, shard, checkers.queues, &violations)
+            checkQueueClients(outcome, shard)
+        }
         checkUnheardDeliveries(outcome, shard)
         if shard == 0 { observeMap(after: outcome.envelope.command) }
         if case .cache(.remove(let member)) = outcome.envelope.command { cacheMemberRemoved(member) }

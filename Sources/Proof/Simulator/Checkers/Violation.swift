@@ -25,6 +25,7 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case queueDelivery = "queue-delivery"
     case queueLease = "queue-lease"
     case queueOrder = "queue-order"
+    case queueReach = "queue-reach"
     case queueReceipts = "queue-receipts"
     case queueRules = "queue-rules"
     case cacheLines = "cache-lines"

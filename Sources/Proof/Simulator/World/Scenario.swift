@@ -160,6 +160,15 @@ package struct Scenario: Sendable {
             swarm.queues.clients = 4
             swarm.queues.thinkMax = .milliseconds(120)
         },
+        Scenario("sqs", "SQS clients work while their queues are changed, purged and deleted") { swarm, random in
+            swarm.faults = [.kill, .killLeader, .isolateLeader, .powerCut, .transferLeadership, .connectionReset]
+            swarm.clients = 1
+            swarm.cache.clients = 0
+            swarm.queues.clients = 0
+            swarm.hasSQSUsers = true
+            swarm.chaos = .milliseconds(15_000)
+            swarm.calmMax = .milliseconds(3_000 << random.below(3))
+        },
         Scenario("queue-snapshots", "messages leave the log and are read back") { swarm, random in
             swarm.faults = [.isolateNode, .kill, .powerCut, .clusterPowerCut, .transferLeadership, .slowDisk]
             swarm.nodes = 3

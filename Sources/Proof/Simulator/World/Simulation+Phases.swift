@@ -25,6 +25,7 @@ extension Simulation {
                 phase = .finished
             } else if isWitnessed, isAtRest() {
                 checkFinalStates()
+                sqsUsers?.checkNoneIsLost()
                 checkFinalCache()
                 checkFinalPlacement()
                 checkSpread(isAtRest: true)
@@ -94,7 +95,8 @@ extension Simulation {
                 $0.outstanding.isEmpty && $0.active.isEmpty && $0.agent?.active.isEmpty ?? true
             })
         else { return false }
-        guard isCacheAtRest, whatIsMissingInCluster == nil, application?.whatIsMissing == nil, unrepairedFiles.isEmpty
+        guard isCacheAtRest, whatIsMissingInCluster == nil, application?.whatIsMissing == nil, unrepairedFiles.isEmpty,
+            sqsUsers?.isAtRest != false
         else { return false }
         guard swarm.growth != nil || living.count > nodes.count / 2 else { return false }
         for shard in 0..<swarm.shards {

@@ -76,6 +76,7 @@ package final class Simulation {
     var consumerOwners = LookupTable<Name, (client: Int, consumer: Int)>()
     var redis = SimRedis()
     private(set) var application: Application?
+    private(set) var sqsUsers: SQSUsers?
     var serviceCheck: ServiceCheck?
     /// Whether the witnesses know the history, which they do until the disks of all nodes go back.
     var isWitnessed = true
@@ -126,6 +127,7 @@ package final class Simulation {
         if swarm.growth?.origin == .seeds { checkers.maps.given = firstMap.begun() }
         for index in 0..<swarm.nodes { addFounder(SimNode.firstID(at: index)) }
         if swarm.hasApplication { application = Application(in: self, seed: StableHash.combine(options.seed, 9)) }
+        if swarm.hasSQSUsers { sqsUsers = SQSUsers(in: self, seed: StableHash.combine(options.seed, 10)) }
         for index in 0..<swarm.clients {
             clients.append(
                 SimClient(
@@ -205,6 +207,7 @@ package final class Simulation {
         }
         wakeCacheClients()
         application?.act()
+        sqsUsers?.act()
         beginChaos()
         while violations.isClean, phase != .finished, let (time, event) = queue.next() {
             eventTime = time

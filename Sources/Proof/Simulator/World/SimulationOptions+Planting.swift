@@ -73,18 +73,9 @@ extension SimulationOptions {
 
         var plantedQueueBug: PlantedQueueBug? {
             switch planted {
-            case "stale-receipt-accepted": .staleReceiptAccepted
-            case "nack-frees-key": .nackFreesKey
-            case "transfer-repeated": .transferRepeated
-            case "refused-letters-removed": .refusedLettersRemoved
-            case "hold-after-redelivery": .holdAfterRedelivery
-            case "dedup-not-in-snapshot": .dedupNotInSnapshot
-            case "retention-not-in-snapshot": .retentionNotInSnapshot
             case "consumer-end-forgets": .consumerEndForgetsDeliveries
             case "bodies-of-delayed": .bodiesOfDelayedDropped
-            case "extend-ignored": .extendIgnored
-            case "priority-inverted": .priorityInverted
-            default: nil
+            default: bug()
             }
         }
     }

@@ -43,6 +43,8 @@ package struct Swarm: Sendable {
     package var hasRedis = false
     /// Whether an `Application` runs, with which the run also checks that the cluster serves while trouble lasts.
     var hasApplication = false
+    /// Whether `SQSUsers` use the queues. `SQSRules` then take the place of the model of native queues.
+    var hasSQSUsers = false
     /// The faults that stay during that check, and the time that they get to show before it counts.
     var lastingFaults = FaultKind.lasting + [.slowDisks, .slowLinks, .slowLinks, .narrowLinks]
     var settling = Interval.zero

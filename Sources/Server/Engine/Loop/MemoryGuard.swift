@@ -38,7 +38,11 @@ package final class MemoryGuard: Sendable {
         let figures = account.figures(used: used)
         // A node that could not load its own snapshot would be killed at each start.
         let needed = used + max(0, figures.largestSnapshot - Self.reserve(of: limit))
-        if pressure != .work { cause.withLock { $0 = figures.largest } }
+        // Leaders go on filling this node until it names replicated data, so those parts count together.
+        let data = MemoryPart.allCases.filter(\.isReplicated)
+        let isData = data.reduce(0) { $0 + figures[$1] } >= figures[figures.largest]
+        let largest = isData ? data.max { figures[$0] < figures[$1] } : nil
+        cause.withLock { if pressure != .work || isData && !$0.isReplicated { $0 = largest ?? figures.largest } }
         level.store(Self.pressure(used: needed, of: limit, before: pressure), ordering: .relaxed)
         return limit - needed < 2 * Self.reserve(of: limit) + (1 << 30)
     }

@@ -117,7 +117,7 @@ extension QueueOperation {
         case .redrive(let redrive), .redriveMessage(let redrive, _):
             return direct(redrive.queue, to: redrive.target, .write)
         case .delete(let name), .cancel(let name, _), .purge(let name), .pause(let name, _), .resume(let name, _),
-            .cancelRedrive(let name):
+            .cancelRedrive(let name), .moveTasks(let name):
             return [.queue(.admin, name)]
         }
     }

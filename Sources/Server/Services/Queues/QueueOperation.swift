@@ -35,6 +35,7 @@ package enum QueueOperation: Sendable {
     case redrive(Redrive)
     indirect case redriveMessage(Redrive, QueueMessageID)
     case cancelRedrive(Name)
+    case moveTasks(Name)
     case stats(Name)
     case list(prefix: String, after: Name, limit: Int)
     /// The consumer is opened in every lane's shard, under the caller's id.
@@ -67,6 +68,8 @@ package enum QueueResult: Sendable {
     case purged(messages: UInt64)
     case pausedOrResumed
     case redrive(moved: UInt64, left: UInt64)
+    /// The latest tasks with their lanes added up, the newest first.
+    case moveTasks([MoveTask])
     /// The view adds up all lanes, and it is nil when there is no such queue.
     indirect case stats(QueueView?)
     /// The queues come in the order of their names, with their lanes added up; `next` is empty at the end.

@@ -17,10 +17,11 @@ extension QueueService {
         var settings = wanted
         settings.lanes = max(1, wanted.lanes)
         port.submit(.queue(.declare(name, settings)), timeout: timeout) { [settings] response in
-            if wanted.lanes == 0, case .exists(let present) = response.queueRefusal, present.lanes > 1 {
+            if case .exists(let present) = response.queueRefusal {
                 var same = wanted
-                same.lanes = present.lanes
-                return self.declare(name, same, timeout, completion)
+                if wanted.lanes == 0, present.lanes > 1 { same.lanes = present.lanes }
+                if wanted.perKey == 0 { same.perKey = present.perKey }
+                if same != wanted { return self.declare(name, same, timeout, completion) }
             }
             guard case .declared(let created) = response.queueResponse else {
                 return completion(.failed(response.ofQueue))
@@ -95,7 +96,9 @@ extension QueueService {
                 plain.lanes = settings.lanes
                 return self.declare(other, plain, timeout, carryOn)
             }
-            guard view.settings.lanes < settings.lanes else { return then() }
+            // The letters of several lanes can share one, which keeps the order of a FIFO queue.
+            guard view.settings.lanes < settings.lanes, !LaneMap.isFIFO(other) || LaneMap.areTogether(name, other)
+            else { return then() }
             self.update(other, { $0.lanes = settings.lanes }, timeout, depth: 1, carryOn)
         }
     }
@@ -116,6 +119,9 @@ extension QueueService {
             }
             guard settings.lanes <= UInt64(QueueLimits.lanes) else {
                 let refusal = QueueError.invalid("a queue has 1 to \(QueueLimits.lanes) lanes")
+                return completion(.failed(.queue(QueueAnswer(.refused(refusal)))))
+            }
+            if let refusal = view.settings.refusal(ofChangeTo: settings, in: name) {
                 return completion(.failed(.queue(QueueAnswer(.refused(refusal)))))
             }
             self.apply(settings, to: name, from: view.settings.lanes, timeout) { result in
@@ -161,7 +167,15 @@ extension QueueService {
         _ timeout: Interval?,
         _ completion: @escaping Completion
     ) {
-        change(.create(name, settings, labels), timeout, completion) { view in
+        let failed: Completion = { result in
+            guard case .failed(let response) = result, response.awaitsUpgrade, settings.perKey > 0 else {
+                return completion(result)
+            }
+            var older = settings
+            older.perKey = 0
+            self.create(name, older, labels, timeout, completion)
+        }
+        change(.create(name, settings, labels), timeout, failed) { view in
             var wanted = settings
             wanted.lanes = view.settings.lanes
             guard wanted == view.settings else { return completion(.stats(view)) }
@@ -268,12 +282,19 @@ extension QueueService {
                 part.queue = lanes.name(of: lane)
                 part.target = targets.name(of: lane % targets.lanes)
                 part.message = id?.id
-                if redrive.rate > 0 { part.rate = max(1, redrive.rate / UInt64(lanes.lanes)) }
+                if redrive.rate > 0 {
+                    part.rate = max(1, redrive.rate / UInt64(lanes.lanes))
+                }
+                part.terms?.sourceLanes = UInt16(lanes.lanes)
+
                 return part
             }
             if redrive.count > 0 { return self.redrive(parts[...], [], timeout, completion) }
             self.gather(parts.map { .redrive($0) }, timeout) { responses in
-                completion(responses.failure(of: "the redrive").map { .failed($0) } ?? responses.redrive)
+                guard let failure = responses.failure(of: "the redrive") else { return completion(responses.redrive) }
+                // A task that has not begun in every lane is not listed, so nobody could cancel it.
+                let begun = zip(parts, responses).filter { $0.terms != nil && $1.queueResponse != nil }
+                self.gather(begun.map { .cancelRedrive($0.0.queue) }, timeout) { _ in completion(.failed(failure)) }
             }
         }
     }

@@ -17,6 +17,26 @@ extension QueueService {
         }
     }
 
+    func moveTasks(of name: Name, _ timeout: Interval?, _ completion: @escaping Completion) {
+        ask([.moveTasks(name), .queue(name)], timeout, completion) { first in
+            guard case .moveTasks(var tasks) = first[0].response, case .queue(let view?) = first[1].response else {
+                return completion(.moveTasks([]))
+            }
+            let others = LaneMap(queue: name, lanes: Int(clamping: view.settings.lanes)).names.dropFirst()
+            self.ask(others.map { .moveTasks($0) }, timeout, completion) { answers in
+                for case .moveTasks(let parts) in answers.map(\.response) {
+                    for part in parts {
+                        if let place = tasks.firstIndex(where: { $0.started == part.started }) {
+                            tasks[place].add(lane: part)
+                        }
+                    }
+                }
+                // A task that one lane has not begun, or has forgotten, would change its figures.
+                completion(.moveTasks(tasks.reversed().filter { $0.otherLanes == 0 }))
+            }
+        }
+    }
+
     /// Returns the lanes that exist, in the order asked for.
     private func views(
         of laneNames: [Name],
@@ -178,11 +198,15 @@ extension QueueService {
         _ limit: Int,
         _ timeout: Interval?,
         showing isShown: @escaping (Name) -> Bool,
+        asksForShares: Bool = true,
         _ completion: @escaping Completion
     ) {
         let limit = max(1, min(limit, QueueLimits.pageEntries))
         let shards = (0..<port.shardCount).map { ShardID(UInt16(truncatingIfNeeded: $0)) }
-        let query = QueueQuery.queues(prefix: prefix, after: after, limit: limit)
+        // Names are spread by their hashes, so a little more than its share of each shard nearly always fills the page.
+        let mean = limit / shards.count
+        let share = asksForShares ? min(limit, mean + 4 * Int(Double(mean).squareRoot()) + 8) : limit
+        let query = QueueQuery.queues(prefix: prefix, after: after, limit: share)
         ask(shards.map { _ in query }, to: shards, timeout, completion) { answers in
             var views: [QueueView] = []
             var horizon: Name?
@@ -192,6 +216,9 @@ extension QueueService {
             }
             if let horizon { views.removeAll { $0.name > horizon } }
             var queues = views.filter { $0.name.queue == $0.name && isShown($0.name) }.sorted { $0.name < $1.name }
+            if share < limit, queues.count < limit, horizon != nil {
+                return self.list(prefix, after, limit, timeout, showing: isShown, asksForShares: false, completion)
+            }
             var next = horizon ?? ""
             if queues.count > limit {
                 queues = Array(queues.prefix(limit))

@@ -18,7 +18,7 @@ extension QueueService {
 /// rotating start, and when none had anything all are waited on at once: the first that has something ends the rest.
 final class Receiving {
     private let service: QueueService
-    private let receive: Receive
+    private var receive: Receive
     private let timeout: Interval?
     /// The completion, or nil once it was called.
     private var completion: QueueService.Completion?
@@ -36,7 +36,7 @@ final class Receiving {
     /// The waiting requests, by lane.
     private var waits: [Int: RequestHandle] = [:]
     private var open = 0
-    private var hasChangedLanes = false
+    private var mustBeginAnew = false
     /// Rises when the lanes are found anew: answers of an earlier round are nobody's.
     private var round = 0
 
@@ -59,7 +59,7 @@ final class Receiving {
     func start() {
         lanes = LaneMap(queue: receive.queue, lanes: service.knownLanes(of: receive.queue) ?? 1)
         round += 1
-        hasChangedLanes = false
+        mustBeginAnew = false
         failures = []
         tried = 0
         guard lanes.lanes > 1 else {
@@ -67,7 +67,7 @@ final class Receiving {
             return wait(lane: 0, milliseconds: remainingMilliseconds)
         }
         firstLane = lanes.lane(forTurn: service.nextTurn())
-        tryNext()
+        if receive.terms?.attempt.byteCount ?? 0 > 0 { repeatAttempt(fromLane: 0) } else { tryNext() }
     }
 
     func cancel() {
@@ -82,8 +82,9 @@ final class Receiving {
         return min(UInt64(max(left, 1)), receive.waitMilliseconds)
     }
 
-    private func part(_ lane: Int, milliseconds: UInt64) -> Request {
+    private func part(_ lane: Int, milliseconds: UInt64, onlyRepeats: Bool = false) -> Request {
         var part = receive
+        if onlyRepeats { part.terms?.onlyRepeats = true }
         part.queue = lanes.name(of: lane)
         part.lanes = UInt64(lanes.lanes)
         part.waitMilliseconds = milliseconds
@@ -93,6 +94,17 @@ final class Receiving {
     }
 
     // MARK: One after another
+
+    /// Any lane may have served an earlier receive with the same attempt id, so all are asked before anything is taken.
+    private func repeatAttempt(fromLane lane: Int) {
+        guard lane < lanes.lanes else { return taken > 0 ? endTrying() : tryNext() }
+        service.port.submit(part(lane, milliseconds: 0, onlyRepeats: true), timeout: timeout) { response in
+            guard self.completion != nil else { return }
+            self.take(response, lane: lane)
+            if let failure = self.failures.first { return self.finish(.failed(failure.ofQueue)) }
+            if self.mustBeginAnew { self.endTrying() } else { self.repeatAttempt(fromLane: lane + 1) }
+        }
+    }
 
     private func tryNext() {
         // More would be above a limit, or the caller has gone.
@@ -108,7 +120,7 @@ final class Receiving {
             // The leases of what is here already run: a lane that does not answer must not use them up.
             let isLate = self.service.port.eventLoop.now - self.began > Self.tryingTime
             let isEnough = self.taken > 0 && (isLate || self.failures.count > hadFailed)
-            if self.hasChangedLanes || isEnough { self.endTrying() } else { self.tryNext() }
+            if self.mustBeginAnew || isEnough { self.endTrying() } else { self.tryNext() }
         }
     }
 
@@ -120,7 +132,7 @@ final class Receiving {
     private func endTrying() {
         guard completion != nil else { return }
         if taken > 0 { return finish(.received(collected)) }
-        if hasChangedLanes { return routeAnew() }
+        if mustBeginAnew { return routeAnew() }
         // Refused by every lane, or without an answer from any.
         if failures.count == lanes.lanes, let failure = failures.first { return finish(.failed(failure.ofQueue)) }
         if let refusal = failures.first(where: { $0.isRefusalOfAll }) { return finish(.failed(refusal.ofQueue)) }
@@ -168,7 +180,7 @@ final class Receiving {
     private func waitEnded() {
         open -= 1
         if taken > 0 { return finish(.received(collected)) }
-        if hasChangedLanes { return routeAnew() }
+        if mustBeginAnew { return routeAnew() }
         guard open == 0 else { return }
         if lanes.lanes == 1, failures.isEmpty { service.learn(1, of: receive.queue) }
         if failures.count == lanes.lanes, let failure = failures.first { return finish(.failed(failure.ofQueue)) }
@@ -184,7 +196,10 @@ final class Receiving {
     // MARK: Answers
 
     private func take(_ response: Response, lane: Int) {
-        guard case .queue(let answer) = response else { return failures.append(response) }
+        guard case .queue(let answer) = response else {
+            guard response.awaitsUpgrade, receive.terms.take() != nil else { return failures.append(response) }
+            return mustBeginAnew = true
+        }
         switch answer.response {
         case .received(let deliveries):
             taken += UInt64(deliveries.count)
@@ -192,10 +207,10 @@ final class Receiving {
             collected += answer.received
         case .refused(.lanes(let count)):
             service.learn(count, of: receive.queue)
-            hasChangedLanes = true
+            mustBeginAnew = true
         case .refused(.noQueue) where lane > 0:
             service.forget(receive.queue)
-            hasChangedLanes = true
+            mustBeginAnew = true
         // The leader had taken this node for dead. The wait has merely ended early.
         case .refused(.cancelled): break
         default: failures.append(response)

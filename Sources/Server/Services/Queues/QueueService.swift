@@ -56,6 +56,7 @@ package final class QueueService {
         case .resume(let name, let side): setPaused(name, timeout, completion) { .resume($0, side) }
         case .redrive(let redrive): self.redrive(redrive, timeout, completion)
         case .cancelRedrive(let name): cancelRedrive(name, timeout, completion)
+        case .moveTasks(let name): moveTasks(of: name, timeout, completion)
         case .cancel(let name, let id): cancel(name, id, timeout, completion)
         case .stats(let name): stats(name, timeout, completion)
         case .list(let prefix, let after, let limit), .listUsable(let prefix, let after, let limit):
@@ -216,7 +217,7 @@ extension QueueOperation {
             .resume(let name, _), .cancelRedrive(let name), .stats(let name), .openConsumer(let name, _),
             .renewConsumer(let name, _), .closeConsumer(let name, _), .resumeConsumer(let name, _, _),
             .consumer(let name, _), .create(let name, _, _), .amend(let name, _), .describe(let name),
-            .find(let name, _):
+            .find(let name, _), .moveTasks(let name):
             name
         case .publish(let publish): publish.queue
         case .receive(let receive): receive.queue

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+
+/// What `ReceiveTerms` change about a receive.
+extension QueueState {
+    func batchSize(by terms: ReceiveTerms, in queue: Slot) -> UInt64 {
+        [UInt64(terms.perKey), queues[queue].settings.perKey].lazy.filter { $0 > 0 }.min() ?? 1
+    }
+
+    /// Returns the next message of a key. The ids of a batch rise, because they give the order in which it comes back.
+    func successor(of delivered: MessageRecord) -> UInt64? {
+        let group = store.group(of: delivered)
+        guard group != noSlot, case let next = store.groups[group].first, next != noSlot else { return nil }
+        return store.extras[next].id > delivered.id ? store.extras[next].id : nil
+    }
+
+    /// Whether a receive finds the message's attempts used up. While too many letters wait for room in the dead-letter
+    /// queue, it is delivered again, so that none of them has to be dropped.
+    func isSpent(_ record: MessageRecord, at terms: ReceiveTerms?) -> Bool {
+        guard record.extra != noSlot, store.extras[record.extra].failures > 0,
+            terms?.isSQS == true || store.extras[record.extra].receiver != .native
+        else { return false }
+        let queue = Slot(record.queue)
+        let maxAttempts = queues[queue].settings.maxAttempts
+        return maxAttempts > 0 && store.extras[record.extra].failures >= maxAttempts
+            && queues[queue].depth.dead < limits.deadPerQueue
+            && deadLetterLane(of: queue) ?? queues[queue].name != queues[queue].name
+    }
+
+    @inline(__always) func attemptKey(of wait: WaitRecord) -> AttemptTable.Key? {
+        guard let id = wait.terms?.attempt, id.byteCount > 0 else { return nil }
+        return AttemptTable.Key(lane: queues[wait.queue].name, id: id)
+    }
+
+    /// Takes the place of an earlier receive with the same attempt id, and returns its deliveries with new leases.
+    mutating func repeatAttempt(of wait: WaitRecord, _ context: ApplyContext, into effects: inout QueueEffects)
+        -> [Delivery]
+    {
+        guard let key = attemptKey(of: wait) else { return [] }
+        if let earlier = attempts.waits[key] { endWait(earlier, .received([]), into: &effects) }
+        guard var attempt = attempts.take(key), attempt.expires > servedTime(context), !isPlanted("attemptIgnored"),
+            attempt.messages.allSatisfy({ find(MessageID(rawValue: $0), in: wait.queue)?.state == .inFlight })
+        else { return [] }
+        while attempt.messages.count > wait.count {
+            comeBack(attempt.messages.removeLast(), .notResumed, context, into: &effects)
+        }
+        attempts.insert(attempt)
+        return attempt.messages.map { id in
+            let extra = record(id).extra
+            store.extras[extra].receiver = .repeatedSQS
+            extendLease(extra, wait.queue, to: context.stamp + lease(of: wait))
+            return describeDelivery(of: id, leaseMilliseconds: lease(of: wait))
+        }
+    }
+
+    /// The node of the first receive gives back what nobody took from it, but the repetition has the same receipts.
+    func mayGiveBack(_ id: UInt64) -> Bool { store.extras[record(id).extra].receiver != .repeatedSQS }
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+import SynclineQueueCore
+import SynclineReplica
+
+/// The promises of SQS that one shard's log shows: the order of FIFO groups, and the repetition of receives.
+struct SQSRules {
+    /// The receipts of each attempt id, by lane and id, and the receipts that any command has named.
+    private var attempts = LookupTable<[Name], [Receipt]>()
+    private var named = LookupTable<Receipt, Bool>()
+    private var receives = LookupTable<RequestID, Receive>()
+
+    /// `state` is that after the entry.
+    mutating func apply(_ outcome: Witness.Outcome, _ state: QueueState, _ violations: inout ViolationLog) {
+        guard case .queue(let command) = outcome.envelope.command, !outcome.isDuplicate else { return }
+        if case .receive(let receive) = command { receives[outcome.envelope.request] = receive }
+        if case .settle(let settle) = command { for receipt in settle.receipts { named[receipt] = true } }
+        for case (let request, .received(let deliveries)) in outcome.queueEffects.responses {
+            guard let receive = receives[request] else { continue }
+            let isRepeated = checkAttempt(
+                receive,
+                deliveries,
+                isAnsweredAtOnce: request == outcome.envelope.request,
+                state,
+                &violations
+            )
+            if !isRepeated { checkOrder(of: deliveries.map(\.id), leaving: receive.queue, state, &violations) }
+        }
+        for (lane, ticket) in state.transfers where ticket == outcome.index {
+            guard let transfer = state.transfer(from: lane, date: { $0 }), !transfer.publish.declares else { continue }
+            checkOrder(of: transfer.items.map(\.id), leaving: lane, state, &violations)
+        }
+        if outcome.index.rawValue % 4 == 0, let fault = state.inconsistency() {
+            violations.report(.queueAccounting, fault)
+        }
+    }
+
+    /// Returns whether the receive has the deliveries of an earlier one.
+    private mutating func checkAttempt(
+        _ receive: Receive,
+        _ deliveries: [Delivery],
+        isAnsweredAtOnce: Bool,
+        _ state: QueueState,
+        _ violations: inout ViolationLog
+    ) -> Bool {
+        guard let id = receive.terms?.attempt, id != "", isAnsweredAtOnce || !deliveries.isEmpty else { return false }
+        let receipts = deliveries.map(\.receipt)
+        guard let earlier = exchange(&attempts[[receive.queue, id]], with: receipts), !earlier.isEmpty else {
+            return false
+        }
+        let flight = state.messages(in: receive.queue, [.inFlight]).map(\.id)
+        let isUntouched = earlier.allSatisfy {
+            state.isOutstanding($0) && named[$0] == nil && flight.contains($0.message)
+        }
+        violations.expect(
+            !isUntouched || receipts == earlier,
+            .queueDelivery,
+            "the repetition of receive \(id) gets other messages"
+        )
+        return earlier.first == receipts.first
+    }
+
+    /// Ids rise in the order of arrival. So the messages of a group leave by rising ids, ahead of all that stay, and
+    /// while none of those is in flight.
+    private func checkOrder(
+        of ids: [MessageID],
+        leaving lane: Name,
+        _ state: QueueState,
+        _ violations: inout ViolationLog
+    ) {
+        guard LaneMap.isFIFO(lane), !ids.isEmpty else { return }
+        let all = state.messages(in: lane, MessageState.allCases)
+        for (place, id) in ids.enumerated() {
+            let key = all.first { $0.id == id }?.key
+            for other in all where other.key == key && other.id != id {
+                let isInOrder =
+                    ids.firstIndex(of: other.id).map { ($0 < place) == (other.id < id) }
+                    ?? (other.state == .dead || other.id > id && other.state != .inFlight)
+                violations.expect(
+                    isInOrder,
+                    .queueOrder,
+                    "message \(id) leaves \(lane) out of order with \(other.id), which is \(other.state)"
+                )
+            }
+        }
+    }
+}
+
+extension QueueState {
+    fileprivate func messages(in lane: Name, _ states: [MessageState]) -> [MessageView] {
+        states.flatMap { state -> [MessageView] in
+            let page = QueueQuery.page(
+                lane,
+                state,
+                after: MessagePlace(time: 0, id: .zero),
+                limit: QueueLimits.pageEntries
+            )
+            if case .page(let views, _) = query(page, stamp: stamp) { return views }
+            return []
+        }
+    }
+}
