@@ -156,7 +156,7 @@ backup-run: $(BUILT) ## Back up and restore 1 GiB under load, compare every byte
 
 ##@ Measure
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
-.PHONY: memory-figures
+.PHONY: memory-figures fifo-figures
 
 bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
@@ -192,6 +192,9 @@ memory-figures: $(BUILT) ## Measure the memory of messages, keys and connections
 sqs-figures: $(BUILT) ## Measure SQS's sends, batches, wakes and polls beside the native routes, or some (ARGS=polls).
 	@scripts/setup.sh wrk
 	@$(RUN).sqs_figures $(ARGS)
+
+fifo-figures: $(BUILT) ## Measure one FIFO group beside many, lists of queues, and repeated receives under kills.
+	@$(RUN).fifo_figures
 
 lock-figures: $(BUILT) ## Measure the Python package's locks beside redis-py's, and count under faults.
 	@scripts/setup.sh redis

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures what messages, keys and connections cost a node, what it gives back, and its peak under a limit.
 
-Memory is that of the process without mapped files. The part `limit` needs the right to make a control group.
+Memory is that of the process without mapped files. The last three parts need the right to make a control group.
 """
 
 import argparse
@@ -34,8 +34,8 @@ missed: list[str] = []
 
 
 def report(what: str, figure: float, bar: float | None = None) -> None:
-    print(f"{figure:9.2f}  {what}" + (f" (bar {bar})" if bar else ""), flush=True)
-    if bar and figure > bar:
+    print(f"{figure:9.2f}  {what}" + (f" (bar {bar})" if bar is not None else ""), flush=True)
+    if bar is not None and figure > bar:
         missed.append(what)
 
 
@@ -85,11 +85,11 @@ def connections() -> None:
 
 
 @contextlib.contextmanager
-def control_group() -> Iterator[Path]:
+def control_group(name: str) -> Iterator[Path]:
     """Makes a group within this process's own, so that the limits of that one hold too."""
     own = dict(line.split(":", 2)[1:] for line in Path("/proc/self/cgroup").read_text().splitlines())
     kind, file = ("memory", "memory.limit_in_bytes") if "memory" in own else ("", "memory.max")
-    group = Path(f"/sys/fs/cgroup/{kind}{own[kind]}/syncline-{os.getpid()}")
+    group = Path(f"/sys/fs/cgroup/{kind}{own[kind]}/syncline-{os.getpid()}-{name}")
     group.mkdir()
     try:
         (group / file).write_text(str(LIMIT))
@@ -109,6 +109,7 @@ def fill_and_empty(node: Node, name: str) -> None:
         if refused == 20:
             print(f"After {first} entries: {found[0]}")
             break
+    assert node.process.poll() is None, "The kernel has killed the node."
     node.kill()
     node.start()
     client = node.resp()
@@ -126,25 +127,33 @@ def peak(node: Node, ended: threading.Event) -> int:
     return most
 
 
-def limit() -> None:
-    with control_group() as group, Cluster(1, flags=["--cache-store-bytes", "1GiB"]) as cluster:
-        node = cluster[0]
-        node.binary = cluster.write("limited", f'#!/bin/sh\necho $$ >{group}/cgroup.procs && exec {node.binary} "$@"\n')
-        os.chmod(node.binary, 0o700)
+def limit(size: int, limited: int) -> None:
+    """The first nodes of the cluster have the limit, and the first of all is killed when they are full."""
+    with contextlib.ExitStack() as stack:
+        groups = [stack.enter_context(control_group(str(number))) for number in range(limited)]
+        cluster = stack.enter_context(Cluster(size, flags=["--cache-store-bytes", "1GiB"]))
+        for node, group in zip(cluster, groups):
+            launch = f'#!/bin/sh\necho $$ >{group}/cgroup.procs && exec {node.binary} "$@"\n'
+            node.binary = cluster.write(f"limited-{node.name}", launch)
+            os.chmod(node.binary, 0o700)
         cluster.start()
         for name in "fifo", "keys":
             ended = threading.Event()
             with ThreadPoolExecutor() as pool:
-                most = pool.submit(peak, node, ended)
+                peaks = [pool.submit(peak, node, ended) for node in cluster[:limited]]
                 try:
-                    fill_and_empty(node, name)
+                    fill_and_empty(cluster[0], name)
                 finally:
                     ended.set()
-            report(f"{name}: peak against the limit while filled, restarted and emptied", most.result() / LIMIT, 1)
+            assert all(node.process.poll() is None for node in cluster), "The kernel has killed a node."
+            most = max(each.result() for each in peaks) / LIMIT
+            report(f"{name}: peak against the limit of {limited} of {size} nodes", most, 1)
 
 
 def main() -> None:
-    others = {"connections": connections, "limit": limit}
+    others: dict[str, Callable[[], None]] = {
+        "connections": connections, "limit": lambda: limit(size=1, limited=1),
+        "replicas": lambda: limit(size=3, limited=3), "follower": lambda: limit(size=3, limited=1)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", help=f"Some of {', '.join([*LOADS, *others])}.")
     for part in parser.parse_args().parts or [*LOADS, *others]:

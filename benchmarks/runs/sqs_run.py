@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from harness import HOST, ROOT, connect, eventually, free_port, same, spawn
 from support.proxies import front_of, running
-from support.sqs import ACCOUNT, Endpoint, Queue, endpoint, nodes
+from support.sqs import ACCOUNT, INVALID, Endpoint, Queue, endpoint, nodes, refused
 from support.sqs_celery import finish_tasks, kill_leader
 
 FOLDER, TOFU = Path(__file__).resolve().parent / "sqs_clients", ROOT / ".build-tools/tofu"
@@ -48,7 +48,7 @@ def syncline(is_protected: bool) -> Iterator[Server]:
     port = free_port()
     # Perl's client leaves the port out of `Host`.
     url = f"{'https' if is_protected else 'http'}://{HOST}:{port}"
-    with nodes(3, "--sqs-url", url, signed=is_protected, tls=is_protected) as cluster:
+    with nodes(3, "--sqs-url", url, "--encrypted-volume", "true", signed=is_protected, tls=is_protected) as cluster:
         front = front_of(cluster)
         front.http_port = port
         settings = ["listen sqs", f"bind {HOST}:{port}", "option redispatch 1",
@@ -87,8 +87,10 @@ def tofu(server: Server, folder: Path) -> None:
     # moto puts blanks into the redrive policy, so its plan always has a change.
     for step in ["init"], ["apply", "-auto-approve"], ["plan"] if server.is_moto else ["plan", "-detailed-exitcode"]:
         execute(server, folder, TOFU / "bin/tofu", *step, "-no-color", TF_CLI_CONFIG_FILE=folder / "rc",
-                CHECKPOINT_DISABLE=1, TF_VAR_endpoint=server.at.url)
-    same(Queue(server.at.client(), "tofu-orders").list_queue_tags()["Tags"], {"team": "shop"})
+                CHECKPOINT_DISABLE=1, TF_VAR_endpoint=server.at.url, TF_VAR_allow_policies=int(not server.is_moto))
+    same(Queue(server.at.client(), "tofu-orders").list_queue_tags()["Tags"], {"account": ACCOUNT})
+    with contextlib.nullcontext() if server.is_moto else refused(INVALID, "RedriveAllowPolicy"):
+        Queue(server.at.client(), "stranger").create(RedrivePolicy=Queue(server.at.client(), "tofu-dead").as_target())
 
 
 # Celery comes last, because it leaves a node dead.

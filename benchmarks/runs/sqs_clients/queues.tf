@@ -9,11 +9,11 @@ terraform {
 
 variable "endpoint" { type = string }
 
+# moto forgets an allow policy, and the provider would wait for it to appear.
+variable "allow_policies" { default = 1 }
+
 provider "aws" {
-  # Without these it would ask STS, IAM and the metadata address.
-  skip_credentials_validation = true
-  skip_requesting_account_id  = true
-  skip_metadata_api_check     = true
+  skip_metadata_api_check = true
 
   endpoints {
     sqs = var.endpoint
@@ -25,6 +25,15 @@ provider "aws" {
 resource "aws_sqs_queue" "dead" {
   name                      = "tofu-dead"
   message_retention_seconds = 1209600
+  sqs_managed_sse_enabled   = true
+}
+
+data "aws_caller_identity" "own" {}
+
+resource "aws_sqs_queue_redrive_allow_policy" "dead" {
+  count                = var.allow_policies
+  queue_url            = aws_sqs_queue.dead.id
+  redrive_allow_policy = jsonencode({ redrivePermission = "byQueue", sourceQueueArns = [aws_sqs_queue.orders.arn] })
 }
 
 resource "aws_sqs_queue" "orders" {
@@ -33,7 +42,7 @@ resource "aws_sqs_queue" "orders" {
   receive_wait_time_seconds  = 10
   visibility_timeout_seconds = 120
   redrive_policy             = jsonencode({ deadLetterTargetArn = aws_sqs_queue.dead.arn, maxReceiveCount = 4 })
-  tags                       = { team = "shop" }
+  tags                       = { account = data.aws_caller_identity.own.account_id }
 }
 
 resource "aws_sqs_queue" "ordered" {
