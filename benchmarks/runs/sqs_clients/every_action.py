@@ -82,6 +82,7 @@ def move(url: str, dead: str) -> None:
     for _ in range(2):
         call("SendMessageBatch", QueueUrl=url, Entries=entries(*[{"MessageBody": "x"}] * 10))
         same([len(receive(url, VisibilityTimeout=0)) for _ in range(2)], [10, 10])
+    same(receive(url), [])
     eventually("all are dead", lambda: attribute(dead, "ApproximateNumberOfMessages") == "20")
     arn = attribute(dead, "QueueArn")
     handle = call("StartMessageMoveTask", SourceArn=arn, MaxNumberOfMessagesPerSecond=1)["TaskHandle"]
