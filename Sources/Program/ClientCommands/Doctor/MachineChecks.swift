@@ -165,7 +165,10 @@ struct MachineChecks {
     private var versions: [Finding] {
         let (check, groups) = (Finding.Check.versions, Dictionary(grouping: survey.samples, by: \.status.version))
         guard groups.count > 1 else { return groups.keys.map { check.ok("The nodes run version \($0).") } }
-        let list = groups.map { "\($0) on \($1.map(\.name).listed)" }.sorted().joined(separator: "; ")
+        func numbers(_ version: String) -> [Int] { version.split(separator: ".").compactMap { Int($0) } }
+        let list = groups.sorted { numbers($0.key).lexicographicallyPrecedes(numbers($1.key)) }.map {
+            "\($0) on \($1.map(\.name).listed)"
+        }.joined(separator: "; ")
         let remedy = "Finish the upgrade by restarting the older nodes with the newer program, one at a time."
         return [check.found(.warning, survey.samples.map(\.name), "The versions differ: \(list).", remedy: remedy)]
     }
