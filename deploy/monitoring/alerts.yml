@@ -114,7 +114,7 @@ groups:
           summary: "Writes wait for the disk of {{ $labels.instance }}."
 
       - alert: SynclineMemoryHigh
-        expr: syncline_memory_used_bytes / syncline_memory_limit_bytes > 0.8
+        expr: syncline_memory_used_bytes / syncline_memory_limit_bytes > 0.8 or syncline_memory_full == 1
         for: 5m
         labels: { severity: warning }
         annotations:

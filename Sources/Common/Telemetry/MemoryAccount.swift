@@ -8,6 +8,8 @@ package struct MemoryFigures: Sendable {
     /// The bytes that count against `cache-store-bytes` in the node's replicas, and their share of that limit.
     package var storeBytes = 0
     package var storeLimit = 0
+    /// Whether the node refuses new data for lack of memory.
+    package var isFull = false
     /// The share of its limit that the fullest shard has in keys that cannot be evicted. At 1, writes are refused.
     package var fullestShare = 0.0
     /// The size of the largest snapshot, which is in memory beside its state while it is loaded.
@@ -27,6 +29,7 @@ package struct MemoryFigures: Sendable {
         parts.merge(other.parts, uniquingKeysWith: +)
         storeBytes += other.storeBytes
         storeLimit += other.storeLimit
+        isFull = isFull || other.isFull
         fullestShare = max(fullestShare, other.fullestShare)
         largestSnapshot = max(largestSnapshot, other.largestSnapshot)
     }
@@ -57,6 +60,9 @@ package final class MemoryAccount: Sendable {
             ) { Double(self.figures()[part]) }
         }
         return parts + [
+            PulledMetric("memory_full", "Whether the node refuses new data for lack of memory.") {
+                self.figures(used: nil).isFull ? 1 : 0
+            },
             PulledMetric("cache_store_bytes", "The size of the store in this node's replicas.") {
                 Double(self.figures(used: nil).storeBytes)
             },

@@ -60,14 +60,16 @@ def test_the_leaders_refuse_for_the_smallest_node_until_a_purge():
         small.binary = cluster.write("limited", launch)
         os.chmod(small.binary, 0o700)
         cluster.start()
-        client, refusals = cluster[0].resp(), []
+        client = cluster[0].resp()
         for first in range(0, limit // 500, 100):
             lines = [f"QUEUE.PUBLISH jobs x KEY {number:0500}\r\n" for number in range(first, first + 100)]
             client.socket.sendall("".join(lines).encode())
             replies = [client.reply() for _ in lines]
-            if refusals := [each for each in replies if isinstance(each, Refusal) and "another node" in str(each)]:
+            is_refused = any(isinstance(each, Refusal) and "another node" in str(each) for each in replies)
+            # A snapshot may end the first shortage before the doctor looks.
+            if is_refused and f"{small.name} uses" in doctor(cluster[0]):
                 break
-        assert refusals
-        assert "Give all nodes more memory" in doctor(cluster[0])
+        else:
+            pytest.fail("More than the limit was stored.")
         client.must("QUEUE.PURGE", "jobs")
         eventually("new data is taken", lambda: client("SET", "again", 1) == "OK", within=90)

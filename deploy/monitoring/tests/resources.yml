@@ -56,6 +56,7 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'syncline_memory_used_bytes{job="syncline",instance="a"}', values: '81x40' }
+      - { series: 'syncline_memory_full{job="syncline",instance="b"}', values: '1x40' }
       - { series: 'syncline_memory_limit_bytes{job="syncline",instance="a"}', values: '100x40' }
     alert_rule_test:
       - alertname: SynclineMemoryHigh
@@ -63,6 +64,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: syncline, instance: a }
             exp_annotations: { summary: "a is close to its memory limit." }
+          - exp_labels: { severity: warning, job: syncline, instance: b }
+            exp_annotations: { summary: "b is close to its memory limit." }
   - interval: 1m
     input_series:
       - { series: 'syncline_memory_used_bytes{job="syncline",instance="a"}', values: '79x40' }

@@ -8,7 +8,7 @@ extension MachineChecks {
     private static let storeShare = 0.9
 
     var memory: [Finding] {
-        judge(.memory, "figures of memory") { node -> (share: Double, text: String)? in
+        judge(.memory, "figures of memory") { node -> (share: Double, isFull: Bool, text: String)? in
             guard let used = node.metrics["memory_used_bytes"], let limit = node.metrics["memory_limit_bytes"] else {
                 return nil
             }
@@ -18,11 +18,12 @@ extension MachineChecks {
                 }
             }
             return (
-                used / limit,
+                used / limit, node.metrics["memory_full"] == 1,
                 "uses \(bytesText(used)) of \(bytesText(limit))\(parts.isEmpty ? "" : ": " + parts.listed)."
             )
         } problem: { name, memory in
-            guard memory.share >= Self.memoryShare else { return nil }
+            // A node with one large shard refuses below that share.
+            guard memory.isFull || memory.share >= Self.memoryShare else { return nil }
             return (
                 .warning, "\(name) \(memory.text)",
                 "Give all nodes more memory, or shrink the largest part. Near its limit a node refuses new data."

@@ -46,6 +46,7 @@ extension ShardLoop {
         figures[.connections] =
             (frontEnds.respConnections.value + frontEnds.httpConnections.value) * Self.connectionBytes
         figures[.requests] = context.budget.used
+        figures.isFull = context.memoryGuard.shortage != nil
         return figures
     }
 }
