@@ -99,6 +99,7 @@ def test_no_change_of_a_setting_reorders_a_group_or_stores_a_send_again(node, fi
         assert "FIFO queue" in str(node.resp()("QUEUE.UPDATE", fifo.name, *change))
     fifo.set(DelaySeconds=900)
     send(fifo, "a")
+    node.resp().must("QUEUE.UPDATE", fifo.name, "DEDUP", 200_000)
     fifo.set(DelaySeconds=0, DeduplicationScope="messageGroup")
     send(fifo, "ab")
     send(fifo, "c", group="other")

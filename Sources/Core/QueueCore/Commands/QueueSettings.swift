@@ -39,9 +39,8 @@ package struct QueueSettings: Sendable, Equatable {
         if new.lanes > lanes {
             return .invalid("more lanes would reorder the groups of a FIFO queue; declare a new queue with LANES")
         }
-        let window = QueueSettings().dedupMilliseconds
-        return new.dedupMilliseconds < min(window, dedupMilliseconds)
-            ? .invalid("a FIFO queue remembers its deduplication ids for at least \(window) milliseconds") : nil
+        // A shorter window is for new ids only, but without one no id would be looked up.
+        return new.dedupMilliseconds == 0 && dedupMilliseconds > 0 ? .invalid("a FIFO queue needs a dedup window") : nil
     }
 
     /// Whether these are the defaults, however many lanes there are.
