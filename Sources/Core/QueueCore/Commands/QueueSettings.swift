@@ -40,7 +40,8 @@ package struct QueueSettings: Sendable, Equatable {
             return .invalid("more lanes would reorder the groups of a FIFO queue; declare a new queue with LANES")
         }
         // A shorter window is for new ids only, but without one no id would be looked up.
-        return new.dedupMilliseconds == 0 && dedupMilliseconds > 0 ? .invalid("a FIFO queue needs a dedup window") : nil
+        return new.dedupMilliseconds == 0 && dedupMilliseconds > 0
+            ? .invalid("a FIFO queue needs a dedup window; set DEDUP to 1 or more") : nil
     }
 
     /// Whether these are the defaults, however many lanes there are.

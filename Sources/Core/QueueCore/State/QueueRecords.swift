@@ -232,6 +232,8 @@ struct QueueRecord: HeapRecord {
     var lastInFlight: Slot = noSlot
     var firstDead: Slot = noSlot
     var lastDead: Slot = noSlot
+    /// A letter behind which all are ready, or `noSlot`. It only shortens a search, so snapshots leave it out.
+    var deadBound = noSlot
     /// Dead letters in that list.
     var listed: UInt64 = 0
     var firstWait: Slot = noSlot

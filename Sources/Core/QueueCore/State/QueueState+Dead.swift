@@ -132,6 +132,7 @@ extension QueueState {
         queues[queue].depth.dead += 1
         queues[queue].deaths.insert(record.extra, due: deads[dead].letter.died, order: id, &store.extras)
         list(dead, in: queue)
+        queues[queue].deadBound = queues[queue].lastDead
     }
 
     mutating func leaveDead(_ id: UInt64) {
@@ -157,7 +158,7 @@ extension QueueState {
             deads.remove(exchange(&store.extras[revived.extra].dead, with: noSlot))
         }
         guard !isBlocker(revived.extra) else { return rejoin(revived.extra) }
-        enterReady(id, atFront: true, byID: keepsOrder(Slot(revived.queue)))
+        enterReady(id, atFront: true, behind: keepsOrder(Slot(revived.queue)) ? .older : .none)
         if head != noSlot, store.groups[group].first != head { withdraw(record(store.extras[head].id)) }
     }
 
@@ -169,7 +170,7 @@ extension QueueState {
     mutating func reviveDead(in queue: Slot, quota: Int) -> Int {
         guard queues[queue].isReviving, queues[queue].transfer == nil else { return 0 }
         var revived = 0
-        var dead = queues[queue].lastDead
+        var dead = queues[queue].deadBound == noSlot ? queues[queue].lastDead : queues[queue].deadBound
         while dead != noSlot, revived < quota, queues[queue].depth.dead > 0 {
             let id = store.extras[deads[dead].extra].id
             dead = deads[dead].previous
@@ -177,6 +178,7 @@ extension QueueState {
             revive(id, forgetting: queues[queue].name)
             revived += 1
         }
+        queues[queue].deadBound = dead
         queues[queue].isReviving = queues[queue].depth.dead > 0
         return revived
     }
@@ -198,6 +200,7 @@ extension QueueState {
         guard deads[dead].isListed else { return }
         let next = deads[dead].next
         let previous = deads[dead].previous
+        if queues[queue].deadBound == dead { queues[queue].deadBound = previous }
         if next == noSlot { queues[queue].lastDead = previous } else { deads[next].previous = previous }
         if previous == noSlot { queues[queue].firstDead = next } else { deads[previous].next = next }
         deads[dead].isListed = false

@@ -65,7 +65,11 @@ extension QueueState {
         let group = store.extras[extra].group
         let byID = store.extras[extra].isInBatch || group != noSlot && keepsOrder(store.groups[group].queue)
         unblock(extra)
-        enterReady(store.extras[extra].id, atFront: true, byID: byID && !isPlanted("batchReturnsReversed"))
+        enterReady(
+            store.extras[extra].id,
+            atFront: true,
+            behind: byID && !isPlanted("batchReturnsReversed") ? .olderUnlessRedriven : .none
+        )
         if group != noSlot, store.groups[group].first != extra { offerHead(of: group) }
     }
 
@@ -88,11 +92,32 @@ extension QueueState {
         if due > stamp { enterDelayed(id, due: due) } else { enterReady(id, atFront: false) }
     }
 
+    /// Makes new messages wait also for those that were delayed before rule set 8.
+    package mutating func noteGroupDelays() {
+        for (_, queue) in queueNames where queues[queue].isFIFO {
+            for node in queues[queue].delays.nodes where !isBlocker(node.slot) {
+                let extra = store.extras[node.slot]
+                if extra.group != noSlot { groupDelays[extra.group] = max(extra.due, groupDelays[extra.group] ?? 0) }
+            }
+        }
+    }
+
     // MARK: A key's list
 
-    func front(of group: Slot, behind id: UInt64) -> Slot {
+    /// The messages at the front of a key that stay before one that comes back.
+    enum Precedence {
+        case none, older
+        /// The older ones up to the first that a redrive has put at the key's end with its old id.
+        case olderUnlessRedriven
+    }
+
+    func front(of group: Slot, for id: UInt64, behind: Precedence) -> Slot {
         var member = store.groups[group].first
-        while member != noSlot, store.extras[member].id < id { member = store.extras[member].nextInGroup }
+        while behind != .none, member != noSlot, store.extras[member].id < id,
+            behind == .older || store.extras[member].cause != .redriven
+        {
+            member = store.extras[member].nextInGroup
+        }
         return member
     }
 

@@ -37,8 +37,7 @@ extension QueueState {
 
     // MARK: Ready
 
-    /// - Parameter byID: Whether the front of its group lies behind those with lower ids that stand there.
-    mutating func enterReady(_ id: UInt64, atFront: Bool, byID: Bool = false) {
+    mutating func enterReady(_ id: UInt64, atFront: Bool, behind: Precedence = .none) {
         let position = position(id)
         store.table[position].state = .ready
         let record = store.table[position]
@@ -54,7 +53,7 @@ extension QueueState {
         if store.extras[extra].dead != noSlot { list(store.extras[extra].dead, in: queue) }
         let group = store.extras[extra].group
         guard group != noSlot else { return offer(record) }
-        linkMember(extra, bytes, group, before: atFront ? front(of: group, behind: byID ? id : 0) : noSlot)
+        linkMember(extra, bytes, group, before: atFront ? front(of: group, for: id, behind: behind) : noSlot)
         if store.groups[group].blocker != noSlot {
             queues[queue].held += 1
             queues[queue].heldBytes += bytes

@@ -130,7 +130,7 @@ extension QueueState {
             let size = store.bytes(record)
             if wait.maxBytes > 0, !deliveries.isEmpty, bytes + size > wait.maxBytes { break }
             bytes += size
-            if !isFollower { chargeTenant(queue, size) }
+            chargeTenant(Int(record.tenant), of: queue, bytes: size)
             deliveries.append(deliver(id, to: wait, context))
             guard let terms = wait.terms else { continue }
             roomInBatch = (isFollower ? roomInBatch : batchSize(by: terms, in: queue)) - 1
@@ -163,9 +163,10 @@ extension QueueState {
         return nil
     }
 
-    private mutating func chargeTenant(_ queue: Slot, _ bytes: UInt64) {
-        guard queues[queue].active.count > 1, let tenant = queues[queue].active.first else { return }
-        queues[queue].tenants[tenant].deficit -= Self.cost(bytes)
+    /// A batch may cost more than its tenant has left, and then ends that tenant's turn.
+    private mutating func chargeTenant(_ tenant: Int, of queue: Slot, bytes: UInt64) {
+        guard queues[queue].active.count > 1 else { return }
+        queues[queue].tenants[tenant].deficit = max(0, queues[queue].tenants[tenant].deficit - Self.cost(bytes))
     }
 
     private static func cost(_ bytes: UInt64) -> Int64 {

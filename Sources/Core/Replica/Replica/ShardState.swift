@@ -173,6 +173,7 @@ package struct ShardState: Sendable {
         if rules < .fourth, newer >= .fourth {
             cache.beginHistory(after: applied, hasGap: !cache.transactions.isUnused)
         }
+        if rules < .eighth, newer >= .eighth { queues.noteGroupDelays() }
         let mayHaveStrayLanes = rules >= .sixth && rules < .eighth && newer >= .eighth
         rules = max(rules, newer)
         if mayHaveStrayLanes { queues.doubtUndeclaredLanes(context) }

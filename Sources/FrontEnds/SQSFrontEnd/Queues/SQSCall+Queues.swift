@@ -30,10 +30,13 @@ extension SQSCall {
         var found = may(.describe(queue)) ? try await find(queue) : nil
         if found == nil || found?.labels[created] == nil && may(creation) {
             try require(creation)
+            wanted.settings.perKey = found?.settings.perKey ?? wanted.settings.perKey
             var adopted = wanted
             adopted.settings.lanes = found?.settings.lanes ?? 1
             try await check(change, leaving: adopted)
-            if case .stats(let view) = try await self.change(creation) { found = view }
+            if case .stats(let view) = try await self.change(.create(queue, wanted.settings, wanted.labels)) {
+                found = view
+            }
         }
         guard let found else { throw Problem.unanswered }
         let changed = change.applied(to: found)
