@@ -142,11 +142,13 @@ def test_a_receive_is_repeated_at_any_node_after_each_was_killed(lanes):
         for group in "123456":
             send(queue, [group + "a", group + "b", group + "c"], group)
         lost = sorted(queue.receive(ReceiveRequestAttemptId="one"), key=str)
+        # A receive that has messages asks no further lane once it has taken long.
+        assert len(lost) in ([10] if lanes == 1 else [3, 6, 9, 10])
         again = by_json("ReceiveMessage", QueueUrl=queue.url, MaxNumberOfMessages=10, ReceiveRequestAttemptId="one")
         for place, node in enumerate(cluster):
             node.kill()
             got = eventually("the receive is answered", lambda: again.to(cluster[place - 1]).json.get("Messages"))
-            assert sorted(got, key=str) == lost and len(lost) == 10
+            assert sorted(got, key=str) == lost
             node.start()
 
 
@@ -155,6 +157,36 @@ def test_the_trace_of_a_request_yields_to_that_of_its_message(node, queue):
         request = by_json("SendMessage", QueueUrl=queue.url, MessageBody="a", MessageSystemAttributes=given)
         request.having({"X-Amzn-Trace-Id": "Root=1"}).to(node)
         assert queue.take()["Attributes"]["AWSTraceHeader"] == expected
+
+
+def test_attempt_ids_traces_and_policies_have_limits(node, new, queue):
+    fifo = Queue(queue.client, "limits.fifo").create(FifoQueue="true")
+    assert fifo.receive(ReceiveRequestAttemptId="a" * 128) == []
+    with refused("InvalidParameterValueException", "ReceiveRequestAttemptId"):
+        fifo.receive(ReceiveRequestAttemptId="a" * 129)
+    for length in 1_024, 1_025:
+        by_json("SendMessage", QueueUrl=queue.url, MessageBody="a").having({"X-Amzn-Trace-Id": "a" * length}).to(node)
+        assert ("AWSTraceHeader" in queue.take()["Attributes"]) == (length == 1_024)
+    policy = '{"redrivePermission": "denyAll"}'
+    new(RedriveAllowPolicy=policy.ljust(4_096))
+    with refused(INVALID, "RedriveAllowPolicy"):
+        new(RedriveAllowPolicy=policy.ljust(4_097))
+
+
+def test_a_fifo_queue_that_a_publish_made_keeps_one_message_at_a_time(node, queue):
+    for body in "ab":
+        node.resp().must("QUEUE.PUBLISH", "native.fifo", body, "KEY", "k")
+    assert bodies(Queue(queue.client, "native.fifo").create(FifoQueue="true").receive()) == "a"
+
+
+def test_the_last_ten_move_tasks_are_listed(new, queue):
+    source = new(RedrivePolicy=queue.as_target())
+    for count in 2, *[1] * 10:
+        for _ in range(count):
+            queue.send_message(MessageBody="a")
+        queue.client.start_message_move_task(SourceArn=queue.arn, DestinationArn=source.arn)
+        eventually("the task ends", lambda: statuses(queue)[0] == ("COMPLETED", count))
+    assert statuses(queue) == [("COMPLETED", 1)] * 10
 
 
 def test_only_the_allowed_queues_may_name_a_dead_letter_queue(new, queue):
