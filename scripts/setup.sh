@@ -92,7 +92,8 @@ prometheus_programs() (
     dpkg-deb --extract prometheus_*.deb . && rm prometheus_*.deb
 )
 
-redis_clients=(ruby ruby-redis php-cli php-redis nodejs node-redis golang-go golang-github-gomodule-redigo-dev)
+redis_clients=(ruby ruby-redis php-cli php-redis php-predis nodejs node-redis golang-go
+    golang-github-gomodule-redigo-dev)
 
 check_swift
 ensure git:git make:make
@@ -115,11 +116,11 @@ case ${1:-build} in
         python_packages
         ;;
     frameworks)
-        ensure_packages php-cli php-redis php-illuminate-cache php-illuminate-redis ruby ruby-activesupport ruby-redis
+        ensure_packages php-cli php-{redis,predis} php-illuminate-{cache,redis} ruby ruby-activesupport ruby-redis
         scripts/setup.sh libraries
         ;;
     languages)
-        ensure_packages "${redis_clients[@]}" ruby-{activesupport,rack-attack,redis-rack,sidekiq} php-predis \
+        ensure_packages "${redis_clients[@]}" ruby-{activesupport,rack-attack,redis-rack,sidekiq} \
             php-symfony-{cache,lock,semaphore,rate-limiter,http-foundation} php-illuminate-{cache,redis,queue}
         scripts/setup.sh libraries
         ;;

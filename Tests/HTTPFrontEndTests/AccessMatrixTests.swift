@@ -161,8 +161,10 @@ struct AccessMatrixTests {
     )
         async throws -> String
     {
+        let configuration = RESPServerConfiguration(port: 0)
+        configuration.failover.note(namedAddress: "node-0:7700")
         let server = RESPServer(
-            configuration: RESPServerConfiguration(port: 0),
+            configuration: configuration,
             identity: ServerIdentity(nodeName: "node-0", version: "0.1.0"),
             group: backend.ports.loop,
             administration: NodeRequests(FakeAdministration()),

@@ -47,4 +47,19 @@ struct QueueTermsTests {
         #expect(world.receive("q", 2) { $0.terms = .sqs(attempt: "") }.map(\.id) == [ids[1]])
         #expect(world.view("q")?.depth.dead == 1)
     }
+
+    @Test(arguments: [RuleSet.eighth, .ninth]) func aResumeEndsTheReceivesThatItsConsumerHasAbandoned(rules: RuleSet) {
+        var world = QueueWorld()
+        world.checksSnapshots = false
+        world.state.rules = rules
+        world.declare("q") { _ in }
+        world.open("c")
+        _ = world.receive("q") { receive in
+            receive.consumer = "c"
+            receive.waitMilliseconds = 20_000
+        }
+        world.apply(.resumeConsumer("c", []))
+        world.publish("q")
+        #expect(world.view("q")?.depth.ready == (rules == .ninth ? 1 : 0))
+    }
 }

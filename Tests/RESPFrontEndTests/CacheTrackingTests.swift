@@ -269,7 +269,7 @@ struct CacheTrackingTests {
         #expect(try listener.heard() == Self.told("a"))
         #expect(
             try listener.say("SUBSCRIBE news")
-                == "-ERR the only channel that can be subscribed to is __redis__:invalidate/"
+                == "-UNSUPPORTED the only channels that can be subscribed to are __redis__:invalidate and Sentinel's/"
         )
     }
 

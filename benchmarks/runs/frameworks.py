@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The caches of Laravel, Rails and django-redis use database 1 and clear it, on a real Redis and then on three nodes.
 
-Database 0 has keys of the same names, which must stay.
+Database 0 has keys of the same names, which must stay. At last they connect by Sentinel, with the first node dead.
 """
 
 import functools
@@ -16,12 +16,19 @@ from support.growth import begun
 from support.redis_server import redis_server
 
 FOLDER = pathlib.Path(__file__).resolve().parent / "compatibility"
-# It takes a URL and the step, which is `use` or `clear`.
-Framework = Callable[[str, str], object]
+# It takes a URL, the step `use` or `clear`, and the ports of any Sentinels.
+Framework = Callable[..., object]
 
 
-def by_django_redis(url: str, step: str) -> None:
-    cache = django_redis.cache.RedisCache(url, {})
+def by_django_redis(url: str, step: str, *ports: int) -> None:
+    options = {
+        "CLIENT_CLASS": "django_redis.client.SentinelClient",
+        "CONNECTION_FACTORY": "django_redis.pool.SentinelConnectionFactory",
+        "SENTINELS": [(HOST, port) for port in ports],
+        "SENTINEL_KWARGS": {"socket_timeout": 1, "retry": None},
+        "CONNECTION_POOL_KWARGS": {"socket_timeout": 6},
+    }
+    cache = django_redis.cache.RedisCache(url, {"OPTIONS": options} if ports else {})
     if step == "clear":
         same(cache.get("page"), [1, 2])
         cache.clear()
@@ -61,6 +68,11 @@ def main() -> None:
             for name, framework in FRAMEWORKS.items():
                 check(framework, ports)
                 print(f"{name:18} uses and clears only database 1 of {server}", flush=True)
+        cluster[0].stop()
+        for name, framework in FRAMEWORKS.items():
+            for step in "use", "clear":
+                framework("redis://syncline/1", step, *(node.port for node in cluster))
+            print(f"{name:18} finds its node by Sentinel", flush=True)
 
 
 if __name__ == "__main__":

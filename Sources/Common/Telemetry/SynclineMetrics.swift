@@ -153,7 +153,7 @@ package struct FrontEndMetrics: Sendable {
             "BACKENDDOWN", "BUSY", "DEADLOCK", "ERR", "EXISTS", "FENCED", "FULL", "LIMIT", "NOAUTH", "NOCONSUMER",
             "NOCREDIT", "NOPROTO", "NOQUEUE", "NOSESSION", "NOTHELD", "OOM", "PAUSED", "REENTRY", "STALE", "TOOLARGE",
             "UNAVAILABLE", "UNKNOWN", "WRONGTYPE", "KEYMISSING", "BADSEAL", "WRONGPASS", "NOPERM", "LOADING",
-            "NOTSERVED", "EXECABORT", "NOSCRIPT",
+            "NOTSERVED", "EXECABORT", "NOSCRIPT", "UNSUPPORTED",
         ]
     )
     package let access = LabelledCounters(

@@ -7,7 +7,7 @@ package enum PeerFeature: Sendable {
     case healthReports, lineage, encryptedPrefixes, bodyRepair
     case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms, memoryReluctance
 
-    package static let newestVersion: UInt16 = 14
+    package static let newestVersion: UInt16 = 15
 
     /// The first version that has the feature.
     package var version: UInt16 {
@@ -26,6 +26,7 @@ package enum PeerFeature: Sendable {
         case .pulses, .reluctanceReasons: 12
         case .rules(.seventh), .storeTerms: 13
         case .rules(.eighth), .memoryReluctance: 14
+        case .rules(.ninth): 15
         }
     }
 }

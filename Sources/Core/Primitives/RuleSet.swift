@@ -3,7 +3,7 @@
 /// By which rules the replicas of a shard apply its log. All of them must do the same at the same entry, and an entry
 /// keeps its meaning for ever, so the rules change by an entry of their own. A shard's leader proposes it as soon as it
 /// has met every replica's node in a version that knows them.
-package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
+package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable, CaseIterable {
     case first = 1
     /// A message's body may be empty. A queue that nobody has declared takes the settings of its first declaration.
     /// A message whose lease ran out goes to the receive that came last.
@@ -24,8 +24,10 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable {
     /// Queues keep the promises of SQS: receives have terms, a FIFO queue keeps its order, an amended retention applies
     /// to stored messages, move tasks are recorded, and no transfer makes a lane that its queue does not know.
     case eighth = 8
+    /// The system shard names the node for Sentinel clients, and a resume ends the waiting receives of its consumer.
+    case ninth = 9
 
-    package static let newest: RuleSet = .eighth
+    package static let newest: RuleSet = .ninth
 
     package static func < (one: RuleSet, other: RuleSet) -> Bool { one.rawValue < other.rawValue }
 }

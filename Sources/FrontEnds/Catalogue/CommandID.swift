@@ -3,7 +3,7 @@
 /// A command of the RESP front end.
 package enum CommandID: UInt8, Sendable, CaseIterable {
     case ping, echo, hello, auth, client, command, config, cluster, info, select, reset, quit, time, slowLog, nodes
-    case subscribe, unsubscribe
+    case subscribe, unsubscribe, sentinel, role, latency
     case multi, exec, discard, watch, unwatch
     case sessionOpen, sessionRenew, sessionClose, sessionInfo, sessionList
     case lockAcquire, lockAcquireAll, lockConvert, lockRelease, lockInfo, lockList, lockCheck, lockBreak
@@ -26,6 +26,13 @@ package enum CommandID: UInt8, Sendable, CaseIterable {
     package var isQueue: Bool { rawValue >= CommandID.queueDeclare.rawValue && !isCache }
 
     package var isCache: Bool { rawValue >= CommandID.get.rawValue }
+
+    /// Whether it is one of Redis' commands that only a node with a lease can serve.
+    package var needsLease: Bool {
+        isCache
+            ? rawValue < CommandID.line.rawValue && self != .script
+            : self == .watch || self == .exec || self == .subscribe
+    }
 
     package var isAboutScripts: Bool { (CommandID.eval.rawValue...CommandID.script.rawValue).contains(rawValue) }
 

@@ -2,7 +2,7 @@
 package import NIOCore
 package import SynclineCacheCore
 package import SynclineLoopSupport
-import SynclinePorts
+package import SynclinePorts
 package import SynclinePrimitives
 import SynclineQueueCore
 package import SynclineRESP
@@ -45,6 +45,9 @@ package struct RESPServerConfiguration: Sendable {
     package var trackedKeys: Int
     package var backlog: Int32
     package var filter = ServiceFilter()
+    package var failover = FailoverBoard()
+    /// The name of the master that Sentinel clients ask for.
+    package var sentinelName = "syncline"
     package var slowLog = SlowLog.disabled
     /// Connections above `maximumClients` that may be open for a moment, to be told why they are refused.
     package static let surplus = 32

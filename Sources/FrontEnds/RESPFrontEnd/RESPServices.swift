@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Logging
 package import NIOCore
+import Synchronization
 import SynclineCacheCore
 import SynclineFormats
 import SynclineLoopSupport
@@ -27,6 +28,7 @@ package struct RESPServices: Sendable {
     let startedAt: NIODeadline
     let logger: Logger
     let cutOffs = LogThrottle()
+    let figures = CommandFigures()
 
     package init(
         configuration: RESPServerConfiguration,
@@ -51,6 +53,11 @@ package struct RESPServices: Sendable {
         self.wallClock = wallClock
         self.startedAt = startedAt
         self.logger = logger
+        configuration.failover.listen { [registry] change in
+            for entry in registry.entries where entry.description.withLock({ $0.isListening }) {
+                entry.channel.pipeline.fireUserInboundEventTriggered(ConnectionEvent.failover(change))
+            }
+        }
     }
 
     func node(as accessContext: AccessContext) -> NodeCaller { administration.caller(accessContext) }
@@ -62,6 +69,8 @@ enum ConnectionEvent: Sendable {
     case unblock(withError: Bool)
     /// The server is stopping: finish what is in flight, wait for nothing, then close.
     case drain
+    /// A change that the connections with channels are told of.
+    case failover(FailoverBoard.Change)
     /// Keys that another connection tracks and this one is told about (`CLIENT TRACKING … REDIRECT`); nil: all keys.
     case invalidated(CacheKey?, principal: String)
     /// The login that the connection had when this was sent has ended.

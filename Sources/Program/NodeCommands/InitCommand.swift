@@ -34,6 +34,14 @@ struct InitCommand: ParsableCommand {
     )
     var add: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "A DNS name that has the addresses of all nodes, for every certificate. Repeat it with --add.",
+            valueName: "host"
+        )
+    )
+    var sharedName: [String] = []
+
     private static let sqsKeys = "sqs.keys"
     private static let sqsSetting = """
 
@@ -96,7 +104,7 @@ struct InitCommand: ParsableCommand {
                 ($0, try String(contentsOfFile: "\(model)/\($0)", encoding: .utf8))
             }
             let authority = try Credentials(certificateFile: "\(folder)/ca.pem", keyFile: "\(folder)/ca.key")
-            files = try Self.folders(plan, authority, shared, beside: names)
+            files = try folders(plan, authority, shared, beside: names)
         } catch {
             throw ExitStatus.usage.reporting(error.inWords)
         }
@@ -129,21 +137,26 @@ struct InitCommand: ParsableCommand {
             """
         let files = [(".gitignore", "*\n"), ("ca.key", authority.key.revealed), ("client.env", variables)] + shared
         let secrets = shared + [("cache.keys", Self.randomLine()), (Self.sqsKeys, Self.randomLine())]
-        return try files + Self.folders(plan, authority, secrets, beside: files.map(\.0))
+        return try files + folders(plan, authority, secrets, beside: files.map(\.0))
     }
 
-    private static func folders(
+    private func folders(
         _ plan: ClusterPlan,
         _ authority: Credentials,
         _ shared: [(String, String)],
         beside taken: [String]
     ) throws -> [(String, String)] {
-        let sqs = shared.contains { $0.0 == sqsKeys } ? sqsSetting : ""
+        let sqs = shared.contains { $0.0 == Self.sqsKeys } ? Self.sqsSetting : ""
+        // Peers know each other by the names in their certificates.
+        let nodeNames = (plan.nodes.map(\.name) + taken).map { $0.lowercased() }
+        if let name = sharedName.first(where: { nodeNames.contains($0.lowercased()) }) {
+            throw ValidationError("the shared name cannot be \(name), because a node has that name")
+        }
         return try plan.nodes.flatMap { node in
             guard !taken.contains(node.name), !taken.contains(node.name + ".pem") else {
                 throw ValidationError("a node cannot be called \(node.name), because a file has that name")
             }
-            let own = try authority.issue(node: node.name, hosts: [node.host], days: Credentials.nodeDays)
+            let own = try authority.issue(node: node.name, hosts: [node.host] + sharedName, days: Credentials.nodeDays)
             let contents = [
                 ("\(node.name).pem", own.certificate), ("\(node.name).key", own.key.revealed),
                 ("node.conf", node.settings + sqs),

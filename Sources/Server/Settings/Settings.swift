@@ -80,6 +80,7 @@ package struct Settings: Sendable {
     package var adminToken: SecretSetting? { values.secret("admin-token") }
     package var sqsKey: SecretSetting? { values.secret("sqs-key") }
     package var sqsURL: String? { values.text("sqs-url").map { $0.hasSuffix("/") ? String($0.dropLast()) : $0 } }
+    package var sentinelName: String { values.text("sentinel-name") ?? "syncline" }
     package var isVolumeEncrypted: Bool { values.boolean("encrypted-volume") }
     package var rateOperations: Int { values.integer("rate-ops") }
     package var rateBytes: Int { values.integer("rate-bytes") }

@@ -137,6 +137,8 @@ extension SettingDefinition {
             ),
         Self("trusted-proxies", .networks)
             .common("The addresses of proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed."),
+        Self("sentinel-name", .nodeName, default: "syncline")
+            .advanced("The master's name for clients that use the nodes as Sentinels, the same at all nodes."),
         Self("sqs-url", .text(maximumBytes: 300))
             .advanced(
                 "The scheme, host and port in the URLs of SQS queues. Without it, they are those of the request."

@@ -154,5 +154,5 @@ def test_memory_and_object_describe_a_key(client):
 @pytest.mark.parametrize("command, kind", [("HSET k f v", "hashes"), ("hget k f", "hashes"), ("LPUSH k v", "lists")])
 def test_a_command_of_a_missing_data_type_says_so(client, command, kind):
     [answer] = ask(client, command)
-    refused(answer, "ERR unknown command", f"has no {kind}")
+    refused(answer, "UNSUPPORTED unknown command", f"has no {kind}")
     assert "did you mean" not in answer

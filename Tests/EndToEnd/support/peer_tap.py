@@ -31,7 +31,7 @@ def tap_peers(cluster: Cluster, cut: Set[str] = frozenset(),
               slow: SlowNode | None = None) -> Iterator[list[bytearray]]:
     """Leads nodes that have not started to each other through relays, and yields the streams that those record.
 
-    While `cut` holds the names of two nodes without TLS, nothing passes between them.
+    While `cut` holds the names of two nodes without TLS, nothing passes between them. One name cuts all its links.
     """
     streams, listeners = [], []
 
@@ -54,7 +54,7 @@ def tap_peers(cluster: Cluster, cut: Set[str] = frozenset(),
                     ends.update(re.findall(r"node-\d+", data.decode("latin-1"))[:1])
                 stream += data
                 link = slow if slow and slow.name in ends else SlowNode()
-                if ends != cut:
+                if not (cut and cut <= ends):
                     flying.put((time.monotonic() + link.delay_seconds, data))
                 time.sleep(len(data) / link.bytes_per_second)
         flying.put((0, b""))

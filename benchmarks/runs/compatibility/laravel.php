@@ -1,7 +1,7 @@
 <?php
 // SPDX-License-Identifier: Apache-2.0
 //
-//     php laravel.php URL use|clear
+//     php laravel.php URL use|clear [SENTINEL-PORT …]
 
 require 'Illuminate/Cache/autoload.php';
 require 'Illuminate/Redis/autoload.php';
@@ -18,6 +18,14 @@ function same($actual, $expected)
 
 [, $url, $step] = $argv;
 $redis = new RedisManager(null, 'phpredis', ['cache' => ['url' => $url]]);
+if ($ports = array_slice($argv, 3)) {
+    require 'Predis/autoload.php';
+    $redis = new RedisManager(null, 'predis', [
+        'cache' => array_map(fn ($port) => "tcp://127.0.0.1:$port?timeout=1&read_write_timeout=1", $ports),
+        'options' => ['replication' => 'sentinel', 'service' => 'syncline',
+                      'parameters' => ['database' => 1, 'read_write_timeout' => 6]],
+    ]);
+}
 $cache = new Repository(new RedisStore($redis, 'laravel_cache', 'cache'));
 if ($step === 'clear') {
     same($cache->get('page'), ['a' => 1]);

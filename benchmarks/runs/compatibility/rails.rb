@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-#     ruby rails.rb URL use|clear
+#     ruby rails.rb URL use|clear [SENTINEL-PORT …]
 
 require "logger"
 require "active_support/all"
@@ -9,10 +9,12 @@ def same(actual, expected)
   raise "expected #{expected.inspect}, but got #{actual.inspect}" unless actual == expected
 end
 
-url, step = ARGV
+url, step, *ports = ARGV
+sentinels = ports.map { |port| { host: "127.0.0.1", port: port.to_i } }
+options = ports.empty? ? {} : { sentinels: sentinels, connect_timeout: 1, read_timeout: 6 }
 # The store would hide an error, and also an exception of its handler.
 handler = ->(exception:, **) { abort exception.inspect }
-cache = ActiveSupport::Cache.lookup_store(:redis_cache_store, url: url, error_handler: handler)
+cache = ActiveSupport::Cache.lookup_store(:redis_cache_store, url: url, error_handler: handler, **options)
 if step == "clear"
   same(cache.read("page"), [1, 2])
   cache.clear

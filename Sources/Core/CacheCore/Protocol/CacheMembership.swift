@@ -57,6 +57,9 @@ package struct CacheView: ByteCodable, Sendable, Equatable {
         return true
     }
 
+    /// Makes a newer view of the same members, which tells them to ask for the `Naming` again.
+    mutating func renew() { version += 1 }
+
     package mutating func remove(_ member: CacheMember) -> Bool {
         guard let place = members.firstIndex(of: member) else { return false }
         members.remove(at: place)

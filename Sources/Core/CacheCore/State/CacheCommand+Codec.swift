@@ -27,6 +27,7 @@ extension CacheCommand: ByteCodable {
         case .sets(let sets): writer.put(Byte(19), sets)
         case .evict(let entries): writer.put(Byte(20), entries)
         case .removeAll(let databases): writer.put(Byte(21), databases)
+        case .stand(let member, let isCandidate): writer.put(Byte(22), member, isCandidate)
         }
     }
 
@@ -62,6 +63,7 @@ extension CacheCommand: ByteCodable {
         case 19: self = try .sets(reader.list(limit: Self.maxBatch, "sets"))
         case 20: self = try .evict(reader.list(limit: Self.maxBatch, "cache entries"))
         case 21: self = try .removeAll(reader.read())
+        case 22: self = try .stand(reader.read(), isCandidate: reader.read())
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }

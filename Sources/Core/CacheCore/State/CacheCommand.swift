@@ -28,6 +28,8 @@ package enum CacheCommand: Sendable, Equatable {
     /// To the system shard: who may hold lines.
     case join(CacheMember)
     case remove(CacheMember)
+    /// A member's word on whether Sentinels may name it, from rule set 9 on.
+    case stand(CacheMember, isCandidate: Bool)
     indirect case commit(TransactionCommand)
 
     /// Entries of one `sets`, `persist`, `expire`, `flushed` or `released`.
@@ -52,7 +54,7 @@ package enum CacheCommand: Sendable, Equatable {
         case .persist(let entries): entries.map(\.key)
         case .expire(let entries), .evict(let entries): entries.map(\.key)
         case .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join,
-            .remove, .commit, .sets:
+            .remove, .stand, .commit, .sets:
             []
         }
     }
@@ -108,8 +110,7 @@ extension CacheCommand {
         case .sets: true
         case .commit(let command): command.needsRoom
         case .persist, .expire, .evict, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
-            .backingStoreCleared, .join,
-            .remove:
+            .backingStoreCleared, .join, .remove, .stand:
             false
         }
     }

@@ -6,6 +6,7 @@ package import SynclinePrimitives
 package struct CacheState: Sendable {
     package private(set) var store: CacheStore
     package private(set) var view = CacheView()
+    package var naming = Naming.vacant
     /// The highest fencing token that each guarded key has been written with.
     private var fences = OrderedMap<CacheKey, UInt64>()
     /// Guarded keys that are remembered; above it the one with the lowest token is forgotten.
@@ -121,12 +122,21 @@ package struct CacheState: Sendable {
         case .backingStoreFenced(let mark): backingStore = mark
         case .backingStoreCleared(let cleared): clearings.end(cleared.index)
         case .join(let member):
-            if view.join(member) { effects.view = view }
+            if view.join(member) { announceView(&effects) }
         case .remove(let member):
-            if view.remove(member) { effects.view = view }
+            if view.remove(member) { announceView(&effects) }
+        case .stand(let member, let isCandidate):
+            guard naming.note(member, isCandidate: isCandidate, in: view) else { break }
+            view.renew()
+            announceView(&effects)
         case .commit(let command): return apply(command, version, stamp, &effects)
         }
         return .done
+    }
+
+    private mutating func announceView(_ effects: inout CacheEffects) {
+        naming.follow(view)
+        effects.view = view
     }
 
     /// - Parameter admits: is asked for each in turn whether its request is new, and remembers its answer if so.
@@ -153,6 +163,7 @@ package struct CacheState: Sendable {
     /// those would come back when the keys are released, so the keys are written back with a version above them.
     package mutating func restore(at index: LogIndex) {
         view = CacheView()
+        naming = .vacant
         restoreTransactions(at: index)
         beginHistory(after: index, hasGap: false)
         guard store.isWrittenBack else { return }

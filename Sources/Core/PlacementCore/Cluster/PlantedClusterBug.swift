@@ -28,6 +28,8 @@
         case orphansHandedOver
         /// A node goes on leading although it is cut off from a peer or far slower than the others.
         case leadsWhileHindered
+        /// A node that knows the named node does not ask again when the view changes.
+        case namedOnce
         /// A damaged replica never asks to be replaced.
         case haltedStays
         /// The driver plans as if no node had a zone.

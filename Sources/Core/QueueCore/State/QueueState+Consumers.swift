@@ -123,6 +123,10 @@ extension QueueState {
         guard let consumer = consumerIndex[id] else {
             return respond(.refused(.noConsumer(id)), context, into: &effects)
         }
+        // A receive on a connection that has gone silent would take messages that nobody gets.
+        while rules >= .ninth, consumers[consumer].firstWait != noSlot {
+            endWait(consumers[consumer].firstWait, .refused(.cancelled), into: &effects)
+        }
         var kept: [UInt64] = []
         var outcomes: [SettleOutcome] = []
         for receipt in receipts {

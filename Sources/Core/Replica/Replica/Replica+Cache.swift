@@ -202,7 +202,7 @@ extension Replica {
                 emitHome(now, &effects)
             }
         // In the order in which they came: a lease that is asked for before is not granted after.
-        case .lease, .leave, .count, .scan, .stored:
+        case .lease, .leave, .naming, .count, .scan, .stored:
             read(.request(.cache(query), id, from: from), .readIndex, now, &effects)
         }
     }
@@ -217,9 +217,22 @@ extension Replica {
     ) {
         switch query {
         case .count, .scan: if awaitTransactions(query, id, from: from, now, &effects) { return }
-        case .lease, .leave, .stored, .suspect, .removeAll: break
+        case .lease, .leave, .naming, .stored, .suspect, .removeAll: break
         }
         answerAtOnce(query, id, from: from, now, &effects)
+    }
+
+    private mutating func naming(
+        for member: CacheMember,
+        isCandidate: Bool,
+        _ now: Instant,
+        _ effects: inout ReplicaEffects
+    ) -> CacheInformation {
+        guard state.rules >= .ninth else { return .done }
+        if state.cache.view.contains(member), state.cache.naming.candidates.contains(member) != isCandidate {
+            proposeInternal(.cache(.stand(member, isCandidate: isCandidate)), now, &effects)
+        }
+        return .naming(state.cache.naming, version: isPlanted("namedOnce") ? .max : state.cache.view.version)
     }
 
     mutating func answerAtOnce(
@@ -238,6 +251,8 @@ extension Replica {
                 proposeInternal(.cache(.join(member)), now, &effects)
             }
             reply(.answer(.cache(.lease(isGranted: isGranted, state.cache.view))), id, to: from, &effects)
+        case .naming(let member, let isCandidate):
+            reply(.answer(.cache(naming(for: member, isCandidate: isCandidate, now, &effects))), id, to: from, &effects)
         case .leave(let member):
             // A node speaks for itself alone.
             if member.node == from { leadership.cacheTimekeeper.giveBack(member, now: now) }

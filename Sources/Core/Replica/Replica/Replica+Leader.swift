@@ -68,7 +68,7 @@ extension Replica {
     mutating func raiseRules(_ now: Instant, _ effects: inout ReplicaEffects) {
         // A pause counts from the entry before its own, so no other may carry the time after the outage first.
         guard time.isSettled, time.pause ?? 0 == 0, nextRules < configuration.newestRules,
-            let rules = [RuleSet.eighth, .seventh, .sixth, .fifth, .fourth, .third, .second].first(where: {
+            let rules = RuleSet.allCases.reversed().first(where: {
                 $0 <= configuration.newestRules && allSupport(.rules($0))
             }),
             rules > nextRules, proposeInternal(.rules(rules), now, &effects)

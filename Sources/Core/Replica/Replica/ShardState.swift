@@ -300,6 +300,7 @@ extension ShardState {
         }
         if !cache.transactions.isUnused { writer.put(cache.transactions) }
         if version == Self.version { cache.encodeHistory(into: &writer) }
+        if rules >= .ninth { writer.put(cache.naming) }
     }
 
     package init(
@@ -343,6 +344,7 @@ extension ShardState {
             try cache.decodeTransactions(&reader)
         }
         if version == Self.version { try cache.decodeHistory(&reader) }
+        if rules >= .ninth { cache.naming = try reader.read() }
         followRules()
         #if PLANTED_BUGS
             plantedBug = limits.plantedBug

@@ -18,6 +18,8 @@ package enum CacheQuery: Sendable, Equatable {
     case stored(CacheKey, CacheVersion)
     /// To the system shard: the asker's own member has released everything, and its lease with it.
     case leave(CacheMember)
+    /// The question to the system shard which node is named, with the asker's word on whether it may be.
+    case naming(CacheMember, isCandidate: Bool)
 
     /// Cursors from here on walk the backing store, with Redis as backing store.
     package static let backingStoreCursor: UInt64 = 1 << UInt64(CacheStore.cursorBits)
@@ -30,7 +32,7 @@ package enum CacheQuery: Sendable, Equatable {
         switch self {
         case .count(let database), .scan(_, _, let database): database != .zero
         case .removeAll(let databases): databases != .zero
-        case .lease, .suspect, .stored, .leave: false
+        case .lease, .suspect, .stored, .leave, .naming: false
         }
     }
 }
@@ -42,6 +44,8 @@ package enum CacheInformation: Sendable, Equatable {
     case page([CacheKey], next: UInt64)
     case done
     indirect case commit(TransactionAnswer)
+    /// The answer to `naming` from rule set 9 on, with the version of its view.
+    indirect case naming(Naming, version: UInt64)
 }
 
 extension CacheQuery: ByteCodable {
@@ -59,6 +63,7 @@ extension CacheQuery: ByteCodable {
         case .removeAll(let databases): writer.put(Byte(10), databases)
         case .stored(let key, let version): writer.put(Byte(6), key, version)
         case .leave(let member): writer.put(Byte(7), member)
+        case .naming(let member, let isCandidate): writer.put(Byte(11), member, isCandidate)
         }
     }
 
@@ -77,6 +82,7 @@ extension CacheQuery: ByteCodable {
         case 7: self = try .leave(reader.read())
         case 8: self = try .count(reader.read())
         case 10: self = try .removeAll(reader.read())
+        case 11: self = try .naming(reader.read(), isCandidate: reader.read())
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
     }
@@ -90,6 +96,7 @@ extension CacheInformation: ByteCodable {
         case .page(let keys, let next): writer.put(Byte(3), keys, next)
         case .done: writer.u8(4)
         case .commit(let answer): writer.put(Byte(5), answer)
+        case .naming(let naming, let version): writer.put(Byte(6), naming, version)
         }
     }
 
@@ -100,6 +107,7 @@ extension CacheInformation: ByteCodable {
         case 3: self = try .page(reader.elements(), next: reader.read())
         case 4: self = .done
         case 5: self = try .commit(reader.read())
+        case 6: self = try .naming(reader.read(), version: reader.read())
         case let tag: throw .unknownTag(what: "cache information", value: UInt64(tag))
         }
     }

@@ -56,6 +56,15 @@ package enum Request: Sendable, Equatable {
         }
     }
 
+    /// Whether a client can take over its place in a lock's wait queue, by sending its number again.
+    package var isResumable: Bool {
+        switch self {
+        case .lock(.acquire(let acquire)): acquire.sequence ?? 0 > 0
+        case .lock(.convert(let convert)): convert.sequence ?? 0 > 0
+        default: false
+        }
+    }
+
     /// What a node must support to read the request.
     var requiredFeature: PeerFeature {
         switch self {
@@ -69,6 +78,7 @@ package enum Request: Sendable, Equatable {
         case .queue(let command): .rules(command.rules)
         case .queueQuery(let query, _): .rules(query.rules)
         case .cache(.leave): .cacheLeave
+        case .cache(.naming): .rules(.ninth)
         default: .rules(.first)
         }
     }

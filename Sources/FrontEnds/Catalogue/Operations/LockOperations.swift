@@ -88,12 +88,15 @@ package enum LockOperations {
             .answers(.pair(.number("cursor"), .named("locks", ObjectView.view.list))) {
                 if case .list(let views, let cursor) = $0 { (cursor, views) } else { nil }
             },
-        LockDefinition("checkLock", "Tells whether a token belongs to a current holder of the lock.")
-            .command(.lockCheck, "LOCK.CHECK", "readonly").route(.get, "/v1/locks/{name}/check")
-            .takes([name, token, namespace]) {
-                try .lockQuery(.check(namespace: $0[namespace], name: $0[name], token: $0[token]), .readIndex)
-            }
-            .answers(.single(.flag("current"))) { if case .check(let isCurrent) = $0 { isCurrent } else { nil } },
+        LockDefinition(
+            "checkLock",
+            "Tells whether a token belongs to a current holder. The grant to write the lock allows this too."
+        )
+        .command(.lockCheck, "LOCK.CHECK", "readonly").route(.get, "/v1/locks/{name}/check").free
+        .takes([name, token, namespace]) {
+            try .lockQuery(.check(namespace: $0[namespace], name: $0[name], token: $0[token]), .readIndex)
+        }
+        .answers(.single(.flag("current"))) { if case .check(let isCurrent) = $0 { isCurrent } else { nil } },
         LockDefinition("breakLock", "Takes a lock from its holders and returns how many there were.")
             .command(.lockBreak, "LOCK.BREAK", "write admin").route(.post, "/v1/locks/{name}/break").everywhere
             .takes([name, reason, namespace]) {

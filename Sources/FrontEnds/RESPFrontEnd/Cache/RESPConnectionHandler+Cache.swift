@@ -35,6 +35,7 @@ extension RESPConnectionHandler {
         }
         let (limits, quota) = (services.configuration.limits, gate.meter?.quota ?? .max)
         var taken = 0
+        var sets = 0
         var position = 0
         fresh.withUnsafeReadableBytes { bytes in
             while writer.buffer.readableBytes <= Self.flushBytes, !isClosing, taken < quota,
@@ -42,6 +43,7 @@ extension RESPConnectionHandler {
             {
                 position = command.end
                 taken += 1
+                if command.value != nil { sets += 1 }
             }
         }
         guard taken > 0 else { return }
@@ -52,6 +54,8 @@ extension RESPConnectionHandler {
         input.lastCommand = .get
         replies.skip(taken)
         let elapsed = time(since: input.lastActivity)
+        tally.count(.get, calls: taken - sets, each: elapsed, in: services.figures)
+        tally.count(.set, calls: sets, each: elapsed, in: services.figures)
         services.observer.commandsFinished(
             .cache,
             count: taken,
@@ -86,7 +90,9 @@ extension RESPConnectionHandler {
 
     /// Accepts the next command without the parser if it is a whole SET without options, and returns whether it was.
     func takePlainSet() -> Bool {
-        guard cache != nil, !isClosing, !isConfined, transaction == nil, !gate.isScreening else { return false }
+        guard cache != nil, !isClosing, !isConfined, transaction == nil, !gate.isScreening, !failover.isStranded else {
+            return false
+        }
         let found = input.parser.freshInput?.withUnsafeReadableBytes { bytes -> (CacheKey, [UInt8], Int)? in
             guard let command = RESPPlainCommand(bytes, at: 0, services.configuration.limits), command.option == nil,
                 let value = command.value, command.key.count <= CacheLimits.keyBytes,

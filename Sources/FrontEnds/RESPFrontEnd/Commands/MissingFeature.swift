@@ -28,8 +28,10 @@ enum MissingFeature {
         names.split(whereSeparator: \.isWhitespace).map { (name: $0, feature: feature) }
     }
 
-    static func of(_ command: String) -> String? {
+    /// Returns nil for other commands. The error does not begin with ERR, for which PhpRedis merely returns false.
+    static func refusal(of command: String, saying text: String) -> String? {
         let word = command.prefix(32).uppercased()
-        return commands.first { $0.name.last == "*" ? word.hasPrefix($0.name.dropLast()) : word == $0.name }?.feature
+        let found = commands.first { $0.name.last == "*" ? word.hasPrefix($0.name.dropLast()) : word == $0.name }
+        return found.map { "UNSUPPORTED \(text); Syncline has no \($0.feature)" }
     }
 }

@@ -56,8 +56,11 @@ extension RESPConnectionHandler {
         case .nodes: Roster.view.write(services.node(as: caller.accessContext).roster(), &writer)
         case .cluster: return cluster(command)
         case .info: return info(command)
-        case .subscribe: subscribeToInvalidations(command)
-        case .unsubscribe: unsubscribeFromInvalidations(command)
+        case .subscribe: joinChannels(command)
+        case .unsubscribe: leaveChannels(command)
+        case .sentinel: sentinel(command)
+        case .role: role()
+        case .latency: latency(command)
         case .lockWatch: run(command, watch)
         case .lockUnwatch: run(command, unwatch)
         case .queueUnsubscribe: run(command, unsubscribe)
@@ -77,6 +80,14 @@ extension RESPConnectionHandler {
 
     private func run(_ command: RESPCommand, _ body: (RESPCommand) throws -> Void) {
         do { try body(command) } catch { writeError(error.respLine) }
+    }
+
+    private func latency(_ command: RESPCommand) {
+        switch command.text(1).uppercased() {
+        case "LATEST": writer.array(0)
+        case "HISTOGRAM": writer.map(0)
+        default: unknownSubcommand(command, ["LATEST", "HISTOGRAM"])
+        }
     }
 
     private func select(_ command: RESPCommand) {
@@ -203,6 +214,7 @@ extension RESPConnectionHandler {
     }
 
     private func info(_ command: RESPCommand) -> EventLoopFuture<String>? {
+        tally.flush(into: services.figures)
         // Client libraries ask before anything else, so who may not read the node's figures gets no error.
         let mayRead = caller.login.may(.node(.read))
         let sections = mayRead ? (1..<command.count).map { command.text($0).lowercased() } : ["server"]

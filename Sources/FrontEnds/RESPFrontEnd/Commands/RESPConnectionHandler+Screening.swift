@@ -62,7 +62,7 @@ extension RESPConnectionHandler {
             guard arguments.count > 0, let id = table.find(arguments[0]) else { return (nil, false) }
             guard gate.meter != nil, table[id].accepts(count: arguments.count) else { return (id, false) }
             switch id {
-            case .auth, .hello, .quit, .select, .nodes: return (id, true)
+            case .auth, .hello, .quit, .select, .nodes, .sentinel, .role: return (id, true)
             case .ping: return (id, arguments.count == 1)
             case .client:
                 return (id, Argument.equals(arguments[1], "SETINFO") || Argument.equals(arguments[1], "SETNAME"))

@@ -34,6 +34,17 @@ extension CommandTable {
                     + "Without the grant read node:*, only this node's state is told.",
                 .cluster
             ),
+        Row(
+            .sentinel,
+            "SENTINEL GET-MASTER-ADDR-BY-NAME name|MASTER name|MASTERS|SENTINELS name|REPLICAS name",
+            "noscript loading",
+            arity: -2
+        )
+        .does("Answers as a Redis Sentinel does. All nodes name the same node, and no replicas.", .cluster),
+        Row(.role, "ROLE", "noscript loading fast").does("Returns master, because every node takes writes."),
+        Row(.latency, "LATENCY LATEST|HISTOGRAM", "noscript loading", arity: -2).does(
+            "Returns nothing, as Redis does without its latency monitor."
+        ),
         Row(.info, "INFO [section …]", "loading").does("Returns facts about this server."),
         Row(.slowLog, "SLOWLOG GET|LEN|RESET [count]", "admin loading", arity: -2)
             .does("Lists, counts or removes this node's slow operations.", .cluster),
@@ -72,8 +83,8 @@ extension CommandTable {
         Row(.queueUnsubscribe, "QUEUE.UNSUBSCRIBE name", "pubsub")
             .does("Ends a subscription and returns how many are left. Its messages can still be settled.", .queue),
         Row(.subscribe, "SUBSCRIBE channel [channel …]", "pubsub noscript loading stale")
-            .does("Receives the invalidations that are redirected here. The only channel is __redis__:invalidate."),
-        Row(.unsubscribe, "UNSUBSCRIBE [channel …]", "pubsub noscript loading stale").does("Stops the invalidations."),
+            .does("Listens to __redis__:invalidate or to the channels of Sentinel, which begin with + or -."),
+        Row(.unsubscribe, "UNSUBSCRIBE [channel …]", "pubsub noscript loading stale").does("Leaves channels."),
     ]
 
     static let values: [CommandDescription] = [

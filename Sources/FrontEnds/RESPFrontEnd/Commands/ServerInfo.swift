@@ -36,13 +36,18 @@ enum ServerInfo {
     static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus, keys: [UInt64]) -> String {
         let sections: [(String, [(String, String)])] = [
             ("Server", server(facts, status)), ("Clients", clients(facts)), ("Memory", memory(facts.services)),
-            ("Stats", stats(facts)), ("Replication", replication(status)), ("Cluster", cluster(status)),
+            ("Persistence", [("loading", "0"), ("aof_enabled", "1")]),
+            ("Stats", stats(facts)), ("Replication", replication(status)), ("CPU", processor()),
+            ("Commandstats", commands(facts.services.figures)), ("Cluster", cluster(status)),
             ("Keyspace", keys.enumerated().flatMap { keyspace(status, $0, $1) }),
         ]
         let all = isAll(wanted)
+        let isDefault = !wanted.contains("all") && !wanted.contains("everything")
         return
             sections
-            .filter { section in all || wanted.contains(section.0.lowercased()) }
+            .filter { section in
+                all && !(isDefault && section.0 == "Commandstats") || wanted.contains(section.0.lowercased())
+            }
             .map { section in
                 "# \(section.0)\r\n" + section.1.map { "\($0.0):\($0.1)\r\n" }.joined()
             }
@@ -92,9 +97,6 @@ enum ServerInfo {
     /// Linux tells the peak of the process in KiB.
     private static func memory(_ services: RESPServices) -> [(String, String)] {
         let scripts = services.scripts
-        var usage = rusage()
-        // 0 is RUSAGE_SELF, which C libraries declare with different types.
-        getrusage(0, &usage)
         let used = ProcessStatistics.residentBytes() ?? 0
         let peak = max(used, Int(usage.ru_maxrss) * 1_024)
         let system = Int(sysconf(Int32(_SC_PHYS_PAGES))) * Int(sysconf(Int32(_SC_PAGESIZE)))
@@ -128,16 +130,45 @@ enum ServerInfo {
             unit *= 1_024
             letters.removeFirst()
         }
-        let hundredths = Int((Double(bytes) / Double(unit) * 100).rounded())
-        return "\(hundredths / 100).\(hundredths % 100 < 10 ? "0" : "")\(hundredths % 100)\(letters.prefix(1))"
+        return decimal(Double(bytes) / Double(unit)) + letters.prefix(1)
+    }
+
+    private static func decimal(_ value: Double) -> String {
+        let hundredths = Int((value * 100).rounded())
+        return "\(hundredths / 100).\(hundredths % 100 < 10 ? "0" : "")\(hundredths % 100)"
+    }
+
+    private static var usage: rusage {
+        var usage = rusage()
+        // 0 is RUSAGE_SELF, which C libraries declare with different types.
+        getrusage(0, &usage)
+        return usage
+    }
+
+    private static func processor() -> [(String, String)] {
+        [("used_cpu_sys", usage.ru_stime), ("used_cpu_user", usage.ru_utime)].map { name, time in
+            (name, decimal(Double(time.tv_sec) + Double(time.tv_usec) / 1e6))
+        }
+    }
+
+    private static func commands(_ figures: CommandFigures) -> [(String, String)] {
+        let rows = figures.totals.withLock { $0.commands }
+        return zip(CommandTable.shared.commands, rows).filter { $1.calls > 0 }.map { command, row in
+            let time = row.nanoseconds / 1_000
+            let text = "calls=\(row.calls),usec=\(Int(time)),usec_per_call=\(decimal(time / Double(row.calls)))"
+            return ("cmdstat_\(command.name.lowercased())", text)
+        }
     }
 
     private static func stats(_ facts: Facts) -> [(String, String)] {
         let totals = facts.services.registry.totals
+        let traffic = facts.services.figures.totals.withLock { $0 }
         let cache = facts.cache ?? CacheStatistics()
         return [
             ("total_connections_received", String(totals.accepted)), ("rejected_connections", String(totals.rejected)),
             ("total_commands_processed", String(facts.services.registry.commands.load(ordering: .relaxed))),
+            ("total_net_input_bytes", String(traffic.inputBytes)),
+            ("total_net_output_bytes", String(traffic.outputBytes)),
             ("keyspace_hits", String(cache.hits)), ("keyspace_misses", String(cache.misses)),
             ("evicted_keys", String(cache.evictedKeys)), ("expired_keys", String(cache.expirations)),
             ("tracking_total_keys", String(facts.services.tracking.count)),

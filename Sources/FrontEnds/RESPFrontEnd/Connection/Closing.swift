@@ -7,6 +7,8 @@ struct Closing {
     private(set) var hasBegun = false
     /// Whether the connection keeps reading after an error, so that the client is not cut off before it has read why.
     private(set) var lingers = false
+    /// Whether closing begins once the commands that have arrived are taken.
+    var isDue = false
     private var nextCheck: Scheduled<Void>?
     /// The timer that cuts off a client that does not close its side, from when the last answers are on their way.
     private var deadline: Scheduled<Void>?

@@ -34,6 +34,11 @@ extension RESPConnectionHandler {
             advance()
             if writer.buffer.readableBytes > Self.flushBytes { flush() }
         }
+        if closing.isDue, !isClosing {
+            closing.begin(lingering: true)
+            cancelWaiting()
+            advance()
+        }
         if input.hasEnded, !hasMore, !isClosing {
             closing.begin()
             advance()
@@ -53,6 +58,7 @@ extension RESPConnectionHandler {
             if let refusal = refusal(id, count: arguments.count) {
                 return id == .exec && transaction != nil ? refuseExec() : refuse(id, refusal)
             }
+            if failover.isStranded, id.needsLease { return refuseWithoutLease(id) }
             do {
                 try accept(id, command, arguments)
             } catch {
@@ -131,7 +137,7 @@ extension RESPConnectionHandler {
     /// A transaction in which a command was refused is not carried out.
     func refuse(_ id: CommandID, _ line: String) {
         transaction?.abort()
-        append(id, input.lastActivity, .answered(.error(line)))
+        replies.append(Slot(id: id, isRefused: true, arrived: input.lastActivity, state: .answered(.error(line))))
     }
 
     func append(_ id: CommandID, _ arrived: NIODeadline, _ state: Slot.State) {
@@ -151,12 +157,9 @@ extension RESPConnectionHandler {
     private func unknownCommand(_ command: RESPCommand) -> String {
         let name = command.text(0).unlessToken
         let arguments = (1..<min(command.count, 5)).map { "'\(command.text($0).unlessToken)' " }.joined()
-        var text = "ERR unknown command '\(name)', with args beginning with: \(arguments)"
-        if let feature = MissingFeature.of(name) {
-            text += "; Syncline has no \(feature)"
-        } else if let near = Suggestion.nearest(to: name, among: table.commands.lazy.map(\.name)) {
-            text += "; did you mean '\(near)'?"
-        }
-        return text
+        let text = "unknown command '\(name)', with args beginning with: \(arguments)"
+        if let line = MissingFeature.refusal(of: name, saying: text) { return line }
+        let near = Suggestion.nearest(to: name, among: table.commands.lazy.map(\.name))
+        return "ERR \(text)" + (near.map { "; did you mean '\($0)'?" } ?? "")
     }
 }

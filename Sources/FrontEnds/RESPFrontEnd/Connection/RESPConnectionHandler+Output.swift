@@ -55,6 +55,7 @@ extension RESPConnectionHandler {
     }
 
     private func charge(sent bytes: Int) {
+        tally.flush(into: services.figures, outputBytes: bytes)
         guard gate.meter != nil else { return }
         gate.meter?.spend(bytes: bytes)
         charge()

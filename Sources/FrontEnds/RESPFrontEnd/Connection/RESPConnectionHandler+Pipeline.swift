@@ -49,8 +49,9 @@ extension RESPConnectionHandler {
     }
 
     private func finish(_ slot: Slot, after elapsed: TimeAmount? = nil) {
+        let elapsed = slot.wasWait ? .zero : elapsed ?? time(since: slot.arrived)
+        if !slot.isRefused { tally.count(slot.id, calls: Int(slot.commands), each: elapsed, in: services.figures) }
         if slot.wasWait { return services.observer.waitFinished(table[slot.id].family, frontEnd: .resp) }
-        let elapsed = elapsed ?? time(since: slot.arrived)
         services.observer.commandsFinished(
             table[slot.id].family,
             count: Int(slot.commands),

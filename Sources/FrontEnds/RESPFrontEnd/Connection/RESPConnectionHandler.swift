@@ -31,6 +31,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     let cache: CacheCaller?
     let servesAll: Bool
     let slowThreshold: TimeAmount
+    let failover: FailoverBoard
     let table = CommandTable.shared
     var context: ChannelHandlerContext?
     /// The connection in the node's list, or nil if it is not active or was refused.
@@ -45,6 +46,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var writer = RESPWriter()
     var output = ConnectionOutput()
     var closing = Closing()
+    var tally = CommandTally()
     /// The queue of the last run, whose name need not be read again.
     var lastQueue: Name?
 
@@ -75,14 +77,21 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     // MARK: Pushes
 
     var tracker: KeyTracker?
-    /// Whether the connection takes the invalidations of others (`SUBSCRIBE`).
-    var isListening = false
+    /// The channels of `SUBSCRIBE`.
+    var channels: [String] = [] {
+        didSet {
+            isListening = !channels.isEmpty
+            entry?.description.withLock { [isListening] in $0.isListening = isListening }
+        }
+    }
+    private(set) var isListening = false
     var watches = LockWatches()
     var subscriptions: Subscriptions?
 
     init(_ services: RESPServices, _ caller: Caller) {
         self.services = services
         self.caller = caller
+        failover = services.configuration.failover
         let served = services.configuration.filter.served
         slowThreshold = services.configuration.slowLog.threshold
         servesAll = served == .all
@@ -119,7 +128,9 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isClosing else { return }
-        input.append(unwrapInboundIn(data), at: context.eventLoop.now)
+        let bytes = unwrapInboundIn(data)
+        tally.inputBytes += bytes.readableBytes
+        input.append(bytes, at: context.eventLoop.now)
         takeCommands()
     }
 
@@ -147,6 +158,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         case ConnectionEvent.unblock(let withError):
             cancelWaiting(asTimeout: !withError)
         case ConnectionEvent.drain: close(afterError: nil)
+        case ConnectionEvent.failover(let change): follow(change)
         case ConnectionEvent.invalidated(let key, let principal):
             if principal == caller.login.name, caller.login.kind != .nobody { receive(invalidated: key) }
         case ConnectionEvent.loginEnded: if caller.login.ended.isFired { dismiss(Problem.loginEnded.line) }
@@ -207,6 +219,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         self.entry = nil
         services.registry.remove(entry)
         services.observer.connectionClosed(.resp)
+        tally.flush(into: services.figures)
         countCommands()
         for slot in replies.removeAll() {
             switch slot.state {

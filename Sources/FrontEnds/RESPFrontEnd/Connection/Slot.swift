@@ -36,6 +36,8 @@ struct Slot {
     var id: CommandID
     /// Whether the command was allowed to wait for others, so that its time is not measured.
     var wasWait = false
+    /// Whether the command was never started, so that `id` may stand for an unknown one.
+    var isRefused = false
     var commands: Int32 = 1
     var arrived: NIODeadline
     var state: State

@@ -89,7 +89,7 @@ extension RESPConnectionHandler {
         }
     }
 
-    private var nilArray: LongOutput {
+    var nilArray: LongOutput {
         LongOutput(ByteBuffer(staticString: writer.version == .three ? "_\r\n" : "*-1\r\n"))
     }
 

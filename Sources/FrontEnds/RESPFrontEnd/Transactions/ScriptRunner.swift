@@ -102,7 +102,9 @@ final class ScriptRunner: ScriptRun {
     private func call(_ words: [[UInt8]]) throws(RedisError) {
         let table = CommandTable.shared
         guard let id = words[0].withUnsafeBytes({ table.find($0) }) else {
-            throw .other("ERR Unknown Redis command called from script")
+            let name = String(decoding: words[0].prefix(32), as: UTF8.self)
+            let text = "Unknown Redis command called from script"
+            throw .other(MissingFeature.refusal(of: name, saying: text) ?? "ERR \(text)")
         }
         guard table[id].accepts(count: words.count) else { throw Self.wrongArguments }
         guard id.isCache else { return machine.resume(with: try answer(id, words)) }

@@ -63,6 +63,7 @@ struct GracefulShutdown {
         context.hasLeft.store(departure.isDrained, ordering: .relaxed)
         _ = await flushLines(within: .milliseconds(1_500))
         await administrator.handOver(within: .milliseconds(1_500))
+        await context.handOverClients(within: .milliseconds(1_000))
         await resp.stop()
         // What was on its way when the first began.
         let isFlushed = await flushLines(within: .milliseconds(500))

@@ -118,6 +118,8 @@ struct Node: Sendable {
         let context = services.context
         var configuration = RESPServerConfiguration(host: settings.host, port: settings.clientPort)
         configuration.pipelineDepth = settings.pipelineDepth
+        configuration.failover = context.failover
+        configuration.sentinelName = settings.sentinelName
         configuration.isPipelineStrict = settings.isPipelineStrict
         configuration.store = (settings.cacheStoreBytes, settings.cacheStorePolicies.standard)
         configuration.maximumClients = descriptors.clients

@@ -240,7 +240,19 @@ extension Simulation {
     var isCacheAtRest: Bool {
         cacheClients.allSatisfy { $0.call == nil && $0.nextFinalRead == checkers.cache.keys.count }
             && nodes.allSatisfy { $0.condition != .running || $0.process?.isCacheIdle ?? true }
-            && whatIsMissingInCommits.isEmpty && overfullStores.isEmpty
+            && whatIsMissingInCommits.isEmpty && overfullStores.isEmpty && wrongNames.isEmpty
+    }
+
+    /// At rest, all members of the view name the same running node to their Sentinel clients.
+    private var wrongNames: [String] {
+        let system = checkers.witnesses[0].state
+        guard system.rules >= .ninth else { return [] }
+        let named = system.cache.naming.named?.node
+        let members = nodes.filter { $0.condition == .running && system.cache.view.member($0.id) != nil }
+        guard members.contains(where: { $0.id == named }) else { return ["no running node is named"] }
+        return members.filter { $0.process?.engine?.context.loops[0].upkeep?.namedNode != named }.map {
+            "node \($0.index) names another node than the log"
+        }
     }
 
     private var overfullStores: [String] {
@@ -251,7 +263,7 @@ extension Simulation {
     }
 
     var whatIsMissingInCache: [String] {
-        var missing = whatIsMissingInCommits + overfullStores
+        var missing = whatIsMissingInCommits + overfullStores + wrongNames
         for client in cacheClients {
             if let call = client.call {
                 let asked = cacheCalls[call]

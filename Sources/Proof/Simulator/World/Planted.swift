@@ -93,6 +93,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "time-stands-still", scenario: "time", checker: .clusterTime, seeds: 10),
         PlantedBug(name: "one-wall-clock", scenario: "time", checker: .clusterTime, seeds: 40),
         PlantedBug(name: "whole-time-again", scenario: "hand-overs", checker: .clusterTime, seeds: 10),
+        PlantedBug(name: "named-once", scenario: "crashes", checker: .liveness, seeds: 30),
         PlantedBug(name: "leads-while-hindered", scenario: "one-link", checker: .halfAlive, seeds: 10),
         PlantedBug(name: "waits-outlive-node", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 9),
         PlantedBug(name: "orphans-handed-over", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 12),

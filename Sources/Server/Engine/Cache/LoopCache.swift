@@ -267,6 +267,7 @@ package final class LoopCache {
                 )
             }
         }
+        loop.upkeep?.watchFailover(now)
     }
 
     /// The node's clock has missed some time, so nobody here knows how long the lease still runs.

@@ -4,6 +4,7 @@ package import NIOCore
 package import Synchronization
 package import SynclineLoopSupport
 package import SynclinePlacementCore
+package import SynclinePorts
 package import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
@@ -32,6 +33,9 @@ package final class NodeContext: @unchecked Sendable {
     let moves = Mutex(OrderedMap<Int, [MoveReport]>())
     let movePacer = Mutex(MovePacer())
     package let departure = Departure()
+    package let failover = FailoverBoard()
+    /// Whether the node is closing its connections, whose clients will go on waiting at other nodes.
+    let keepsWaits = Atomic(false)
     let vitals = Vitals()
     package let seals: EncryptionWatch
     /// The node takes no more requests, because it has left the cluster or was removed.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
+import Synchronization
 package import SynclineLockCore
 package import SynclinePorts
 package import SynclinePrimitives
@@ -33,7 +34,13 @@ extension ShardLoop: RequestPort {
         observer?.submitted(request, route: route)
         if let route, request.mayWait {
             let isQueue = if case .queue = request { true } else { false }
-            routes[handle] = WaitRoute(shard: route.0, request: route.1, isQueue: isQueue, began: now)
+            routes[handle] = WaitRoute(
+                shard: route.0,
+                request: route.1,
+                isQueue: isQueue,
+                isResumable: request.isResumable,
+                began: now
+            )
         }
         scheduleTurn()
         return handle
@@ -42,6 +49,11 @@ extension ShardLoop: RequestPort {
     package func cancel(_ handle: RequestHandle) {
         loop.preconditionInEventLoop()
         guard let route = routes[handle] else { return }
+        if route.isResumable, context.keepsWaits.load(ordering: .relaxed) {
+            let reason = "this node is stopping, and the request keeps its place in the wait queue"
+            callers.remove(handle.rawValue)?(.unavailable(.unknown, reason: reason))
+            return
+        }
         let token = callers.insert { _ in }
         router.submit(
             route.isQueue ? .queue(.cancelWait(route.request)) : .lock(.cancel(route.request)),

@@ -226,6 +226,7 @@ package final class ShardLoop: @unchecked Sendable {
         shareCatchUpWindow(among: leaders)
         watchService(of: leaders, now)
         upkeep?.sendPulses(now)
+        upkeep?.watchFailover(now)
         watchRepairs(now)
         bodyCache.releaseIfIdle(now: now)
         beginNextSnapshot()
@@ -304,6 +305,7 @@ struct WaitRoute {
     var shard: ShardID
     var request: RequestID
     var isQueue: Bool
+    var isResumable: Bool
     var began: Instant
 }
 

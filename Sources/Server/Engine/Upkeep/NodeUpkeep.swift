@@ -18,6 +18,7 @@ package final class NodeUpkeep {
     var hindrance: HealthWatch.Hindrance?
     private(set) var links = LinkWatch()
     private(set) var service: ServiceWatch
+    var failover: FailoverWatch
     /// The times of the next look after memory, and of the last request to the allocator to give some back.
     var nextRelief = Instant.zero
     var lastTrim = Instant.zero
@@ -33,6 +34,7 @@ package final class NodeUpkeep {
         scrubber = Scrubber(on: loop)
         questions = OpenQuestions(random: loop.context.directory.random)
         health = HealthWatch(node: loop.context.node)
+        failover = FailoverWatch(patience: loop.router.configuration.requestTimeout)
         service = ServiceWatch(shards: loop.router.shardCount, patience: loop.router.configuration.requestTimeout)
     }
 

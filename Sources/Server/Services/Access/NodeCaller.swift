@@ -149,6 +149,9 @@ extension NodeCaller {
         return Roster(clusterID: administration.clusterID, state: state, nodes: members)
     }
 
+    /// Returns the members that are not down. This needs no grant, because every client must be able to fail over.
+    package func sentinels() -> [MemberStatus] { administration.members().filter { $0.membership != .down } }
+
     /// Streams the old and the new map of each change. The stream ends if more than `bound` wait.
     package func maps(bound: Int) -> AsyncStream<(old: ClusterMap, new: ClusterMap)>? {
         guard mayRead else { return nil }

@@ -70,7 +70,12 @@ extension Request {
         case .lockQuery(.sessions(let namespace, _, _), _):
             return login.oversees(namespace) ? [] : [.lock(.write, namespace, "", .some)]
         case .lockQuery(.list(let namespace, _, _, _), _): return [.lock(.read, namespace, "", .some)]
-        case .lockQuery(.object(let namespace, let name), _), .lockQuery(.check(let namespace, let name, _), _),
+        // A holder asks whether its lock was broken, and may have no other grant than that for taking it.
+        case .lockQuery(.check(let namespace, let name, _), _):
+            let take = Permission.lock(.write, namespace, name)
+            let read = Permission.lock(.read, namespace, name)
+            return [login.may(take) && !login.may(read) ? take : read]
+        case .lockQuery(.object(let namespace, let name), _),
             .lockQuery(.electionLeader(let namespace, let name), _):
             return [.lock(.read, namespace, name)]
         // No front end sends the others in this form.

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclineCacheCore
+package import SynclinePrimitives
+
+/// What a node tells its Redis clients: which node to use, and whether to leave this one.
+package struct FailoverWatch: Sendable {
+    private static let retry = Interval.milliseconds(500)
+
+    /// Whether the node has lacked its lease for as long as a request may take. One that never had it is starting.
+    package private(set) var isStranded = false
+    /// The system shard's last answer, which is vacant before rule set 9.
+    package private(set) var naming: Naming?
+
+    private let patience: Interval
+    private var hasHadLease = false
+    private var lacksLeaseSince: Instant?
+    private var answeredVersion: UInt64 = 0
+    private var last: (version: UInt64, isCandidate: Bool, at: Instant)?
+    private var isAsking = false
+
+    package init(patience: Interval) { self.patience = max(patience, .milliseconds(1_000)) }
+
+    /// Returns the question that is due.
+    /// - Parameter own: The node as a member, while it has a lease.
+    package mutating func tick(view: CacheView, own: CacheMember?, isCandidate: Bool, now: Instant) -> CacheQuery? {
+        hasHadLease = hasHadLease || own != nil
+        // The time counts from when the node notices, so that it keeps its clients after a pause of its machine.
+        lacksLeaseSince = own == nil && hasHadLease ? lacksLeaseSince ?? now : nil
+        isStranded = lacksLeaseSince.map { now.since($0) >= patience } ?? false
+        guard let own, !isAsking, answeredVersion < view.version || naming?.candidates.contains(own) != isCandidate
+        else { return nil }
+        if let last, last.version == view.version, last.isCandidate == isCandidate, now < last.at + Self.retry {
+            return nil
+        }
+        last = (view.version, isCandidate, now)
+        isAsking = true
+        return .naming(own, isCandidate: isCandidate)
+    }
+
+    package mutating func answered(_ response: Response) {
+        isAsking = false
+        if case .cache(.naming(let newer, let version)) = response {
+            naming = newer
+            answeredVersion = version
+        } else if naming == nil, response == .cache(.done) || response.awaitsUpgrade {
+            naming = .vacant
+        }
+    }
+
+    /// Returns nil until the system shard has answered. If that names nobody, the first member that serves stands in.
+    package func named(in view: CacheView, serves: (NodeID) -> Bool) -> NodeID? {
+        naming.flatMap { $0.named ?? view.members.first { serves($0.node) } }?.node
+    }
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import Synchronization
+import SynclineCacheCore
+import SynclinePlacementCore
+import SynclinePorts
+package import SynclinePrimitives
+import SynclineRaftCore
+import SynclineReplica
+import SynclineStorage
+
+extension NodeUpkeep {
+    /// The node that this one names as a Sentinel.
+    package var namedNode: NodeID? {
+        loop.cache.keeper.flatMap { failover.named(in: $0.view, serves: servesCache) }
+    }
+
+    /// Runs ten times a second, and whenever the lease or the view changes.
+    func watchFailover(_ now: Instant) {
+        guard let keeper = loop.cache.keeper else { return }
+        let isLeaving = context.isDrained.load(ordering: .relaxed) || context.vitals.reluctance == .unable
+        let query = failover.tick(
+            view: keeper.view,
+            own: keeper.own(now: now),
+            isCandidate: !isLeaving && servesCache(context.node),
+            now: now
+        )
+        context.failover.note(isStranded: failover.isStranded)
+        if let address = namedNode.flatMap(clientAddress) { context.failover.note(namedAddress: address) }
+        guard let query else { return }
+        loop.submit(.cache(query), to: .system, timeout: keeper.duration) { [unowned self] response in
+            failover.answered(response)
+            watchFailover(context.clock.now())
+        }
+    }
+
+    private func servesCache(_ node: NodeID) -> Bool { context.addresses.find(node)?.served.contains(.cache) ?? true }
+
+    private func clientAddress(of node: NodeID) -> String? {
+        context.addresses.find(node)?.client ?? loop.map.node(node)?.registration.clientAddress
+    }
+
+    fileprivate var hasNameToPassOn: Bool {
+        namedNode == context.node && failover.naming?.candidates.count ?? 0 > 1
+    }
+}
+
+extension NodeContext {
+    /// Prepares a stopping node for closing its connections: the name moves on, and waiters will keep their places.
+    package func handOverClients(within limit: Interval) async {
+        let deadline = clock.now() + limit
+        let first = loops[0]
+        while clock.now() < deadline, (try? await first.loop.submit({ first.upkeep?.hasNameToPassOn }).get()) == true {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+        keepsWaits.store(true, ordering: .relaxed)
+    }
+}

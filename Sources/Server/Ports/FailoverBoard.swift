@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+import Synchronization
+
+/// The engine's word to the front end on where Redis clients should be. Any thread may use it.
+package final class FailoverBoard: Sendable {
+    package enum Change: Sendable {
+        /// The client addresses of the old and the new named node.
+        case named(old: String, new: String)
+        case stranded
+    }
+
+    private let stranded = Atomic(false)
+    private let address = Mutex<String?>(nil)
+    private let listener = Mutex<@Sendable (Change) -> Void> { _ in }
+
+    package init() {}
+
+    /// Whether this node cannot serve, and lets its clients go.
+    package var isStranded: Bool { stranded.load(ordering: .relaxed) }
+
+    /// The client address of the named node, once it is known.
+    package var namedAddress: String? { address.withLock { $0 } }
+
+    package func listen(_ sink: @escaping @Sendable (Change) -> Void) { listener.withLock { $0 = sink } }
+
+    package func note(isStranded: Bool) {
+        if !stranded.exchange(isStranded, ordering: .relaxed), isStranded { tell(.stranded) }
+    }
+
+    package func note(namedAddress new: String) {
+        if let old = address.withLock({ exchange(&$0, with: new) }), old != new { tell(.named(old: old, new: new)) }
+    }
+
+    private func tell(_ change: Change) {
+        let sink = listener.withLock { $0 }
+        sink(change)
+    }
+}

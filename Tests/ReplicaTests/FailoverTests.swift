@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclinePrimitives
+import SynclineReplica
+import Testing
+
+@Suite("The named node, and a node without a lease")
+struct FailoverTests {
+    let members = (1...3).map { CacheMember(node: NodeID($0), incarnation: 1) }
+
+    @Test func theNameMovesOnlyWhenItMustAndNeverBack() {
+        var state = CacheState(isWrittenBack: false)
+        func named(after commands: CacheCommand...) -> CacheMember? {
+            var effects = CacheEffects()
+            for command in commands { _ = state.apply(command, index: LogIndex(1), stamp: 1, into: &effects) }
+            return state.naming.named
+        }
+        #expect(named(after: .stand(members[0], isCandidate: true)) == nil)
+        for member in members { #expect(named(after: .join(member), .stand(member, isCandidate: true)) == members[0]) }
+        #expect(
+            named(after: .stand(members[0], isCandidate: false), .stand(members[0], isCandidate: true)) == members[1]
+        )
+        #expect(named(after: .join(CacheMember(node: members[1].node, incarnation: 2))) == members[2])
+        #expect(named(after: .remove(members[2]), .stand(members[0], isCandidate: false)) == members[0])
+        #expect(named(after: .remove(members[0])) == nil)
+    }
+
+    @Test func aNodeIsStrandedAfterItHasMissedItsLeaseForLong() {
+        var watch = FailoverWatch(patience: .milliseconds(5_000))
+        let steps: [(second: UInt64, hasLease: Bool, isStranded: Bool)] = [
+            (0, false, false), (9, false, false), (10, true, false), (60, false, false), (64, false, false),
+            (65, false, true), (66, true, false),
+        ]
+        for step in steps {
+            _ = watch.tick(
+                view: CacheView(),
+                own: step.hasLease ? members[0] : nil,
+                isCandidate: true,
+                now: .zero + .milliseconds(step.second * 1_000)
+            )
+            #expect(watch.isStranded == step.isStranded, "\(step)")
+        }
+    }
+
+    @Test func beforeRuleSetNineTheFirstMemberThatServesIsNamed() {
+        var watch = FailoverWatch(patience: .zero)
+        let view = CacheView(version: 3, members: members)
+        #expect(watch.named(in: view) { _ in true } == nil)
+        watch.answered(.cache(.done))
+        #expect(watch.named(in: view) { $0 != members[0].node } == members[1].node)
+    }
+}
