@@ -92,7 +92,7 @@ struct ArgumentTests {
         let parsed = try LockCommand.parse([
             "a b", "--mode", "shared", "--wait", "forever", "--", "sh", "-c", "x", "--ttl", "1",
         ])
-        #expect(parsed.name == "a b" && parsed.mode == .shared && parsed.wait.duration == nil)
+        #expect(parsed.name == "a b" && parsed.mode == .shared && parsed.wait == TimeSpan(nil))
         #expect(parsed.command == ["sh", "-c", "x", "--ttl", "1"])
         for wrong in [["a"], ["a", "--ttl", "500ms", "--", "x"], ["a", "--mode", "total", "--", "x"], ["--", "x"]] {
             #expect(throws: (any Error).self) { try LockCommand.parse(wrong) }

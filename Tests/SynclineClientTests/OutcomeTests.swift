@@ -21,7 +21,13 @@ struct OutcomeTests {
     }
 
     private func session(_ client: SynclineClient, ttl: Duration = .seconds(60)) -> Session {
-        Session(id: "s", client: client, lease: SessionLease(ttl: ttl, sent: .now), renewals: client.renewals)
+        Session(
+            id: "s",
+            namespace: "default",
+            client: client,
+            lease: SessionLease(ttl: ttl, sent: .now),
+            renewals: client.renewals
+        )
     }
 
     /// A listener that does with each connection what the test says, and no more.

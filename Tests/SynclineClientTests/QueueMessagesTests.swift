@@ -87,6 +87,7 @@ struct QueueMessagesTests {
         #expect(server.received("QUEUE.CONSUMER").count == 1)
         kept.removeAll()
         try await eventually { server.received("QUEUE.CONSUMER").last?[1] == "CLOSE" }
+        #expect(server.received("QUEUE.NACK").map { $0[2] } == ["r2", "r3"])
         await client.close()
         await server.stop()
     }
@@ -254,5 +255,13 @@ struct QueueMessagesTests {
         #expect(window.wanted == 0 && !window.isEmpty && window.received([late]) == ["g"])
         window.settled("e")
         #expect(window.isEmpty)
+    }
+
+    @Test func aReceiveCanAskForSeveralMessagesOfAKey() async throws {
+        let (server, client) = try await CannedQueue(messages: 1).start()
+        _ = try await client.queue("q").receive(count: 5, perKey: 3)
+        #expect(server.received == [["QUEUE.RECEIVE", "q", "COUNT", "5", "PERKEY", "3"]])
+        await client.close()
+        await server.stop()
     }
 }

@@ -20,10 +20,17 @@ extension Session {
         wait: LockWait = .upTo(.seconds(30)),
         priority: Int64 = 0
     ) async throws(SynclineError) -> LockGrant {
+        try await lock(name, mode: mode, wait: wait, priority: priority, isScoped: false)
+    }
+
+    func lock(_ name: String, mode: LockMode, wait: LockWait, priority: Int64, isScoped: Bool)
+        async throws(SynclineError) -> LockGrant
+    {
         let acquire = command("LOCK.ACQUIRE", name).appending("MODE", mode.rawValue.uppercased())
-        var request = WaitingRequest(command: acquire, undo: [command("LOCK.RELEASE", name)])
+        var request = WaitingRequest(command: acquire, undo: [command("LOCK.RELEASE", name)], isScoped: isScoped)
         if priority != 0 { request.options = ["PRIORITY", "\(priority)"] }
         let token = try await token(request, wait, denial: "lock \(name) is held by others")
+        tokens.granted(name, token: token)
         return LockGrant(name: name, mode: mode, token: token, session: id)
     }
 
@@ -57,7 +64,9 @@ extension Session {
         let reply = try await acquire(request, wait, denial: "some of \(names) are held by others")
         guard let tokens = reply.elements, tokens.count == locks.count else { throw Reply.unexpected(verb) }
         return try zip(locks, tokens).map { lock, token throws(SynclineError) in
-            LockGrant(name: lock.name, mode: lock.mode, token: try Reply.token(token, verb), session: id)
+            let token = try Reply.token(token, verb)
+            self.tokens.granted(lock.name, token: token)
+            return LockGrant(name: lock.name, mode: lock.mode, token: token, session: id)
         }
     }
 
@@ -71,6 +80,7 @@ extension Session {
         to mode: LockMode,
         wait: LockWait = .upTo(.seconds(30))
     ) async throws(SynclineError) -> LockGrant {
+        tokens.willChange(name)
         let convert = command("LOCK.CONVERT", name).appending("MODE", mode.rawValue.uppercased())
         let request = WaitingRequest(command: convert, undo: nil)
         let token = try await token(request, wait, denial: "lock \(name) is held by others, so its mode is unchanged")
@@ -82,50 +92,13 @@ extension Session {
     /// - Returns: how often this session still holds it; at 0 it is free for others.
     @discardableResult
     public func release(_ name: String) async throws(SynclineError) -> Int {
-        try await Reply.count(change(command("LOCK.RELEASE", name)), "LOCK.RELEASE")
+        try await release(name, by: numbered(command("LOCK.RELEASE", name)))
     }
 
-    /// Runs `body` while holding a lock, and releases it afterwards however `body` ends.
-    ///
-    /// If the session is lost meanwhile, the task of `body` is cancelled, and ``SynclineError/Code/sessionLost`` is
-    /// thrown once `body` has returned. Cancellation is cooperative, so the protected resource should also check the
-    /// fencing token.
-    ///
-    /// - Throws: ``SynclineError``, or what `body` throws.
-    public func withLock<Value: Sendable>(
-        _ name: String,
-        mode: LockMode = .exclusive,
-        wait: LockWait = .upTo(.seconds(30)),
-        priority: Int64 = 0,
-        _ body: @escaping @Sendable (LockGrant) async throws -> Value
-    ) async throws -> Value {
-        let grant = try await lock(name, mode: mode, wait: wait, priority: priority)
-        let result = await whileLive { try await body(grant) }
+    func release(_ name: String, by numbered: Command) async throws(SynclineError) -> Int {
         if state.isLost { throw lostError() }
-        // Not under this task's cancellation: the lock is to be given back all the same.
-        let released = await Task { try await release(name) }.result
-        let value = try result.get()
-        _ = try released.get()
-        return value
-    }
-
-    /// Runs `body`; cancels it when the session is lost.
-    private func whileLive<Value: Sendable>(
-        _ body: @escaping @Sendable () async throws -> Value
-    ) async -> Result<Value, any Error> {
-        await withTaskGroup(of: Result<Value, any Error>?.self) { group in
-            group.addTask {
-                do { return .success(try await body()) } catch { return .failure(error) }
-            }
-            group.addTask { [keeper] in
-                for await state in keeper.states() where state.isLost { break }
-                return nil
-            }
-            while let finished = await group.next() {
-                group.cancelAll()
-                if let finished { return finished }
-            }
-            return .failure(CancellationError())
-        }
+        let left = try await Reply.count(client.commands.call(numbered), numbered.verb)
+        if left == 0 { tokens.released(name) }
+        return left
     }
 }

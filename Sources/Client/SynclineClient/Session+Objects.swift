@@ -21,6 +21,9 @@ extension Session {
             undo: [releaseCommand(name, permits)]
         )
         let token = try await token(request, wait, denial: "semaphore \(name) has fewer than \(permits) free permits")
+        tokens.granted(name, token: token)
+        // Any further request for permits brings a new token.
+        tokens.willChange(name)
         return SemaphoreGrant(name: name, permits: permits, token: token, session: id)
     }
 
@@ -29,7 +32,7 @@ extension Session {
     /// - Returns: how many this session still holds.
     @discardableResult
     public func releasePermits(_ name: String, permits: Int = 1) async throws(SynclineError) -> Int {
-        try await Reply.count(change(releaseCommand(name, permits)), "SEMAPHORE.RELEASE")
+        try await release(name, by: numbered(releaseCommand(name, permits)))
     }
 
     private func releaseCommand(_ name: String, _ permits: Int) -> Command {

@@ -9,6 +9,8 @@ struct WaitingRequest: Sendable {
     var operands: [String] = []
     /// The commands that take back a grant that came after its caller had gone. Nil means that it cannot be taken back.
     let undo: [Command]?
+    /// Whether the caller will never release a grant that it was not told of.
+    var isScoped = false
 
     func make(_ wait: LockWait, _ sequence: UInt64) -> Command {
         var command = command
@@ -44,7 +46,20 @@ extension Session {
         _ handle: WaitHandle
     ) async throws(SynclineError) -> RESPValue {
         var sequence = keeper.nextSequence()
-        if wait == .none { return try await client.commands.call(request.make(.none, sequence)) }
+        do {
+            if wait == .none { return try await client.commands.call(request.make(.none, sequence)) }
+            return try await attempts(wait, request, handle, sequence: &sequence)
+        } catch {
+            if error.outcome == .unknown, wait == .none || handle.end == nil {
+                takeBack(request, sequence, by: request.undo?.map(numbered))
+            }
+            throw error
+        }
+    }
+
+    private func attempts(_ wait: LockWait, _ request: WaitingRequest, _ handle: WaitHandle, sequence: inout UInt64)
+        async throws(SynclineError) -> RESPValue
+    {
         var state = WaitState(service: .locks)
         if case .upTo(let duration) = wait { state.deadline = .now + duration }
         while true {
@@ -72,13 +87,28 @@ extension Session {
     private func ended(_ end: WaitHandle.End, _ request: WaitingRequest, _ sequence: UInt64?) async -> SynclineError {
         guard end == .cancelled else { return lostError().after(unknownSending: sequence != nil) }
         guard let sequence else { return .taskCancelled }
+        let undo = request.undo?.map(numbered)
         // This needs a separate task, because this one is cancelled.
-        let outcome = await Task { await settle(request, sequence) }.value
+        let outcome = await Task { await settle(request, sequence, by: undo) }.value
+        if outcome == .unknown { takeBack(request, sequence, by: undo) }
         return SynclineError(code: .cancelled, message: "the task was cancelled while it waited", outcome: outcome)
     }
 
+    /// Goes on in the background until no grant can remain, which the session would otherwise renew for ever.
+    private func takeBack(_ request: WaitingRequest, _ sequence: UInt64, by undo: [Command]?) {
+        guard request.isScoped, let undo else { return }
+        Task { [keeper, commands = client.commands] in
+            guard await keeper.insist(on: request.make(.none, sequence), over: commands)?.isNull == false else {
+                return
+            }
+            for command in undo { await keeper.insist(on: command) }
+        }
+    }
+
     /// Asks under the same number what became of the request, and takes back a grant that came too late.
-    private func settle(_ request: WaitingRequest, _ sequence: UInt64) async -> SynclineError.Outcome {
+    private func settle(_ request: WaitingRequest, _ sequence: UInt64, by undo: [Command]?) async
+        -> SynclineError.Outcome
+    {
         let deadline = ContinuousClock.now + client.configuration.requestTimeout
         guard let reply = await question(request, sequence, deadline) else { return .unknown }
         if case .error(let text) = reply {
@@ -87,10 +117,10 @@ extension Session {
             return error.code == .cancelled ? .notDone : error.after(unknownSending: true).outcome
         }
         guard !reply.isNull else { return .notDone }
-        guard let undo = request.undo else { return .done }
+        guard let undo else { return .done }
         for command in undo {
             do throws(SynclineError) {
-                _ = try await client.commands.call([numbered(command)], deadline: deadline)[0].get()
+                _ = try await client.commands.call([command], deadline: deadline)[0].get()
             } catch {
                 // Nothing is held either when there is no such session, or no such hold, any more.
                 guard [.noSession, .sessionEnded, .notHeld].contains(error.code) else { return .unknown }

@@ -14,10 +14,13 @@ public final class Session: Sendable {
     /// What every request of this session names.
     let keeper: SessionKeeper
     let client: SynclineClient
+    let namespace: String
+    let tokens = HeldTokens()
     private let task: Task<Void, Never>
 
-    init(id: String, client: SynclineClient, lease: SessionLease, renewals: CommandChannel) {
+    init(id: String, namespace: String, client: SynclineClient, lease: SessionLease, renewals: CommandChannel) {
         self.id = id
+        self.namespace = namespace
         self.client = client
         let keeper = SessionKeeper(id: id, lease: lease, renewals: renewals, logger: client.configuration.logger)
         self.keeper = keeper

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import Synchronization
+import SynclineRESP
 
 /// Keeps one session alive, watches its deadline and tells everyone who listens.
 final class SessionKeeper: Sendable {
@@ -79,6 +80,28 @@ final class SessionKeeper: Sendable {
 
     func end(_ cause: SessionState.Cause) { change { $0.end(cause) } }
 
+    /// Notices at once that the deadline has passed, as after a pause of the process.
+    func catchUp() { change { $0.advance(to: .now) } }
+
+    /// Sends a command until it is answered or the session ends. Returns nil unless it was carried out.
+    @discardableResult
+    func insist(on command: Command, over channel: CommandChannel? = nil) async -> RESPValue? {
+        while !Task.isCancelled, !lease.state.isLost, .now < lease.deadline {
+            let replies = await (channel ?? renewals).call(
+                [command],
+                deadline: lease.deadline,
+                attempt: lease.attemptTimeout
+            )
+            switch replies[0] {
+            case .success(let reply): return reply.value
+            case .failure(let error) where error.isOutage: try? await Task.sleep(for: .milliseconds(100))
+            case .failure(let error) where error.code == .staleSequence: end(.ended("it is unknown what it holds"))
+            case .failure: return nil
+            }
+        }
+        return nil
+    }
+
     private func renew() async {
         while !Task.isCancelled {
             let lease = lease
@@ -106,7 +129,7 @@ final class SessionKeeper: Sendable {
             } catch {
                 return
             }
-            change { $0.advance(to: .now) }
+            catchUp()
         }
     }
 

@@ -57,7 +57,8 @@ extension SynclineClient {
             guard let fresh = try await checkOut(state, deadline: limit, handle) else { return nil }
             connection = fresh
         } catch {
-            if handle.end != nil { return nil }
+            state.round += 1
+            if handle.end != nil || state.deadline == nil && error.isOutage { return nil }
             throw error.after(unknownSending: state.isUnknown)
         }
         state.round += 1

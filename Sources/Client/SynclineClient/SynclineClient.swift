@@ -163,7 +163,13 @@ public final class SynclineClient: Sendable {
         let reply = try await commands.call([command])[0].get()
         let id = try Reply.text(reply.value, "SESSION.OPEN")
         // The lease counts from the first attempt, which may be the one that opened it.
-        return Session(id: id, client: self, lease: SessionLease(ttl: ttl, sent: reply.firstSent), renewals: renewals)
+        return Session(
+            id: id,
+            namespace: namespace,
+            client: self,
+            lease: SessionLease(ttl: ttl, sent: reply.firstSent),
+            renewals: renewals
+        )
     }
 
     /// Returns what the cluster knows of a session, or nil if it does not know it.

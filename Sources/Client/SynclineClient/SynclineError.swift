@@ -136,6 +136,9 @@ extension SynclineError {
     static let clientClosed = Self(code: .closed, message: "the client is closed")
     static let taskCancelled = Self(code: .cancelled, message: "the task was cancelled")
     static let deadlinePassed = Self(code: .timeout, message: "no node answered within the deadline")
+
+    /// Whether the cluster may answer later.
+    var isOutage: Bool { isTransient || code == .unreachable || code == .timeout }
 }
 
 /// Captures the outcome of `body`, as `Result(catching:)` does for synchronous code.

@@ -14,6 +14,8 @@ struct PrefetchWindow: Sendable {
     private var places: [String: Place] = [:]
     /// Deliveries that ended while the program had them.
     private var lost: Set<String> = []
+    /// The latest deliveries that the program let go of without settling them, as when its handler throws.
+    private(set) var abandoned = CircularBuffer<String>()
     private(set) var isEnded = false
 
     init(prefetch: Int) { self.prefetch = max(1, prefetch) }
@@ -52,9 +54,13 @@ struct PrefetchWindow: Sendable {
 
     /// The program has released it. What was not settled stays in flight in the cluster until its lease runs out.
     mutating func dropped(_ receipt: String) {
-        places[receipt] = nil
+        if places.removeValue(forKey: receipt) == .handedOut { abandoned.append(receipt) }
+        // The consumer's credit allows no more of them to be in flight.
+        if abandoned.count > 4_096 { abandoned.removeFirst() }
         lost.remove(receipt)
     }
+
+    mutating func forget(abandoned receipts: Set<String>) { abandoned.removeAll(where: receipts.contains) }
 
     /// Notes that these deliveries have ended without having been settled.
     mutating func lose(_ receipts: [String]) {

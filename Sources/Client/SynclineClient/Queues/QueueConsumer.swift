@@ -102,6 +102,7 @@ final class QueueConsumer: Sendable {
             await fetch()
             group.cancelAll()
         }
+        guard (try? await failAbandoned()) != nil else { return }
         // If this gets no answer, the cluster ends the consumer after its time to live.
         if state.withLock({ $0.isOpen }) { _ = try? await queue.call(command("CLOSE")) }
     }
@@ -129,6 +130,7 @@ final class QueueConsumer: Sendable {
     /// Receives as long as there is room, until the sequence has ended and all it had is settled.
     private func fetch() async {
         var failures = 0
+        var mayHaveLostAnswer = false
         for await _ in changes {
             while true {
                 let (count, isDone, isOpen) = state.withLock { state in
@@ -138,6 +140,8 @@ final class QueueConsumer: Sendable {
                 guard count > 0 else { break }
                 do throws(SynclineError) {
                     if !isOpen { try await open() }
+                    // A resume needs all lanes, and those that work must not wait for it.
+                    if mayHaveLostAnswer, (try? await resume()) != nil { mayHaveLostAnswer = false }
                     deliver(try await receive(count))
                     failures = 0
                 } catch {
@@ -146,6 +150,7 @@ final class QueueConsumer: Sendable {
                         break
                     }
                     failures += 1
+                    if error.outcome == .unknown { mayHaveLostAnswer = true }
                     try? await Backoff.pause(round: failures, deadline: .now + .seconds(1))
                 }
             }
@@ -212,9 +217,21 @@ final class QueueConsumer: Sendable {
 
     /// Returns the messages of a lost answer to the queue, by naming those that did arrive.
     private func resume() async throws(SynclineError) {
+        try await failAbandoned()
         var command = command("RESUME")
         for receipt in state.withLock({ $0.window.held }) { command.append(receipt) }
         _ = try await queue.call(command)
+    }
+
+    /// A close or a resume would return these without an attempt, and a bad message would never become a dead letter.
+    private func failAbandoned() async throws(SynclineError) {
+        let receipts = Array(state.withLock { $0.window.abandoned })
+        do {
+            try await queue.nack(receipts, reason: "its handler did not settle it")
+        } catch {
+            if error.isOutage { throw error }
+        }
+        state.withLock { $0.window.forget(abandoned: Set(receipts)) }
     }
 
     private func renew() async {

@@ -4,7 +4,8 @@
 public struct ConsumeOptions: Sendable, Hashable {
     /// How many unsettled messages the sequence may hold, from 1 to 1000. More is faster; fewer is fairer to others.
     public var prefetch = 32
-    /// How long each delivery is leased, from 1 ms to 12 hours. With nil, the queue's setting applies.
+    /// How long each delivery is leased, from 1 ms to 12 hours. With nil, the queue's setting applies. With less than
+    /// 40 seconds, a delivery on a connection that has gone silent may cost an attempt before the client notices.
     public var lease: Duration?
     /// Whether leases are also extended for messages that are being processed, and not only for unread ones. Without
     /// this, a message is redelivered if processing it takes longer than its lease.
@@ -28,7 +29,7 @@ extension Queue {
     ///
     /// It ends when its task is cancelled, when the loop is left, or with ``QueueMessages/stop()``. Messages that have
     /// not been read are given back then; those being worked on can still be settled. Several tasks may iterate over
-    /// one sequence and share its messages.
+    /// one sequence and share its messages. Dropping a message unsettled counts as a failed attempt.
     public func messages(_ options: ConsumeOptions = ConsumeOptions()) -> QueueMessages {
         QueueMessages(QueueConsumer(queue: self, options: options))
     }

@@ -18,7 +18,7 @@ struct LockCommand: AsyncParsableCommand {
             The lock is renewed while the command runs. If the cluster cannot be reached for half of --ttl, the \
             process group gets SIGTERM. If the outage continues, it gets SIGKILL before the cluster can grant the lock \
             to anyone else. The lock is released when the command exits. If syncline lock itself is killed with \
-            SIGKILL, the group dies with it.
+            SIGKILL, the group dies with it. The group also gets SIGKILL if the lock is broken.
 
             The exit status is the command's own, or 128 + n if signal n ended it. It is 121 if the lock was not \
             acquired, 122 if it was lost, 123 if no node can be reached, 126 if the command cannot be run and 127 if \
@@ -32,8 +32,8 @@ struct LockCommand: AsyncParsableCommand {
     @Option(help: "The lock's mode: exclusive admits one holder, shared many, and update one beside shared holders.")
     var mode: LockMode = .exclusive
 
-    @Option(help: .time("The time to wait for the lock, such as 0s, 500ms, 30s, 5m or forever."))
-    var wait = TimeSpan(.seconds(30))
+    @Option(help: .time("The time to wait for the lock, such as 0s, 500ms, 5m or forever. The default is 30s."))
+    var wait: TimeSpan?
 
     @Option(help: .time("The time for which the lock outlives its last renewal, from 1s to 1h."))
     var ttl = TimeSpan(.seconds(10))
@@ -93,9 +93,15 @@ struct LockCommand: AsyncParsableCommand {
     ) {
         let request = Task {
             let (ttl, label) = (try ttl.finite("--ttl"), Self.label(label, running: command[0]))
-            let session = try await client.openSession(ttl: ttl, label: label, namespace: namespace)
-            return try await closingOnError(session) {
-                (session, try await session.lock(name, mode: mode, wait: wait.wait, priority: priority))
+            // Without --wait, a cluster that never answers is more likely a wrong address than an outage.
+            return try await client.take(
+                name,
+                mode: mode,
+                wait: wait?.wait ?? .upTo(.seconds(30)),
+                priority: priority,
+                waitsForCluster: wait != nil
+            ) { () async throws(SynclineError) in
+                try await client.openSession(ttl: ttl, label: label, namespace: namespace)
             }
         }
         guard let number = await Signals.cancel(request, on: signals) else { return try await request.value }

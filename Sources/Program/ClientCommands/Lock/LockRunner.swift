@@ -41,6 +41,10 @@ struct LockRunner {
             Task { for await state in session.states { sink.yield(.session(state)) } },
             Task { for await number in signals { sink.yield(.signal(number)) } },
             Task { await watchDeadline(sink) },
+            Task {
+                await session.waitForLoss(of: grant.name, token: grant.token)
+                if !session.state.isLost { sink.yield(.broken) }
+            },
         ]
         defer { for source in sources { source.cancel() } }
         var supervision = LockSupervision()

@@ -19,6 +19,7 @@ struct LockSupervision {
         case session(SessionState)
         /// The moment before the session's deadline has come.
         case killDue
+        case broken
         case child(ChildEvent)
         /// A signal that this process received.
         case signal(Int32)
@@ -45,7 +46,8 @@ struct LockSupervision {
         case .session(let new):
             state = new
             return sessionChanged()
-        case .killDue: return kill("the cluster could not be reached in time")
+        case .killDue: return state == .live ? [] : kill("the cluster could not be reached in time")
+        case .broken: return kill("the lock was broken")
         case .signal(let number): return [.signalGroup(number)]
         case .child(.stopped): return [.stopWithChild]
         case .child(.exited(let code)):
@@ -71,7 +73,7 @@ struct LockSupervision {
     }
 
     private mutating func kill(_ reason: String) -> [Action] {
-        guard !wasKilled, state != .live else { return [] }
+        guard !wasKilled else { return [] }
         wasKilled = true
         wasTold = true
         return [.say("\(reason); sending SIGKILL to the command"), .signalGroup(SIGKILL)]

@@ -45,7 +45,7 @@ struct QueueConsume: QueueSubcommand {
     @Option(
         help: .time(
             "The time for which a message stays hidden from other consumers unless its lease is extended. By "
-                + "default the queue's setting applies."
+                + "default it is 60s."
         )
     )
     var lease: TimeSpan?
@@ -83,7 +83,8 @@ struct QueueConsume: QueueSubcommand {
         let signals = Signals.terminations()
         var options = ConsumeOptions()
         options.prefetch = min(Swift.max(prefetch ?? parallel, parallel), max ?? 1000)
-        options.lease = try lease?.finite("--lease")
+        // A shorter lease could end, and cost an attempt, before a silent connection is noticed.
+        options.lease = try lease?.finite("--lease") ?? .seconds(60)
         options.label = LockCommand.label(running: command[0])
         let policy = ConsumePolicy(
             retryDelay: try retryDelay.finite("--retry-delay"),
