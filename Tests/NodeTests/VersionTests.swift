@@ -37,7 +37,7 @@ struct VersionTests {
         arguments: [
             ("deploy/kubernetes/Chart.yaml", "\nversion: "), ("deploy/kubernetes/Chart.yaml", "\nappVersion: "),
             ("deploy/kubernetes/README.md", "\nversion="), ("deploy/docker/Dockerfile", "image.version="),
-            ("clients/python/pyproject.toml", "\nversion = \""),
+            ("clients/python/src/syncline/__init__.py", "__version__ = \""),
         ]
     )
     func isCopied(to path: String, after label: String) throws {

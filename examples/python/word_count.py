@@ -25,9 +25,9 @@ def count_words(message: syncline.Message) -> None:
 
 
 with client:
-    client.call("QUEUE.DECLARE", files.name, "MAXATTEMPTS", 3)
+    files.declare(max_attempts=3)
     for name in sys.argv[1:]:
         files.publish(str(Path(name).absolute()))
     with files.work(count_words, retry_delay=0.1):
-        while any(map(client.call("QUEUE.STATS", files.name).get, ["ready", "delayed", "in_flight"])):
+        while any(map(files.stats().get, ["ready", "delayed", "in_flight"])):
             time.sleep(0.1)

@@ -52,7 +52,7 @@ def connect(driver, relay, beside):
     """Its clients are closed before the relay and the threads end."""
     def connect(*nodes, **options):
         kind = syncline.Client if driver == "threads" else syncline.asyncio.Client
-        client = kind([getattr(node, "endpoint", node) for node in nodes] or None, **options)
+        client = kind([getattr(node, "endpoint", node) for node in nodes] or None, **{"spread": False} | options)
         return stack.enter_context(client if driver == "threads" else Blocking(client))
 
     with contextlib.ExitStack() as stack:

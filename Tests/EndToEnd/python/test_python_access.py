@@ -3,13 +3,15 @@
 
 import re
 import shutil
+import ssl
 import sys
 import traceback
 
 import pytest
-from syncline import AccessError
+from syncline import AccessError, LockLost, State, __version__
 
-from harness import ROOT, Cluster, eventually, run
+from harness import RELEASED, ROOT, Cluster, eventually, run
+from support import python_api
 from support.certificates import Authority, client_env, protect, settled
 from support.client_relay import Relay
 from support.locks import token_of
@@ -39,6 +41,16 @@ def test_the_variables_of_the_command_line_lead_to_a_node_that_serves(cluster, c
         monkeypatch.setenv(f"SYNCLINE_{key}", value)
     with connect().lock(name) as grant:
         assert grant.session.endswith(f"~p{name}")
+
+
+def test_authorities_add_to_a_context_and_a_holder_needs_no_grant_to_learn_of_a_break(cluster, connect, name):
+    token = cluster[0].create_token(f"p{name}", f"write lock:default/{name}")
+    client = connect(cluster[0], tls=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ca=cluster.ca, token=token)
+    with pytest.raises(LockLost, match="broken"), client.lock(name, ttl=3) as grant:
+        cluster[0].resp().must("LOCK.BREAK", name, "REASON", "test")
+        eventually("the holder is told", lambda: grant.state is State.LOST)
+        told = True
+    assert told
 
 
 def test_a_worker_follows_its_function_to_the_next_token_and_ends_without_one(cluster, connect, name):
@@ -103,8 +115,14 @@ def test_it_installs_into_an_empty_environment_and_runs_its_readme(cluster, tmp_
         wanted = f"git+file://{tmp_path}/clone#subdirectory=clients/python"
     run(*pip, "install", *offline, "--ignore-installed", "--prefix", tmp_path / "empty", wanted)
     assert list(tmp_path.glob("empty/lib/*/site-packages/syncline/py.typed"))
+    [licence] = tmp_path.glob(f"empty/lib/*/site-packages/syncline-{__version__}.dist-info/licenses/LICENSE")
+    assert licence.read_text() == (ROOT / "LICENSE").read_text()
     examples = [block for block in BLOCK.findall((package / "README.md").read_text()) if block[1] == "python"]
-    assert len(examples) == 3 and not any(re.search(r":77\d\d", code) for _, _, code, _ in examples)
+    assert len(examples) == 4 and not any(re.search(r":77\d\d", code) for _, _, code, _ in examples)
     for _, _, code, output in examples:
         done = run(python, "-IWerror", "-c", code, env=client_env(cluster), cwd=tmp_path)
         assert (done.stdout, done.stderr) == (output, "")
+
+
+def test_the_released_api_stays():
+    assert set((RELEASED / "python-api.txt").read_text().splitlines()) - set(python_api.facts()) == set()

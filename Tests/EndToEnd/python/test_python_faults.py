@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Python package when answers are lost or spoiled, links are cut and nodes fail."""
 
+import os
+import socket
+
 import pytest
 from syncline import LockLost, OutcomeUnknown, State, Unavailable
 
@@ -26,7 +29,7 @@ def test_a_lost_or_malformed_answer_is_asked_for_again_and_acts_once(cluster, co
 def test_not_done_is_told_from_unknown(cluster, connect, relay, name):
     nobody = f"{HOST}:{free_port()}"
     with pytest.raises(Unavailable, match=nobody):
-        token_of(connect(nobody, timeout=0.1).lock(name))
+        token_of(connect(nobody, timeout=0.1).lock(name, wait=0.2))
     client = connect(nobody, relay, timeout=2)
     relay.spoiled[b"INCR"] = None
     with pytest.raises(OutcomeUnknown):
@@ -64,12 +67,40 @@ def test_a_silent_wait_is_repeated_without_losing_its_place(cluster, connect, re
     assert first.result(DEADLINE) < second.reply()[0]
 
 
-def test_a_session_that_cannot_release_is_given_up(connect, relay, name):
+def test_a_release_goes_on_after_its_block(cluster, connect, relay, name):
     with connect(relay, timeout=2).session(ttl=600) as session:
         with session.lock(name):
             relay.is_cut = True
-        assert session.state is State.LOST
+        assert not is_free(cluster[1], name)
         relay.is_cut = False
+        eventually("it is released", lambda: is_free(cluster[1], name))
+        assert session.state is State.LIVE
+
+
+def test_a_wait_outlasts_its_session(cluster, client, connect, relay, name, beside, caplog):
+    with client.lock(name):
+        waiting = beside(token_of, connect(relay, timeout=2).lock(name, ttl=2))
+        waiters(cluster[1], name, 1)
+        relay.is_cut = True
+        eventually("no new session can be opened", lambda: caplog.text.count("goes on") >= 2)
+    relay.is_cut = False
+    assert waiting.result(DEADLINE)
+
+
+def test_clients_spread_over_the_addresses_of_a_name_and_leave_a_silent_one(cluster, connect, relay, name, monkeypatch):
+    def resolve(host, port, *more, real=socket.getaddrinfo, **named):
+        ports = [relay.listener.getsockname()[1], cluster[1].port] if host == "all.test" else [port]
+        return [found for each in ports for found in real(HOST, each, *more, **named)]
+
+    monkeypatch.setattr(socket, "getaddrinfo", resolve)
+    for _ in range(40):
+        connect("all.test", spread=True).call("ECHO", "")
+    assert 0 < relay.count(b"ECHO") < 40
+    with connect("all.test", timeout=5).lock(name, ttl=600):
+        monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: os.stat(""))
+        relay.is_cut = True
+    monkeypatch.undo()
+    assert relay.count(b"LOCK.ACQUIRE") and is_free(cluster[1], name)
 
 
 def test_check_waits_through_jeopardy(connect, relay, name, beside):

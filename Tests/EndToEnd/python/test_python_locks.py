@@ -5,12 +5,14 @@ import asyncio
 import contextlib
 import math
 import sys
+from datetime import timedelta
 
 import pytest
 import syncline.asyncio
 from syncline import Deadlock, LockLost, NotAcquired, Refused, State
 
 from harness import DEADLINE, eventually, run
+from support.blocking import for_driver
 from support.locks import is_free, outlast, sessions, token_of, waiters
 
 
@@ -70,6 +72,44 @@ def test_no_block_gives_back_what_another_holds(client, name):
         assert client.call("LOCK.CHECK", "l", "TOKEN", newer.token, "NAMESPACE", name) and seen == [State.LOST]
 
 
+def test_a_newer_conversion_or_permit_does_not_hide_a_break(client, name):
+    with client.session() as session:
+        for is_lock, take in enumerate([lambda: session.semaphore(name, 1), lambda: session.lock(name, mode="shared")]):
+            with contextlib.ExitStack() as later:
+                with pytest.raises(LockLost), take():
+                    client.call("LOCK.BREAK", name, "REASON", "test")
+                    newer = later.enter_context(take())
+                    if is_lock:
+                        newer.convert("exclusive")
+                assert client.call("LOCK.CHECK", name, "TOKEN", newer.token)
+
+
+def test_a_holder_learns_of_a_break_and_takes_no_change_of_its_own_for_one(connect, relay, name):
+    client = connect(relay)
+    with client.session(ttl=3, namespace=name) as session, session.lock("c", mode="update") as outer:
+        with session.lock("c", mode="shared") as inner, session.semaphore("s", 2), session.semaphore("s", 2):
+            inner.convert("exclusive")
+            assert inner.token > outer.token
+            for block in session.lock("b"), session.semaphore("b", 1), session.campaign("b", ""):
+                with pytest.raises(LockLost, match="broken") as loss, block as grant:
+                    client.call("LOCK.BREAK", "b", "REASON", "test", "NAMESPACE", name)
+                    eventually("the holder is told", lambda: grant.state is State.LOST)
+                assert not isinstance(loss.value.__cause__, AssertionError)
+
+
+def test_several_locks_come_together_and_a_conversion_waits_for_readers(cluster, client, name):
+    other = f"{name}-2"
+    with client.session(timedelta(minutes=1)) as session, client.lock(name, mode="shared"):
+        for owner in client, session:
+            with pytest.raises(NotAcquired):
+                token_of(owner.lock_all([other, name], wait=timedelta(milliseconds=10)))
+            with owner.lock_all({name: "update", other: "exclusive"}, wait=0) as grants:
+                assert client.call("LOCK.CHECK", other, "TOKEN", grants.get(other).token)
+                with pytest.raises(NotAcquired):
+                    grants.get(name).convert("exclusive", wait=0)
+            assert is_free(cluster[0], other)
+
+
 def test_a_token_does_no_harm_while_auth_is_off(cluster, connect, name):
     assert token_of(connect(*cluster, token="early").lock(name))
 
@@ -86,7 +126,7 @@ def test_a_deadlock_names_its_cycle(cluster, client, name, beside):
                                       f"{two.id} (two) waits for first exclusive"}
 
 
-def test_a_broken_lock_and_a_closed_session_or_client_are_reported(client, name):
+def test_a_broken_lock_and_a_closed_session_or_client_are_reported(cluster, client, name):
     with client.session() as session:
         for owner in client, session:
             with pytest.raises(LockLost, match="broken"), owner.lock(name):
@@ -96,6 +136,7 @@ def test_a_broken_lock_and_a_closed_session_or_client_are_reported(client, name)
         with pytest.raises(LockLost, match=words), client.lock(name, ttl=3, on_change=seen.append) as grant:
             end()
             eventually("the holder is told", lambda: State.LOST in seen)
+    assert is_free(cluster[0], name)
     with pytest.raises(RuntimeError, match="closed"):
         client.leader(name)
 
@@ -152,7 +193,7 @@ def test_asyncio_cancels_the_blocks_of_a_lost_session_and_keeps_other_cancellati
     asyncio.run(main())
 
 
-def test_asyncio_finishes_a_cancelled_release_and_refuses_a_second_loop(cluster, name):
+def test_asyncio_finishes_a_cancelled_release_and_works_on_the_next_loop(cluster, name):
     async def main():
         async with client.session() as session:
             with pytest.raises(asyncio.CancelledError):
@@ -162,8 +203,8 @@ def test_asyncio_finishes_a_cancelled_release_and_refuses_a_second_loop(cluster,
 
     client = syncline.asyncio.Client(cluster[0].endpoint)
     asyncio.run(main())
-    with pytest.raises(RuntimeError, match="event loop"):
-        asyncio.run(main())
+    asyncio.run(main())
+    asyncio.run(client.aclose())
 
 
 FORK = """
@@ -192,15 +233,10 @@ async def main():
 
 asyncio.run(main())
 """
-WITHOUT_ASYNCIO = {"asyncio.Client": "Client", "asyncio.run": "", "async ": "", "await ": "", "_async": "", "Async": "",
-                   "aclose": "close"}
 
 
 def test_a_fork_loses_its_grants_without_releasing_them_and_publishes_under_its_own_numbers(cluster, driver, name):
-    program = FORK
-    for words in WITHOUT_ASYNCIO.items() if driver == "threads" else []:
-        program = program.replace(*words)
-    printed = run(sys.executable, "-uc", program, cluster[0].endpoint, name).stdout
+    printed = run(sys.executable, "-uc", for_driver(FORK, driver), cluster[0].endpoint, name).stdout
     assert printed.splitlines() == ["State.LOST", "The session belongs to the parent process.", "1"]
     assert cluster[0].http("GET", f"/v1/queues/{name}").json["ready"] == 3
 

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Publishing and working with the Python package."""
 
+import asyncio
+import pickle
 import threading
 import time
+from datetime import timedelta
 
 import pytest
-from syncline import Refused, Reject
+from syncline import LeaseLost, Refused, Reject
 
 from harness import DEADLINE, eventually
 from support.locks import outlast
@@ -57,8 +60,10 @@ def test_a_handler_acknowledges_rejects_or_nacks_and_may_start_before_its_queue(
     reaches(client, name, acked_total=1)
 
 
-def test_running_handlers_outlast_their_lease_a_broken_connection_and_a_stop(cluster, client, connect, relay, name):
-    client.call("QUEUE.DECLARE", name, "LEASE", 2_000)
+def test_running_handlers_outlast_their_lease_a_broken_connection_and_a_stop(cluster, client, connect, relay, name,
+                                                                             monkeypatch):
+    for module in "consumer", "worker":
+        monkeypatch.setattr(f"syncline._core.{module}.WORKER_LEASE", 2)
     client.call("QUEUE.PUBLISHMANY", name, *"abcde")
     seen, may_end = [], threading.Event()
     relay.spoiled[b"QUEUE.RECEIVE"] = None
@@ -70,6 +75,65 @@ def test_running_handlers_outlast_their_lease_a_broken_connection_and_a_stop(clu
         may_end.set()
     assert [(each.attempts, each.cause) for each in seen] == [(1, "not_resumed")] * 3
     reaches(client, name, acked_total=3, ready=2, in_flight=0)
+
+
+def test_messages_are_received_and_settled_by_hand_and_a_lost_answer_costs_no_attempt(connect, relay, name):
+    queue = connect(relay).queue(name)
+    for _ in range(2):
+        queue.declare(lanes=1, lease=timedelta(minutes=1), max_attempts=2, max_length=9, max_bytes=999, ttl=600,
+                      dedup=1, overflow="drop_oldest", per_key=2)
+    assert queue.receive(wait=0.01) == [] and queue.publish_many([]) == []
+    ids = queue.publish_many(iter("abcd"))
+    relay.spoiled[b"QUEUE.RECEIVE"] = None
+    a, b, c, d = received = queue.receive(9)
+    assert [(each.id, each.attempts, each.is_lost) for each in received] == [(each, 1, False) for each in ids]
+    queue.ack(pickle.loads(pickle.dumps(a)))
+    queue.nack(b, delay=600)
+    queue.reject(c, "bad")
+    queue.extend(d, 0.001)
+    [again] = queue.receive(wait=None)
+    with pytest.raises(LeaseLost):
+        queue.ack(d)
+    assert d.is_lost and (again.id, again.attempts) == (d.id, 2)
+    queue.ack(again)
+    stats = queue.stats()
+    assert (stats["acked_total"], stats["delayed"], stats["dead"]) == (2, 1, 1)
+    assert (stats["settings"]["lease_ms"], stats["settings"]["overflow"]) == (60_000, "drop_oldest")
+    eventually("the consumers without a message are closed", lambda: relay.count(b"CLOSE") == 2)
+
+
+def test_only_the_handler_whose_message_has_gone_is_told(client, name):
+    seen, may_end = [], threading.Event()
+    client.queue(name).publish_many(["a", "b"])
+    with client.queue(name).work(lambda each: seen.append(each) or may_end.wait(DEADLINE), 2, ttl=3):
+        eventually("both run", lambda: len(seen) == 2)
+        client.call("QUEUE.REJECT", name, seen[0].receipt)
+        eventually("one is told", lambda: seen[0].is_lost and not seen[1].is_lost)
+        with pytest.raises(LeaseLost):
+            seen[0].check()
+        may_end.set()
+
+
+def test_a_handler_that_is_cancelled_or_exits_costs_an_attempt(client, name):
+    def handle(message):
+        raise asyncio.CancelledError if message.attempts == 1 else SystemExit
+
+    client.queue(name).declare(max_attempts=2)
+    client.queue(name).publish("")
+    client.queue(name).work(handle, retry_delay=0)
+    reaches(client, name, dead=1, nacked_total=2)
+
+
+def test_a_silent_receive_costs_no_attempt_however_short_the_lease(cluster, client, connect, relay, name):
+    seen = []
+    client.queue(name).declare(max_attempts=1, lease=0.1)
+    with connect(relay, cluster[1]).queue(name).work(seen.append, ttl=6):
+        reaches(client, name, waiters=1)
+        relay.is_cut = True
+        for count in 1, 2:
+            client.queue(name).publish("")
+            reaches(client, name, acked_total=count)
+    assert [(each.attempts, each.cause) for each in seen] == [(1, "not_resumed"), (1, "none")]
 
 
 def test_a_handler_cannot_wait_for_itself(client, name, caplog):
@@ -84,13 +148,14 @@ def test_a_worker_goes_on_after_its_consumer_has_expired(client, connect, relay,
         if len(causes) == 1:
             relay.is_cut = True
             reaches(client, name, ready=1)
+            causes.append(message.is_lost)
             relay.is_cut = False
 
     causes = []
     client.queue(name).publish("")
     with connect(relay).queue(name).work(handle, ttl=2):
         reaches(client, name, acked_total=1)
-    assert causes == ["none", "consumer_expired"]
+    assert causes == ["none", True, "consumer_expired"]
 
 
 def test_each_message_is_stored_once_and_handled_while_a_node_is_killed(cluster, client, name, beside):

@@ -7,6 +7,16 @@ import functools
 import inspect
 import threading
 
+WITHOUT_ASYNCIO = {"asyncio.Client": "Client", "asyncio.run": "", "async ": "", "await ": "", "_async": "", "Async": "",
+                   "aclose": "close"}
+
+
+def for_driver(program, driver):
+    """Turns a program for asyncio into one for threads."""
+    for words in WITHOUT_ASYNCIO.items() if driver == "threads" else []:
+        program = program.replace(*words)
+    return program
+
 
 @functools.cache
 def loop():

@@ -1,42 +1,104 @@
 # SPDX-License-Identifier: Apache-2.0
 """The client for threads."""
 
+import functools
 import inspect
-from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
-from typing import Any
+from collections.abc import Callable
+from typing import Any, cast
 
-from ._base import TTL, BaseClient, BaseSession, BaseWorker, Source, own_label
-from ._core.connection import Command
-from ._core.hold import BaseGrant
+from ._base import BaseClient, BaseSession, Locks
+from ._blocks import BaseBlock, BaseGrant, BaseLock, Entry, Terms, finished, per_statement, refuse_generators
+from ._core.arguments import Span
+from ._core.cluster import TTL
+from ._core.errors import LockLost, NotAcquired
 from ._core.lease import Listener
-from ._core.locks import Leader
-from ._core.messages import BaseQueue, Message
-from ._core.session import Claim, SessionSettings
-from ._drivers.threads import ThreadDriver, run
+from ._core.messages import Message
+from ._core.worker import BaseWorker
+from ._io.threads import P, blocking, run, spawn
+from ._io.waits import Result, T
+from ._queues import BaseQueue, is_handler
 
 
 class Grant(BaseGrant):
     """A lock, permits or a leadership, for the time of a block."""
 
-    def check(self) -> None:
-        """Waits while the session is in jeopardy, and raises `LockLost` when it is lost."""
-        run(self._hold.check())
+    check = blocking(BaseGrant._check)
+    convert = blocking(BaseGrant._convert)
 
 
-class Session(BaseSession[AbstractContextManager[Grant]]):
+class Block(BaseBlock[T]):
+    def __enter__(self) -> T:
+        return self._enter(self._entry_of_block())
+
+    @per_statement
+    def __exit__(self, kind: object, error: BaseException | None, trace: object, entry: Entry[T] | None = None) -> None:
+        self._exit(self._leave(entry), error)
+
+    def __call__(self, function: Callable[P, Result]) -> Callable[P, Result]:
+        """Runs each call of a function in a block, and a generator from its first step to its end."""
+        def call(*given: P.args, **named: P.kwargs) -> Result:
+            with self:
+                return finished(function(*given, **named))
+
+        def generate(*given: P.args, **named: P.kwargs) -> Any:
+            with self:
+                return (yield from cast(Any, function(*given, **named)))
+
+        if inspect.isgeneratorfunction(function):
+            return functools.wraps(function)(generate)
+        refuse_generators(function)
+        if inspect.iscoroutinefunction(function):
+            raise TypeError("Only a lock of syncline.asyncio can protect a coroutine.")
+        return functools.wraps(function)(call)
+
+    def _enter(self, entry: Entry[T]) -> T:
+        try:
+            return run(self._begin(entry))
+        except BaseException:
+            run(entry.keeper.await_end(self._leave(entry).hold))
+            raise
+
+    def _exit(self, entry: Entry[T], error: BaseException | None) -> None:
+        run(entry.keeper.await_end(entry.hold))
+        entry.judge(error)
+
+
+class Lock(Block[T], BaseLock[T]):
+    """A context manager and decorator, which threads may share and use again."""
+
+    def acquire(self, blocking: bool = True, timeout: Span | None = None) -> bool:
+        """Returns whether it was granted within `timeout`, or else within the lock's own `wait`."""
+        try:
+            self._enter(self._entry_of_call(blocking, timeout))
+        except NotAcquired:
+            return False
+        return True
+
+    def release(self) -> None:
+        """Raises `LockLost` if the lock was not held until now."""
+        self._exit(self._leave(self._held_entry()), None)
+
+    locked = blocking(BaseLock._locked)
+
+
+class ThreadLocks(Locks[Lock[Grant], Lock[dict[str, Grant]]]):
+    def _one(self, terms: Terms) -> Lock[Grant]:
+        return Lock(terms, lambda hold, session: Grant(hold, session, *hold.tokens))
+
+    def _several(self, terms: Terms) -> Lock[dict[str, Grant]]:
+        return Lock(terms, lambda hold, session: {name: Grant(hold, session, name) for name in hold.tokens})
+
+
+class Session(BaseSession, ThreadLocks):
     """One owner of several locks, with reentry and deadlock detection. Its users do not exclude each other."""
 
-    def leader(self, name: str) -> Leader | None:
-        return run(self._client._cluster.leader(name, self.namespace))
+    leader = blocking(BaseSession._leader)
 
 
 class Worker(BaseWorker):
     """A consumer that runs in the background. The end of its block stops it and waits for it."""
 
-    def join(self) -> None:
-        """Waits until the worker has stopped, and raises the error that stopped it, if any."""
-        run(self._join())
+    join = blocking(BaseWorker._join)
 
     def __enter__(self) -> "Worker":
         return self
@@ -46,72 +108,69 @@ class Worker(BaseWorker):
         self.join()
 
 
-class Queue(BaseQueue[str]):
-    def __init__(self, client: "Client", name: str) -> None:
-        super().__init__(name)
-        self._client = client
+class Queue(BaseQueue):
+    declare = blocking(BaseQueue._declare)
+    publish = blocking(BaseQueue._publish)
+    publish_many = blocking(BaseQueue._publish_many)
+    receive = blocking(BaseQueue._receive)
+    ack = blocking(BaseQueue._ack)
+    nack = blocking(BaseQueue._nack)
+    reject = blocking(BaseQueue._reject)
+    extend = blocking(BaseQueue._extend)
+    stats = blocking(BaseQueue._stats)
 
-    def work(self, handler: Callable[[Message], object], concurrency: int = 1, *, ttl: float = TTL,
-             retry_delay: float = 1) -> Worker:
+    def work(self, handler: Callable[[Message], object], concurrency: int = 1, *, ttl: Span = TTL,
+             retry_delay: Span = 1) -> Worker:
         """Starts to run `handler` for each message, and extends the message's lease meanwhile.
 
         A return acknowledges, `Reject` rejects, and any other exception nacks with `retry_delay`, which doubles with
         each attempt. If the process dies, its messages return after `ttl`.
         """
-        async def handle(message: Message) -> None:
-            if inspect.isawaitable(handler(message)):
-                raise TypeError("A handler that has to be awaited needs syncline.asyncio.")
+        async def handle(message: Message) -> BaseException | None:
+            try:
+                if inspect.isawaitable(handler(message)):
+                    raise TypeError("A handler that has to be awaited needs syncline.asyncio.")
+            except BaseException as error:
+                return error
+            return None
 
-        if not callable(handler) or inspect.iscoroutinefunction(handler):
+        if not is_handler(handler) or inspect.iscoroutinefunction(handler):
             raise TypeError("handler must be a plain function.")
-        return Worker(self._client._consume(self.name, handle, concurrency, ttl, retry_delay))
+        worker = Worker(self._client._cluster().consumer(self.name, ttl), handle, concurrency, retry_delay)
+        self._start(worker, spawn)
+        return worker
 
-    def _publish(self, command: Command, is_numbered: bool) -> str:
-        return run(self._client._cluster.publish(command, is_numbered))
 
-
-class Client(BaseClient[AbstractContextManager[Grant]]):
+class Client(BaseClient, ThreadLocks):
     """A client that threads may share. Each block of `lock`, `semaphore` or `campaign` has a session of its own."""
 
-    @contextmanager
-    def session(self, ttl: float = TTL, *, namespace: str = "default", label: str = "", lock_delay: float = 0,
-                owner: str = "") -> Iterator[Session]:
-        """Keeps a session open for a block. The options are those of SESSION.OPEN, in seconds."""
-        session = run(self._cluster.open(SessionSettings(ttl, namespace, label or own_label(), lock_delay, owner)))
-        try:
-            yield Session(self, session)
-        finally:
-            run(session.close())
+    leader = blocking(BaseClient._leader)
+    call = blocking(BaseClient._call)
+    close = blocking(BaseClient._close)
 
-    def leader(self, name: str, *, namespace: str = "default") -> Leader | None:
-        return run(self._cluster.leader(name, namespace))
+    def session(self, ttl: Span = TTL, *, namespace: str = "default", label: str = "", lock_delay: Span = 0,
+                owner: str = "") -> Block[Session]:
+        """Keeps a session open for a block. The options are those of SESSION.OPEN, in seconds."""
+        terms = self._session_terms(ttl, namespace=namespace, label=label, lock_delay=lock_delay, owner=owner)
+        return Block(terms, lambda _, session: Session(self, session))
+
+    def lead(self, name: str, value: str | bytes, work: Callable[[Grant], T], ttl: Span = TTL, *,
+             namespace: str = "default", on_change: Listener | None = None) -> T:
+        """Runs `work` as the leader, and campaigns again after each loss. Returns what it returns while it leads."""
+        while True:
+            grant = None
+            try:
+                with self.campaign(name, value, ttl=ttl, namespace=namespace, on_change=on_change) as grant:
+                    return finished(work(grant))
+            except LockLost:
+                if self._is_closed or not (grant and grant._hold.loss):
+                    raise
 
     def queue(self, name: str) -> Queue:
         return Queue(self, name)
-
-    def call(self, command: str, *words: str | bytes | int) -> Any:
-        """Sends any other command. It is tried at another node only if it was certainly not carried out."""
-        return run(self._cluster.call([command, *words]))
-
-    def close(self) -> None:
-        """Stops the workers and waits for them. Blocks that still run lose their locks."""
-        run(self._close())
 
     def __enter__(self) -> "Client":
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
-
-    def _driver(self) -> ThreadDriver:
-        return ThreadDriver(self._settings)
-
-    @contextmanager
-    def _holding(self, source: Source, claim: Claim, on_change: Listener | None) -> Iterator[Grant]:
-        hold = run(self._hold(source, claim, on_change))
-        try:
-            yield Grant(hold)
-        except BaseException as error:
-            run(hold.end(error))
-            raise
-        run(hold.end(None))

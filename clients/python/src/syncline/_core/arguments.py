@@ -2,6 +2,12 @@
 """The checks of arguments, with the server's bounds. No message repeats a value, which might be a secret."""
 
 import math
+from datetime import timedelta
+from typing import Literal, get_args
+
+Span = float | timedelta
+Mode = Literal["exclusive", "update", "shared"]
+MODES = get_args(Mode)
 
 
 def data(name: str, value: object, most: float = math.inf, least: int = 0) -> bytes:
@@ -35,10 +41,22 @@ def integer(name: str, value: object, least: int, most: int) -> int:
 
 
 def seconds(name: str, value: object, least: float, most: float) -> float:
+    if isinstance(value, timedelta):
+        value = value.total_seconds()
     if not isinstance(value, (int, float)) or isinstance(value, bool):
-        raise TypeError(f"{name} must be a number of seconds.")
+        raise TypeError(f"{name} must be a number of seconds or a timedelta.")
     if not least <= value <= most:
         raise ValueError(f"{name} must be from {least} to {most} seconds.")
+    return value
+
+
+def wait(value: object, name: str = "wait") -> float:
+    return math.inf if value is None else seconds(name, value, 0, 604_800)
+
+
+def mode(value: str) -> str:
+    if value not in MODES:
+        raise ValueError("mode must be 'exclusive', 'update' or 'shared'.")
     return value
 
 

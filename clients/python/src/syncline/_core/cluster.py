@@ -2,49 +2,44 @@
 """All that one client has in one process."""
 
 import itertools
-from collections.abc import Iterator, Sequence
+import os
+import secrets
+import socket
 from typing import Any
 
+from .._io.names import Names
+from .._io.waits import Gate, Work
 from . import arguments
+from .arguments import Span
 from .connection import Command, string
 from .consumer import Consumer
-from .driver import Address, Driver
-from .errors import OutcomeUnknown, Unavailable
 from .keeper import Keeper
-from .locks import Leader, leader_or_none
-from .nodes import MAX_CALLS, Choice, Nodes, Retries
-from .session import OpenSession, SessionSettings
+from .nodes import MAX_CALLS, Choice, Nodes, ReservedNodes, Retries
+from .settings import Settings
+from .worker import BaseWorker
 
+TTL = 10.0
 # The commands that would change a connection for its next user.
 STATEFUL = b"AUTH CLIENT HELLO LOCK.WATCH MULTI QUEUE.SUBSCRIBE QUIT RESET SELECT SUBSCRIBE WATCH".split()
 
 
+def own_label() -> str:
+    return f"{socket.gethostname()[:64]}:{os.getpid()}"
+
+
 class Cluster:
-    def __init__(self, io: Driver, addresses: Sequence[Address], timeout: float) -> None:
-        self.io = io
+    def __init__(self, settings: Settings) -> None:
+        names = Names(settings.addresses, settings.spreads)
         # A node may serve only some of the services, so each finds its own.
-        choices = [Choice(addresses) for _ in range(3)]
-        self._locks, self.queues, self._others = (Nodes(io, choice, timeout) for choice in choices)
-        # Waits must not use up the connections that renew.
-        self._keeper = Keeper(Nodes(io, choices[0], timeout))
-        self._consumers: set[Consumer] = set()
+        self.locks = Nodes(settings, Choice(names))
+        self.queues = Nodes(settings, Choice(names))
+        self._others = Nodes(settings, Choice(names))
+        self._reserved_queues = ReservedNodes(self.queues)
+        self.keeper = Keeper(self.locks)
+        self.workers: set[BaseWorker] = set()
         # A producer has one publish at a time, so that the queue still remembers its number when it is repeated.
-        self._producers: list[tuple[str, Iterator[int]]] = [(io.new_id(), itertools.count(1)) for _ in range(MAX_CALLS)]
-        self._free_producers = io.semaphore(MAX_CALLS)
-
-    @property
-    def is_closed(self) -> bool:
-        return self._keeper.is_closed
-
-    async def open(self, settings: SessionSettings) -> OpenSession:
-        return await OpenSession.open(self._locks, self._keeper, settings)
-
-    async def leader(self, name: str, namespace: str) -> Leader | None:
-        command = ["ELECTION.LEADER", arguments.text("name", name), "NAMESPACE", arguments.namespace(namespace)]
-        try:
-            return await self._locks.call(command, leader_or_none)
-        except OutcomeUnknown as error:
-            raise Unavailable("No node said in time who leads.") from error
+        self._producers = [(secrets.token_hex(12), itertools.count(1)) for _ in range(MAX_CALLS)]
+        self._publishes = Gate(MAX_CALLS, longest=4 * settings.timeout)
 
     async def call(self, words: Command) -> Any:
         command = [b"%d" % word if type(word) is int else arguments.data("A word", word) for word in words]
@@ -52,36 +47,25 @@ class Cluster:
             raise ValueError("This command needs a connection of its own, so send it with a Redis client.")
         return await self._others.call(command, lambda answer: answer, may_repeat=False)
 
-    async def publish(self, command: Command, is_numbered: bool) -> str:
-        if is_numbered:
-            return await self.queues.call(command, string)
-        retries = Retries(self.io, self.queues.timeout)
-        await self._free_producers.acquire()
-        name, numbers = producer = self._producers.pop()
-        try:
-            command = [*command, "PRODUCER", name, "SEQUENCE", next(numbers)]
-            return await self.queues.call(command, string, retries=retries)
-        finally:
-            self._producers.append(producer)
-            self._free_producers.release()
+    async def publish(self, command: Command) -> str:
+        def send(place: int) -> Work[str]:
+            name, numbers = self._producers[place]
+            return self.queues.call([*command, "PRODUCER", name, "SEQUENCE", next(numbers)], string, retries=retries)
 
-    def start(self, consumer: Consumer) -> Consumer:
-        async def run() -> None:
-            await consumer.run()
-            self._consumers.discard(consumer)
+        retries = Retries(self.queues.timeout)
+        return await self._publishes.run(send)
 
-        self._consumers.add(consumer)
-        self.io.spawn(run())
-        return consumer
+    def consumer(self, queue: str, ttl: Span = TTL) -> Consumer:
+        ttl = arguments.seconds("ttl", ttl, 1, 3_600)
+        return Consumer(self.queues, self._reserved_queues, self.keeper, queue=queue, label=own_label(), ttl=ttl)
 
-    async def close(self) -> None:
-        try:
-            for consumer in (consumers := self._consumers.copy()):
-                consumer.stop()
-            for consumer in consumers:
-                await consumer.join()
-        finally:
-            # Sessions are closed by their own blocks, which may need time to learn of their loss.
-            self._keeper.close()
-            for nodes in self._locks, self.queues, self._others:
-                nodes.close()
+    async def stop_workers(self) -> None:
+        for worker in (workers := self.workers.copy()):
+            worker.stop()
+        for worker in workers:
+            await worker._await_end()
+
+    def stop(self) -> None:
+        self.keeper.stop()
+        for nodes in self.locks, self.queues, self._others, self._reserved_queues:
+            nodes.close()

@@ -23,7 +23,11 @@ class NotAcquired(Error):
 
 
 class LockLost(Error):
-    """The session has ended, so others may hold what it held or waited for."""
+    """The session has ended or the lock was broken, so others may hold it."""
+
+
+class LeaseLost(Error):
+    """The delivery of a message has ended, so another worker may have it."""
 
 
 class Refused(Error):

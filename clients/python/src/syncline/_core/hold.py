@@ -1,79 +1,212 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The time from a grant to the end of its block."""
+"""What one block has at the cluster. Its caller takes that, and the keeper gives it back."""
 
-from .errors import LockLost
-from .keeper import announce
-from .lease import Listener, State
-from .session import Claim, OpenSession
+import contextlib
+import math
+from collections.abc import Callable
+
+from .._io.scheduler import log
+from .._io.waits import Signal, Wait, now
+from .connection import Command, number
+from .errors import UNANSWERED, Error, LockLost, NotAcquired, Refused, has_code
+from .lease import EXPIRED, Listener, State
+from .nodes import Nodes
+from .session import IN_DOUBT, Claim, OpenSession, SessionSettings
+
+BROKEN = "The lock was broken, or its session was closed."
+# The claim of a block that only keeps a session open.
+NOTHING = Claim(acquire=["SESSION"], releases={}, wait=0)
+Source = OpenSession | SessionSettings
 
 
 class Hold:
-    def __init__(self, session: OpenSession, claim: Claim, owns_session: bool, on_change: Listener | None) -> None:
-        self._session, self._owns_session = session, owns_session
-        self.claim, self.lease = claim, session.lease
-        self.token = 0
-        self.is_held = False
-        self._listeners: list[Listener] = []
-        self._on_change, self._told = on_change, State.LIVE
+    """Each step is noted before it is taken, so the keeper can clean up wherever an interrupt stops the caller."""
 
-    async def begin(self, *listeners: Listener) -> None:
-        # The cluster does not count campaigns, so the first block's end would resign for both.
-        if self.claim.acquire[0] == "ELECTION.CAMPAIGN":
-            if self._session.campaigns.setdefault(self.claim.name, self) is not self:
-                raise ValueError("The session already campaigns in this election.")
-        try:
-            self.token = await self._session.acquire(self.claim, takes_back=not self._owns_session)
-            self.is_held = True
-            await self.lease.check()
-        except BaseException:
-            await self._give_back()
-            raise
-        self._listeners = [self._tell, *listeners]
-        self.lease.listeners += self._listeners
+    def __init__(self, source: Source, claim: Claim, owner: Callable[[], object], on_change: Listener | None) -> None:
+        self.source = source
+        self.session = source if isinstance(source, OpenSession) else None
+        self.owns_session = self.session is None
+        self.claim = claim
+        self.owner = owner
+        """A weak reference, which dies when the block is left."""
+        self.listeners = [on_change] if on_change else []
+        self.dispatch: Callable[[Callable[[], None]], None] = lambda call: call()
+        """The way from the keeper's thread to that of the listeners."""
+        self.tokens: dict[str, int] = {}
+        self.has_begun = False
+        self.given_back = Signal()
+        self._in_doubt: list[Command] = []
+        self._broken: set[str] = set()
+        # The loss at the moment of leaving. Caller and keeper may both append, and the first counts.
+        self._ends: list[str] = []
+        self._told = State.LIVE
 
-    async def check(self) -> None:
-        if not self.is_held:
-            raise LockLost(f"The block that held '{self.claim.name}' has ended.")
-        await self.lease.check()
+    @property
+    def is_left(self) -> bool:
+        return bool(self._ends)
 
-    async def end(self, error: BaseException | None) -> None:
-        """Raises if the block was not protected to its end, unless it ended by an interrupt or already says so."""
-        for listener in self._listeners:
-            self.lease.listeners.remove(listener)
-        reason = self.lease.reason if self.lease.is_lost() else ""
-        if not await self._give_back():
-            reason = reason or "The lock was broken, or its session was closed."
-        if reason:
-            announce([self._tell], State.LOST)
-        if reason and isinstance(error, Exception | None) and not isinstance(error, LockLost):
-            raise LockLost(reason) from error
-
-    def _tell(self, state: State) -> None:
-        if self._on_change and self._told not in (state, State.LOST):
-            self._told = state
-            self._on_change(state)
-
-    async def _give_back(self) -> bool:
-        was_held, self.is_held = self.is_held, False
-        try:
-            if self._owns_session:
-                return await self._session.close() != 0
-            return was_held and not self.lease.is_lost() and await self._session.release(self.claim, self.token)
-        finally:
-            if self._session.campaigns.get(self.claim.name) is self:
-                del self._session.campaigns[self.claim.name]
-
-
-class BaseGrant:
-    def __init__(self, hold: Hold) -> None:
-        self._hold = hold
-        self.name: str = hold.claim.name
-        self.namespace: str = hold.lease.namespace
-        self.session: str = hold.lease.session
-        self.token: int = hold.token
-        """The fencing token, which is higher than those of all earlier grants of this name."""
+    @property
+    def loss(self) -> str:
+        """The reason why the block is not protected, or was not to its end."""
+        of_session = self.session.lease.loss if self.session else ""
+        if self._ends:
+            return self._ends[0] or (BROKEN if self._broken else "")
+        return of_session or (BROKEN if any(map(self._is_broken, self.tokens)) else "")
 
     @property
     def state(self) -> State:
-        """The state by the clock of this moment. After its block, a grant counts as lost."""
-        return self._hold.lease.state if self._hold.is_held else State.LOST
+        return State.LOST if self.is_left or self.loss or not self.session else self.session.lease.state
+
+    async def begin(self, nodes: Nodes, on_open: Callable[[OpenSession], None]) -> None:
+        end = now() + self.claim.wait
+        while not self.is_left:
+            try:
+                if isinstance(self.source, SessionSettings):
+                    on_open(session := await self._open(nodes, self.source))
+                else:
+                    session = self.source
+                if self.claim.releases and not self.is_left:
+                    await self._acquire(nodes, session, end)
+                await self.check()
+                self.has_begun = True
+                return
+            except (LockLost, *UNANSWERED) as error:
+                is_outage = not isinstance(error, LockLost) or self.loss == EXPIRED
+                if not (is_outage and self.owns_session and now() < end):
+                    raise
+                log.warning("The wait for %s goes on: %s", self._names, error)
+        raise LockLost(self.loss)
+
+    async def check(self) -> None:
+        while (state := self.state) is State.JEOPARDY:
+            await Wait(0.01)
+        if state is State.LOST:
+            raise LockLost(self.loss or f"The block that held {self._names} has ended.")
+
+    async def convert(self, session: OpenSession, name: str, mode: str, wait: float) -> None:
+        await self.check()
+        claim = Claim(["LOCK.CONVERT", name, "MODE", mode], {name: []}, wait)
+        in_doubt: list[Command] = []
+        before = session.changed.get(name, 0)
+        session.changed[name] = math.inf
+        try:
+            tokens = await session.acquire(claim, now() + wait, in_doubt)
+        except Refused as refusal:
+            if refusal.code != "NOTHELD":
+                raise
+            self._broken.add(name)
+            raise LockLost(BROKEN) from None
+        finally:
+            if not in_doubt:
+                session.changed[name] = before
+        if not tokens:
+            raise NotAcquired(f"'{name}' was not converted within {wait} s.")
+        self.tokens = self.tokens | tokens
+        session.changed |= tokens
+        await self.check()
+
+    def leave(self, loss: str = "") -> None:
+        if self.is_left:
+            return
+        if self.session:
+            self.session.leaving[self.given_back] = self.claim
+        self._ends.append(self.loss or loss)
+
+    def forget(self) -> None:
+        if session := self.session:
+            session.leaving.pop(self.given_back, None)
+            for name in self.claim.releases:
+                if session.campaigns.get(name) is self:
+                    del session.campaigns[name]
+        self.given_back.set()
+
+    def tell(self, state: State) -> None:
+        if self._told in (state, State.LOST):
+            return
+        self._told = state
+        for listener in self.listeners.copy():
+            try:
+                listener(state)
+            except (Exception, SystemExit):
+                log.exception("A callback for the state of a session failed.")
+
+    async def doubt(self, nodes: Nodes, session: OpenSession, name: str) -> None:
+        """Is due when a token is no longer current. A conversion or further permits also change it."""
+        if (self.claim.kind == "SEMAPHORE" or name in session.changed) and await session.may_hold(nodes, name):
+            return
+        if not self.is_left:
+            self._broken.add(name)
+
+    async def give_back(self, nodes: Nodes) -> None:
+        if not (session := self.session):
+            return
+        try:
+            await (self._close if self.owns_session else self._release)(nodes, session)
+        except Exception:
+            session.lease.end(IN_DOUBT)
+
+    @property
+    def _names(self) -> str:
+        return ", ".join(f"'{name}'" for name in self.claim.releases)
+
+    def _is_broken(self, name: str) -> bool:
+        """After a break, an older block must not release what a newer one of its session holds."""
+        if self.session and self.session.acquired.get(name, 0) > self.tokens.get(name, math.inf):
+            self._broken.add(name)
+        return name in self._broken
+
+    async def _open(self, nodes: Nodes, settings: SessionSettings) -> OpenSession:
+        # The cluster gives the old session a new life after an outage, and its wait would be granted first.
+        if self.session:
+            with contextlib.suppress(Refused):
+                await nodes.call(["SESSION.CLOSE", self.session.id], number)
+        self.tokens = {}
+        self.session = await OpenSession.open(nodes, settings)
+        return self.session
+
+    async def _acquire(self, nodes: Nodes, session: OpenSession, end: float) -> None:
+        for given_back, other in session.leaving.copy().items():
+            if other.releases.keys() & self.claim.releases.keys():
+                await given_back.wait(nodes.timeout)
+        # The cluster does not count campaigns, so the first block's end would resign for both.
+        for name in self.claim.releases if self.claim.kind == "ELECTION" else []:
+            if session.campaigns.setdefault(name, self) is not self:
+                raise ValueError("The session already campaigns in this election.")
+        # Further permits would hide that the earlier ones were broken.
+        for name in self.claim.releases if self.claim.kind == "SEMAPHORE" else []:
+            if (latest := session.changed.get(name)) and not await session.may_hold(nodes, name):
+                session.acquired[name] = latest + 1
+        self.tokens = await session.acquire(self.claim, end, self._in_doubt)
+        if not self.tokens:
+            raise NotAcquired(f"{self._names} was not granted within {self.claim.wait} s.")
+        for name, token in self.tokens.items():
+            known = session.changed.get(name, 0)
+            if self.claim.kind == "SEMAPHORE":
+                session.changed[name] = max(token, known)
+            elif token > max(session.acquired.get(name, 0), known):
+                session.acquired[name] = token
+
+    async def _close(self, nodes: Nodes, session: OpenSession) -> None:
+        session.lease.end(self.loss or "The session was closed.")
+        try:
+            released = await nodes.call(["SESSION.CLOSE", session.id], number)
+        except Error as error:
+            released = 0 if has_code(error, "NOSESSION") else len(self.tokens)
+        if released < len(self.tokens):
+            self._broken.update(self.tokens)
+
+    async def _release(self, nodes: Nodes, session: OpenSession) -> None:
+        if self._in_doubt and not self.tokens:
+            self.tokens = await session.settle(nodes, self.claim, self._in_doubt[0])
+        for name, token in self.tokens.items():
+            left = 0
+            try:
+                if not self._is_broken(name):
+                    left = await session.insist(nodes, session.numbered(self.claim.releases[name]), number)
+            except Refused as refusal:
+                if refusal.code not in ("NOTHELD", "NOSESSION", "WRONGKIND"):
+                    raise
+                self._broken.add(name)
+            if not left and session.acquired.get(name, 0) <= token:
+                session.acquired.pop(name, None)
+                session.changed.pop(name, None)

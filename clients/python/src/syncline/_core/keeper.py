@@ -1,123 +1,217 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The renewal of a client's sessions."""
+"""The thread that renews a client's sessions and releases its locks. No signal handler or cancellation reaches it."""
 
+import atexit
+import contextlib
+import functools
 import logging
 import math
+import os
+import sys
+import weakref
+from collections import Counter, deque
+from collections.abc import Callable
 
-from .connection import number
-from .errors import UNANSWERED, has_code
-from .lease import JEOPARDY, LOSS, RENEWAL, Lease, Listener, State, renewal_patience
-from .nodes import Nodes
+from .._io.scheduler import Scheduler, log
+from .._io.threads import run
+from .._io.waits import Signal, Wait, now
+from .connection import Command, number
+from .errors import UNANSWERED, Error, has_code
+from .hold import Hold
+from .lease import ENDED, JEOPARDY, LOSS, RENEWAL, State, renewal_patience
+from .nodes import Nodes, ReservedNodes
+from .session import OpenSession
 
-log = logging.getLogger("syncline")
-ENDED = "The cluster has ended the session."
 CLOSED = "The client was closed."
-# The most renewals that are sent before their answers are read.
+# The most commands that are sent before their answers are read.
 MAX_BATCH = 256
-# A namespace and a TTL.
-Group = tuple[str, float]
-
-
-def announce(listeners: list[Listener], state: State) -> None:
-    for listener in listeners.copy():
-        try:
-            listener(state)
-        except (Exception, SystemExit):
-            log.exception("A callback for the state of a session failed.")
+# The most releases of one namespace that are under way.
+MAX_RELEASES = 16
+KEEPERS: "weakref.WeakSet[Keeper]" = weakref.WeakSet()
+# A command, and what takes its answer.
+Question = tuple[Command, Callable[[int | Error], None]]
 
 
 class Keeper:
-    """One thread or task keeps the time, and never waits for a node, so that it reports a loss when it is due.
+    """Each namespace is renewed by itself, or a shard without a leader would hold up the others' answers."""
 
-    Each group is renewed on a connection of its own, or a shard without a leader would hold up the others' answers.
-    """
-
-    def __init__(self, nodes: Nodes) -> None:
-        self._nodes, self._io = nodes, nodes.io
-        # The leases, each with the state of which its listeners know.
-        self._leases: dict[Lease, State] = {}
-        self._renewing: set[Group] = set()
-        self._changed, self._due = self._io.signal(), math.inf
+    def __init__(self, callers: Nodes) -> None:
+        self.scheduler = Scheduler()
         self.is_closed = False
-        self._io.spawn(self._run())
+        self._callers = callers
+        self._nodes = ReservedNodes(callers)
+        self._pid = os.getpid()
+        # The holds, each with the state of which its listeners know.
+        self._holds: dict[Hold, State] = {}
+        self._returning: set[Hold] = set()
+        # For each namespace, the holds whose release has not begun, and the coroutines that work on them.
+        self._backlog: dict[str, deque[Hold]] = {}
+        self._releasers: Counter[str] = Counter()
+        self._renewing: set[str] = set()
+        self._changed = Signal()
+        self._due = math.inf
+        KEEPERS.add(self)
 
-    def add(self, lease: Lease) -> None:
-        self._leases[lease] = State.LIVE
+    def start(self) -> None:
+        self.scheduler.start(self._run)
+
+    async def begin(self, hold: Hold) -> None:
+        self.start()
+        self._holds[hold] = State.LIVE
         if self.is_closed:
-            lease.end(CLOSED)
-        elif lease.moment(RENEWAL) < self._due:
-            self._changed.set()
+            hold.leave(CLOSED)
+            hold.given_back.set()
+        await hold.begin(self._callers, on_open=self._opened)
 
-    def end(self, lease: Lease, reason: str) -> None:
-        lease.end(reason)
-        if lease.listeners:
-            self._changed.set()
-        else:
-            self._leases.pop(lease, None)
+    def leave(self, hold: Hold) -> None:
+        hold.leave()
+        self.scheduler.spawn(lambda: self._give_back(hold))
 
-    def close(self) -> None:
+    async def await_end(self, hold: Hold) -> None:
+        """Waits for the release, which goes on by itself if this is interrupted or takes too long."""
+        if not sys.is_finalizing():
+            await self._await_release(hold, began=now())
+        elif os.getpid() == self._pid:
+            # No other thread runs any more.
+            await hold.give_back(self._nodes)
+
+    def stop(self) -> None:
+        """Lets the thread release everything and end."""
         self.is_closed = True
-        for lease in self._leases.copy():
-            lease.end(CLOSED)
-        self._nodes.close()
+        for hold in self._holds.copy():
+            hold.leave(CLOSED)
         self._changed.set()
 
-    async def _run(self) -> None:
-        try:
-            while not self.is_closed:
-                self._due = self._look(self._io.now())
-                await self._changed.wait(self._due - self._io.now())
-                self._due = math.inf
-                self._changed.clear()
-        finally:
-            # However this ends, nobody may believe that a session is still renewed.
-            self.close()
-            for lease in self._leases.copy():
-                announce(lease.listeners, State.LOST)
+    async def await_releases(self) -> None:
+        began = now()
+        for hold in self._holds.copy():
+            if hold.is_left:
+                await self._await_release(hold, began)
 
-    def _look(self, now: float) -> float:
-        """Returns the time of the next look. That is soon, because timers stand still while a machine sleeps."""
-        due = now + 1
-        groups: dict[Group, list[Lease]] = {}
-        for lease, known in self._leases.copy().items():
-            if (state := lease.state) is not known:
-                self._leases[lease] = state
-                announce(lease.listeners, state)
-            if state is State.LOST:
-                self._leases.pop(lease, None)
-                continue
-            due = min([due, *(at for at in map(lease.moment, (RENEWAL, JEOPARDY, LOSS)) if at > now)])
-            # Those that are nearly due go along, so that many sessions need few rounds.
-            if lease.moment(RENEWAL / 2) <= now:
-                groups.setdefault((lease.namespace, lease.ttl), []).append(lease)
-        for group, leases in groups.items():
-            if group not in self._renewing and any(lease.moment(RENEWAL) <= now for lease in leases):
-                self._renewing.add(group)
-                self._io.spawn(self._renew(group, leases))
-        return due
+    async def _await_release(self, hold: Hold, began: float) -> None:
+        if hold.session and hold in self._holds and os.getpid() == self._pid and not self.scheduler.is_current:
+            # Beyond the TTL there is little to gain from waiting.
+            end = min(max(hold.session.lease.moment(1), began + 0.5), began + self._nodes.timeout)
+            await hold.given_back.wait(end - now())
 
-    async def _renew(self, group: Group, leases: list[Lease]) -> None:
-        patience = renewal_patience(leases[0].ttl)
-        try:
-            for first in range(0, len(leases), MAX_BATCH):
-                await self._renew_batch(leases[first:first + MAX_BATCH], patience)
-        except Exception as error:
-            is_passing = isinstance(error, UNANSWERED)
-            log.log(logging.INFO if is_passing else logging.WARNING, "A renewal failed: %s", error)
-            await self._io.sleep(patience / 20 if is_passing else patience)
-        finally:
-            self._renewing.discard(group)
+    def _opened(self, session: OpenSession) -> None:
+        self._nodes.prepare()
+        if session.lease.moment(RENEWAL) < self._due:
             self._changed.set()
 
-    async def _renew_batch(self, leases: list[Lease], patience: float) -> None:
-        sent, failure = self._io.now(), None
-        connection = await self._nodes.send([["SESSION.RENEW", lease.session] for lease in leases], patience)
-        for lease, answer in zip(leases, await self._nodes.answers(connection, len(leases), number, patience)):
+    async def _run(self) -> None:
+        while self._holds or not self.is_closed:
+            self._due = self._look(now())
+            # A stream of changes must leave time for the renewals.
+            await Wait(0.02)
+            await self._changed.wait(self._due - now())
+            self._due = math.inf
+            self._changed.clear()
+        self._nodes.close()
+
+    def _look(self, moment: float) -> float:
+        """Returns the time of the next look. That is soon, because timers stand still while a machine sleeps."""
+        due = moment + 1
+        groups: dict[str, dict[OpenSession, list[Hold]]] = {}
+        for hold in self._holds.copy():
+            if self.is_closed or hold.owner() is None:
+                hold.leave(CLOSED if self.is_closed else "")
+            self._announce(hold)
+            if hold.is_left:
+                if hold not in self._returning:
+                    self.leave(hold)
+            elif (session := hold.session) and not session.lease.loss:
+                due = min([due, *(at for at in map(session.lease.moment, (RENEWAL, JEOPARDY, LOSS)) if at > moment)])
+                # Those that are nearly due go along, so that many sessions need few rounds.
+                if session.lease.moment(RENEWAL / 2) <= moment:
+                    groups.setdefault(session.namespace, {}).setdefault(session, []).append(hold)
+        for namespace, sessions in groups.items():
+            if namespace not in self._renewing and any(each.lease.moment(RENEWAL) <= moment for each in sessions):
+                self._renewing.add(namespace)
+                self.scheduler.spawn(functools.partial(self._renew, namespace, sessions))
+        return due
+
+    def _announce(self, hold: Hold) -> None:
+        state = hold.state
+        if hold.has_begun and state is not self._holds[hold] and (hold.loss or not hold.is_left):
+            self._holds[hold] = state
+            try:
+                hold.dispatch(lambda: hold.tell(state))
+            except BaseException:
+                log.exception("A callback for the state of a session was interrupted.")
+
+    async def _give_back(self, hold: Hold) -> None:
+        if hold not in self._holds:
+            # An interrupt may have come before it was known here.
+            return hold.forget()
+        if hold in self._returning:
+            return
+        self._returning.add(hold)
+        namespace = hold.source.namespace
+        backlog = self._backlog.setdefault(namespace, deque())
+        backlog.append(hold)
+        if self._releasers[namespace] >= MAX_RELEASES:
+            return
+        self._releasers[namespace] += 1
+        while backlog:
+            await self._release(backlog.popleft())
+        self._releasers[namespace] -= 1
+        if not self._releasers[namespace]:
+            del self._releasers[namespace], self._backlog[namespace]
+
+    async def _release(self, hold: Hold) -> None:
+        await hold.give_back(self._nodes)
+        del self._holds[hold]
+        self._returning.remove(hold)
+        hold.forget()
+        # Other blocks of its session may have lost their locks with it.
+        if self.is_closed and not self._holds or not hold.claim.releases:
+            self._changed.set()
+
+    async def _renew(self, namespace: str, sessions: dict[OpenSession, list[Hold]]) -> None:
+        def renewed(session: OpenSession, answer: int | Error) -> None:
             if isinstance(answer, int):
-                lease.renewed(sent, answer / 1_000)
+                session.lease.renewed(sent, answer / 1_000)
             elif has_code(answer, "NOSESSION"):
-                lease.end(ENDED)
+                session.lease.end(ENDED)
             else:
-                failure = answer
-        if failure:
-            raise failure
+                failures.append(answer)
+
+        failures: list[Exception] = []
+        patience = renewal_patience(min(session.lease.ttl for session in sessions))
+        questions: list[Question] = [
+            (["SESSION.RENEW", each.id], functools.partial(renewed, each)) for each in sessions]
+        questions += [self._check(session, hold, name) for session, holds in sessions.items()
+                      for hold in holds if hold.has_begun and not hold.loss for name in hold.tokens]
+        try:
+            for first in range(0, len(questions), MAX_BATCH):
+                commands, takers = zip(*questions[first:first + MAX_BATCH])
+                sent = now()
+                await self._nodes.answers(await self._nodes.send(commands, patience), takers, number, patience)
+        except Exception as error:
+            failures.append(error)
+        if failures:
+            is_passing = isinstance(failures[0], UNANSWERED)
+            log.log(logging.INFO if is_passing else logging.WARNING, "A renewal failed: %s", failures[0])
+            await Wait(patience / 20 if is_passing else patience)
+        self._renewing.discard(namespace)
+        self._changed.set()
+
+    def _check(self, session: OpenSession, hold: Hold, name: str) -> Question:
+        """A session lives on when its lock is broken, so each renewal also asks for the tokens."""
+        async def doubt() -> None:
+            with contextlib.suppress(Error):
+                await hold.doubt(self._nodes, session, name)
+                self._changed.set()
+
+        def checked(answer: int | Error) -> None:
+            if answer == 0:
+                self.scheduler.spawn(doubt)
+
+        return ["LOCK.CHECK", name, "TOKEN", hold.tokens[name], "NAMESPACE", session.namespace], checked
+
+
+@atexit.register
+def finish_releases() -> None:
+    for keeper in list(KEEPERS):
+        run(keeper.await_releases())

@@ -2,13 +2,17 @@
 """What a client knows about the life of its session."""
 
 import enum
+import os
 from collections.abc import Callable
 
-from .driver import Driver
-from .errors import LockLost
+from .._io.waits import now
 
 # The shares of the TTL after which a renewal is due, jeopardy begins and the session is lost.
-RENEWAL, JEOPARDY, LOSS = 1 / 3, 1 / 2, 9 / 10
+RENEWAL = 1 / 3
+JEOPARDY = 1 / 2
+LOSS = 9 / 10
+EXPIRED = "The session was not renewed in time."
+ENDED = "The cluster has ended the session."
 
 
 class State(enum.Enum):
@@ -29,36 +33,31 @@ def renewal_patience(ttl: float) -> float:
 class Lease:
     """It counts from before the last answered renewal was sent, so it ends before the cluster's count does."""
 
-    def __init__(self, io: Driver, session: str, namespace: str, ttl: float, sent: float) -> None:
-        self._io, self.session, self.namespace, self.ttl = io, session, namespace, ttl
+    def __init__(self, ttl: float, sent: float) -> None:
+        self.ttl = ttl
         self._confirmed = sent
-        self.reason = ""
-        self.listeners: list[Listener] = []
+        self._pid = os.getpid()
+        self._loss = ""
 
     def moment(self, share: float) -> float:
         return self._confirmed + share * self.ttl
 
     @property
-    def state(self) -> State:
-        now = self._io.now()
-        if self._io.is_inherited:
-            self.end("The session belongs to the parent process.")
-        elif now >= self.moment(LOSS):
-            self.end("The session was not renewed in time.")
-        return State.LOST if self.reason else State.JEOPARDY if now >= self.moment(JEOPARDY) else State.LIVE
+    def loss(self) -> str:
+        """The reason why the session is lost, or an empty text."""
+        if os.getpid() != self._pid:
+            return "The session belongs to the parent process."
+        if not self._loss and now() >= self.moment(LOSS):
+            self._loss = EXPIRED
+        return self._loss
 
-    def is_lost(self) -> bool:
-        return self.state is State.LOST
+    @property
+    def state(self) -> State:
+        return State.LOST if self.loss else State.JEOPARDY if now() >= self.moment(JEOPARDY) else State.LIVE
 
     def renewed(self, sent: float, left: float) -> None:
-        if not self.is_lost():
+        if not self.loss:
             self._confirmed = max(self._confirmed, sent + min(left - self.ttl, 0))
 
     def end(self, reason: str) -> None:
-        self.reason = self.reason or reason
-
-    async def check(self) -> None:
-        while (state := self.state) is State.JEOPARDY:
-            await self._io.sleep(0.01)
-        if state is State.LOST:
-            raise LockLost(self.reason)
+        self._loss = self.loss or reason

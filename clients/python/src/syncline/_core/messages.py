@@ -1,18 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
 """Messages as they are published and delivered."""
 
-import abc
-from collections.abc import Mapping
+import math
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any, ClassVar
 
+from .._io.waits import now
 from . import arguments
-from .arguments import milliseconds
-from .connection import Command, expect, number, string
-from .hold import BaseGrant
+from .connection import Command, expect, number, record, string
+from .errors import LeaseLost
 
-Published = TypeVar("Published")
-YEAR = 366 * 86_400
+
+class Delivery:
+    """What the client knows of a message's lease."""
+
+    def __init__(self, receipt: str = "", ends: float = math.inf) -> None:
+        self.receipt = receipt
+        self.ends = ends
+        self.deadline = math.inf
+        """The moment at which its consumer may have expired."""
+        self.has_ended = False
+        self.on_settled: Callable[[str], object] = str
+
+    def __reduce__(self) -> tuple[type["Delivery"], tuple[str]]:
+        # A copy, as for a pool of processes, hears nothing of renewals.
+        return Delivery, (self.receipt,)
 
 
 class Reject(Exception):
@@ -33,19 +46,35 @@ class Message:
     dead_letter: Mapping[str, Any] | None = None
     """The `cause`, `reason`, `origin` and `attempts` of a dead letter."""
 
+    _delivery: ClassVar[Delivery] = Delivery()
+
     @property
     def text(self) -> str:
         return self.body.decode()
 
+    @property
+    def receipt(self) -> str:
+        return self._delivery.receipt
 
-class Delivery:
-    def __init__(self, answer: Any) -> None:
-        self.receipt, self.lease = string(answer["receipt"]), number(answer["lease_ms"]) / 1_000
-        letter = expect(dict, answer.get("dead_letter", {}))
-        self.message = Message(
-            string(answer["id"]), expect(bytes, answer["body"]), number(answer["attempts"]), string(answer["key"]),
-            number(answer["priority"]), expect(dict, answer["headers"]), string(answer["cause"]),
-            {name: string(value) if isinstance(value, bytes) else value for name, value in letter.items()} or None)
+    @property
+    def is_lost(self) -> bool:
+        """Whether its lease has ended or could not be renewed in time, so that another worker may have it."""
+        return self._delivery.has_ended or now() >= min(self._delivery.ends, self._delivery.deadline)
+
+    def check(self) -> None:
+        """Raises `LeaseLost` if the message is lost. It does not wait, and so is not awaited."""
+        if self.is_lost:
+            raise LeaseLost(f"The lease of message {self.id} has ended.")
+
+
+def read_message(answer: object) -> Message:
+    get = expect(dict, answer).get
+    message = Message(
+        id=string(get("id")), body=expect(bytes, get("body")), attempts=number(get("attempts")), key=string(get("key")),
+        priority=number(get("priority")), headers=expect(dict, get("headers")), cause=string(get("cause")),
+        dead_letter=record(get("dead_letter", {})) or None)
+    vars(message)["_delivery"] = Delivery(string(get("receipt")), ends=now() + number(get("lease_ms")) / 1_000)
+    return message
 
 
 def header_words(headers: Mapping[str, str | bytes]) -> Command:
@@ -58,41 +87,5 @@ def header_words(headers: Mapping[str, str | bytes]) -> Command:
     return [word for pair in pairs for word in (b"HEADER", *pair)]
 
 
-class BaseQueue(abc.ABC, Generic[Published]):
-    def __init__(self, name: str) -> None:
-        self.name = arguments.text("name", name, without="#")
-
-    def publish(self, body: str | bytes, *, key: str = "", delay: float = 0, at: float | None = None,
-                priority: int = 0, ttl: float = 0, tenant: str = "", id: str = "",
-                headers: Mapping[str, str | bytes] | None = None, lock: BaseGrant | None = None,
-                producer: str | None = None, sequence: int | None = None, declare: bool = True) -> Published:
-        """Stores a message once, however often it has to be sent, and returns its id.
-
-        The options are those of QUEUE.PUBLISH in seconds, and `at` counts from 1970. `producer` and `sequence` replace
-        the client's own numbers, for a program that repeats a publish after its restart.
-        """
-        options: dict[str, str | int] = {
-            "KEY": arguments.text("key", key, least=0),
-            "DELAY": milliseconds(arguments.seconds("delay", delay, 0, YEAR)),
-            "AT": 0 if at is None else milliseconds(arguments.seconds("at", at, 0, 2 ** 40)),
-            "PRIORITY": arguments.integer("priority", priority, 0, 9),
-            "TTL": milliseconds(arguments.seconds("ttl", ttl, 0, YEAR)),
-            "TENANT": arguments.text("tenant", tenant, 128, 0),
-            "ID": arguments.text("id", id, least=0),
-        }
-        if delay and at is not None:
-            raise ValueError("delay and at exclude each other.")
-        if lock is not None:
-            if not isinstance(lock, BaseGrant):
-                raise TypeError("lock must be a grant.")
-            options |= {"LOCK": lock.name, "TOKEN": lock.token, "NAMESPACE": lock.namespace}
-        if producer is not None or sequence is not None:
-            options["PRODUCER"] = arguments.text("producer", producer)
-            options["SEQUENCE"] = arguments.integer("sequence", sequence, 1, 2 ** 63 - 1)
-        command: Command = [
-            "QUEUE.PUBLISH", self.name, arguments.data("body", body), *header_words({} if headers is None else headers),
-            *(word for option in options.items() if option[1] for word in option), *([] if declare else ["NODECLARE"])]
-        return self._publish(command, is_numbered=producer is not None)
-
-    @abc.abstractmethod
-    def _publish(self, command: Command, is_numbered: bool) -> Published: ...
+def reason_words(text: str) -> Command:
+    return ["REASON", text.encode(errors="replace")[:1_024].decode(errors="ignore")]

@@ -1,80 +1,95 @@
 # SPDX-License-Identifier: Apache-2.0
 """The connections to a cluster, the choice of a node, and retries."""
 
-import contextlib
 from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from .connection import Command, Connection, T
-from .driver import Address, Driver
+from .._io.names import Names, Node
+from .._io.streams import Broken, NoDescriptor, Sockets, Stream, Untrusted
+from .._io.waits import Gate, T, Wait, now, pop
+from .connection import Command, Connection
 from .errors import UNANSWERED, AccessError, Error, OutcomeUnknown, Unavailable
+from .settings import Settings
 
 # The most requests under way, apart from waits and renewals, and the most idle connections.
 MAX_CALLS = 32
 # The seconds between a wait's looks at whether it is still wanted.
 LOOK = 0.2
-# What reading an answer of another shape raises.
-MALFORMED = ValueError, TypeError, LookupError
+# The seconds for which an idle connection is trusted not to have been closed by a node or a proxy.
+FRESH = 30
 
 
 class Retries:
     """The attempts of one request."""
 
-    def __init__(self, io: Driver, timeout: float) -> None:
-        self._io, self._began, self._timeout = io, io.now(), timeout
+    def __init__(self, timeout: float) -> None:
+        self._began = now()
+        self._timeout = timeout
         self._pause = 0.0
         self.is_unknown = False
 
     @property
     def patience(self) -> float:
         """The time for the next attempt. It grows, so that a silent node is left soon and a slow one is heard."""
-        used = self._io.now() - self._began
+        used = now() - self._began
         return max(self._timeout / 5, min(used, self._timeout - used))
 
     async def after(self, error: Error) -> None:
         """Returns when it is time for the next attempt, and raises if there is none."""
         self.is_unknown |= isinstance(error, OutcomeUnknown)
-        if self._io.now() + self._pause >= self._began + self._timeout:
+        if now() + self._pause >= self._began + self._timeout:
             if self.is_unknown:
                 raise OutcomeUnknown(f"The request may or may not have been carried out: {error}") from None
             raise Unavailable(f"No node served the request in time, and nothing was done: {error}") from None
-        await self._io.sleep(self._pause)
+        await Wait(self._pause)
         self._pause = min(2 * self._pause + 0.005, 0.25)
 
 
 class Choice:
     """The node that gets all requests until it fails."""
 
-    def __init__(self, addresses: Sequence[Address]) -> None:
-        self._addresses, self.current = addresses, addresses[0]
+    def __init__(self, names: Names) -> None:
+        self._names = names
+        self.current: Node | None = None
 
-    def leave(self, address: Address) -> None:
-        if self.current == address:
-            self.current = self._addresses[(self._addresses.index(address) + 1) % len(self._addresses)]
+    async def first(self, timeout: float) -> Node:
+        if not (node := await self._names.first(timeout)):
+            raise Unavailable("The name of no node could be looked up.")
+        self.current = self.current or node
+        return self.current
+
+    def leave(self, node: Node) -> None:
+        if self.current == node:
+            nodes = self._names.nodes
+            self.current = nodes[(nodes.index(node) + 1) % len(nodes) if node in nodes else 0]
+            self._names.refresh()
 
 
 class Nodes:
     """A pool of connections, of which each request has one to itself."""
 
-    def __init__(self, io: Driver, choice: Choice, timeout: float) -> None:
-        self.io, self.timeout, self.patience = io, timeout, timeout / 5
+    def __init__(self, settings: Settings, choice: Choice, reserve: int = 0) -> None:
+        self.timeout = settings.timeout
+        self.patience = settings.timeout / 5
+        self._settings = settings
         self._choice = choice
+        self._sockets = Sockets(reserve)
         self._idle: deque[Connection] = deque()
-        self._calls = io.semaphore(MAX_CALLS)
+        self.calls = Gate(MAX_CALLS, longest=2 * self.timeout)
         self._is_closed = False
 
     async def call(self, command: Command, shape: Callable[[Any], T], *, may_repeat: bool = True,
                    retries: Retries | None = None) -> T:
-        retries = retries or Retries(self.io, self.timeout)
+        retries = retries or Retries(self.timeout)
+
+        async def attempt(_: int) -> T:
+            connection = await self.send([command], retries.patience)
+            return await self.answer(connection, shape, retries.patience if may_repeat else self.timeout)
+
         while True:
             try:
-                await self._calls.acquire()
-                try:
-                    connection = await self.send([command], retries.patience)
-                    return await self.answer(connection, shape, retries.patience if may_repeat else self.timeout)
-                finally:
-                    self._calls.release()
+                return await self.calls.run(attempt)
             except UNANSWERED as error:
                 if isinstance(error, OutcomeUnknown) and not may_repeat:
                     raise
@@ -84,28 +99,38 @@ class Nodes:
                     raise OutcomeUnknown(f"One attempt got no answer, and the next was refused: {error}") from error
                 raise
 
+    async def read(self, command: Command, shape: Callable[[Any], T]) -> T:
+        """Sends a command that changes nothing, so that its outcome cannot be unknown."""
+        try:
+            return await self.call(command, shape)
+        except OutcomeUnknown as error:
+            raise error.__cause__ or Unavailable(f"No node answered {command[0]!s} in time.") from None
+
     async def send(self, commands: Sequence[Command], patience: float) -> Connection:
         """Returns the connection, which the caller must close or pass to `answer` or `answers`."""
-        address = self._choice.current
+        node = self._choice.current or await self._choice.first(patience)
         try:
-            connection = await self._reuse() or await self._connect(address, patience)
+            connection = await self._reuse(node) or await self._connect(node, patience)
+        except NoDescriptor as error:
+            raise Unavailable(f"No connection can be opened ({error}).") from None
         except Error:
+            self._sockets.refill(node.family)
             # Even a refused certificate or token may be the fault of this one node.
-            self._choice.leave(address)
+            self._choice.leave(node)
             raise
         try:
             await connection.send(commands, patience)
         except BaseException as error:
-            raise self._failed(connection, error, OutcomeUnknown) from None
+            self._fail(connection, error, OutcomeUnknown)
+            raise
         return connection
 
-    async def listen(self, connection: Connection, seconds: float, is_over: Callable[[], bool]) -> bool:
+    async def listen(self, connection: Connection, seconds: float, is_over: Callable[[], object]) -> bool:
         """Returns whether an answer begins in time. It gives up early on a node that other requests have left."""
-        began = self.io.now()
+        began = now()
         try:
             while not await connection.has_input(LOOK):
-                limit = seconds if connection.address == self._choice.current else 1
-                if is_over() or self.io.now() - began >= limit:
+                if is_over() or now() - began >= (seconds if connection.node == self._choice.current else 1):
                     return False
         except BaseException:
             connection.close()
@@ -113,65 +138,115 @@ class Nodes:
         return True
 
     async def answer(self, connection: Connection, shape: Callable[[Any], T], patience: float) -> T:
-        [answer] = await self.answers(connection, 1, shape, patience)
-        if isinstance(answer, Error):
-            raise answer
-        return answer
+        found: list[T | Error] = []
+        await self.answers(connection, [found.append], shape, patience)
+        if isinstance(found[0], Error):
+            raise found[0]
+        return found[0]
 
-    async def answers(self, connection: Connection, count: int, shape: Callable[[Any], T],
-                      patience: float) -> list[T | Error]:
+    async def answers(self, connection: Connection, takers: Sequence[Callable[[T | Error], object]],
+                      shape: Callable[[Any], T], patience: float) -> None:
+        """Gives each answer to its taker as soon as it is read."""
+        has_failed = False
         try:
-            read = [await connection.read(patience) for _ in range(count)]
-            answers = [each if isinstance(each, Error) else shape(each) for each in read]
+            for take in takers:
+                answer = await connection.read(patience)
+                has_failed |= isinstance(answer, UNANSWERED)
+                take(answer if isinstance(answer, Error) else shape(answer))
         except BaseException as error:
-            raise self._failed(connection, error, OutcomeUnknown) from None
-        if has_failed := isinstance(answers[-1], UNANSWERED):
-            self._choice.leave(connection.address)
+            self._fail(connection, error, OutcomeUnknown)
+            raise
+        if has_failed:
+            self._choice.leave(connection.node)
         if has_failed or self._is_closed or len(self._idle) >= MAX_CALLS:
-            connection.close()
+            self._drop(connection)
         else:
-            self._idle.append(connection)
-        return answers
+            self._idle.appendleft(connection)
 
     def close(self) -> None:
         self._is_closed = True
-        with contextlib.suppress(IndexError):
-            while True:
-                self._idle.pop().close()
+        self._sockets.close()
+        self._drop_idle()
 
-    async def _reuse(self) -> Connection | None:
-        with contextlib.suppress(IndexError):
-            while True:
-                connection = self._idle.pop()
-                if connection.address == self._choice.current and not await connection.has_input(0):
-                    return connection
-                connection.close()
+    def _drop_idle(self) -> None:
+        while connection := pop(self._idle):
+            self._drop(connection)
+
+    async def _reuse(self, node: Node) -> Connection | None:
+        while connection := pop(self._idle):
+            if connection.node == node and await self._is_usable(connection):
+                return connection
+            self._drop(connection)
         return None
 
-    async def _connect(self, address: Address, patience: float) -> Connection:
-        token = self.io.token()
+    async def _is_usable(self, connection: Connection) -> bool:
+        return not await connection.has_input(0)
+
+    async def _connect(self, node: Node, patience: float) -> Connection:
+        return await self._log_in(node, self._settings.token(), patience)
+
+    async def _log_in(self, node: Node, token: str | None, patience: float) -> Connection:
         try:
-            connection = Connection(self.io, address, await self.io.connect(address, patience))
-        except OSError as error:
-            raise Unavailable(f"{address} cannot be reached ({error}).") from None
+            connection = Connection(node, await Stream.open(node, self._sockets, self._settings.tls, patience))
+        except NoDescriptor:
+            raise
+        except Untrusted as error:
+            raise AccessError(f"The certificate of {node} was refused ({error}).") from None
+        except Broken as error:
+            raise Unavailable(f"{node} cannot be reached ({error}).") from None
         try:
             await connection.send([["HELLO", 3, "AUTH", "default", token] if token else ["HELLO", 3]], patience)
             # No error repeats this answer, in which another kind of server may quote the token.
             greeting = await connection.read(patience)
             if isinstance(greeting, dict):
+                self._settings.accepted_token = token
                 return connection
             if str(greeting).startswith(("NOAUTH", "WRONGPASS")):
-                raise AccessError(f"{address} {'refused the' if token else 'requires a'} token.")
+                raise AccessError(f"{node} {'refused the' if token else 'requires a'} token.")
             if "TLS" in str(greeting):
-                raise AccessError(f"{address} requires TLS.")
-            raise ConnectionError("it is starting, has too many clients, or is no node of Syncline")
+                raise AccessError(f"{node} requires TLS.")
+            raise Broken("it is starting, has too many clients, or is no node of Syncline")
         except BaseException as error:
-            raise self._failed(connection, error, Unavailable) from None
+            self._fail(connection, error, Unavailable)
+            raise
 
-    def _failed(self, connection: Connection, error: BaseException, kind: type[Error]) -> BaseException:
+    def _drop(self, connection: Connection) -> None:
         connection.close()
-        if not isinstance(error, (OSError, *MALFORMED)):
-            return error
-        self._choice.leave(connection.address)
-        fault = f"did not answer ({error})" if isinstance(error, OSError) else "sent a malformed or oversized answer"
-        return kind(f"{connection.address} {fault}.")
+        self._sockets.refill(connection.node.family)
+
+    def _fail(self, connection: Connection, error: BaseException, kind: type[Error]) -> None:
+        self._drop(connection)
+        if isinstance(error, Broken):
+            # The others would fail too, one after another.
+            if connection.node == self._choice.current:
+                self._drop_idle()
+            self._choice.leave(connection.node)
+            raise kind(f"{connection.node} did not answer ({error}).") from None
+
+
+class ReservedNodes(Nodes):
+    """The keeper's connections, which need nothing that the application can use up."""
+
+    def __init__(self, callers: Nodes) -> None:
+        super().__init__(callers._settings, callers._choice, reserve=2)
+        self._callers = callers
+
+    def prepare(self) -> None:
+        """Takes over a connection that a caller has just used, so that the first renewal need not open one."""
+        if (node := self._choice.current) and not self._is_closed:
+            self._sockets.refill(node.family)
+            is_ready = any(each.node == node and now() - each.last_used < FRESH for each in self._idle.copy())
+            if not is_ready and (connection := pop(self._callers._idle)):
+                self._drop_idle()
+                self._idle.appendleft(connection)
+
+    async def _is_usable(self, connection: Connection) -> bool:
+        # A look would cost a turn at the GIL, and all that the keeper sends may be repeated.
+        return True
+
+    async def _connect(self, node: Node, patience: float) -> Connection:
+        # The source of the token may need a descriptor, or may block.
+        try:
+            return await self._log_in(node, self._settings.accepted_token, patience)
+        except AccessError:
+            return await super()._connect(node, patience)

@@ -2,15 +2,18 @@
 """A client's addresses, token and authorities, from its arguments or from the command line's variables."""
 
 import codecs
+import copy
 import os
 import ssl
+import weakref
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from ._core import arguments
-from ._core.driver import Address
-from ._core.errors import AccessError
+from .._io.names import Address
+from . import arguments
+from .arguments import Span
+from .errors import AccessError
 
 Token = str | Callable[[], str]
 File = str | os.PathLike[str]
@@ -48,10 +51,10 @@ def is_tls_on() -> bool:
     raise ValueError("SYNCLINE_TLS must be required or off.")
 
 
-def tls_context(ca: File) -> ssl.SSLContext:
+def tls_context(ca: File, given: ssl.SSLContext | None = None) -> ssl.SSLContext:
     if not ca:
         return ssl.create_default_context()
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context = given or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
         context.load_verify_locations(cadata=read_text(ca).encode("ascii", "ignore").decode())
     except (OSError, ValueError) as error:
@@ -61,7 +64,10 @@ def tls_context(ca: File) -> ssl.SSLContext:
 
 class Settings:
     def __init__(self, addresses: str | Iterable[str] | None, token: Token | None, ca: File | None,
-                 tls: bool | ssl.SSLContext | None, timeout: float) -> None:
+                 tls: bool | ssl.SSLContext | None, timeout: Span, spreads: bool) -> None:
+        self.spreads = spreads
+        # The last token with which a node let the client in.
+        self.accepted_token: str | None = None
         if addresses is None:
             addresses = variable("ENDPOINTS") or "127.0.0.1:7700"
         given = addresses.replace(",", " ").split() if isinstance(addresses, str) else addresses
@@ -78,11 +84,21 @@ class Settings:
             raise ValueError("ca and rediss:// need TLS.")
         if tls is True or tls is None and (is_asked or is_tls_on()):
             tls = tls_context(ca or variable("TLS_CA"))
+        elif isinstance(tls, ssl.SSLContext) and ca:
+            tls = tls_context(ca, given=tls)
         self.tls = tls or None
 
         if token is not None and not callable(token):
             arguments.text("token", token, 4_096)
         self._token, self._token_file = token or variable("AUTH_TOKEN"), variable("AUTH_TOKEN_FILE")
+
+    def detached(self) -> "Settings":
+        """Returns a copy that does not keep the token's function alive, which may refer to the client."""
+        other = copy.copy(self)
+        if callable(self._token):
+            original = weakref.ref(self)
+            other._token = lambda: (source.token() if (source := original()) else other.accepted_token) or ""
+        return other
 
     def token(self) -> str | None:
         """Asks the function or reads the file anew, so that new connections follow a rotation."""
