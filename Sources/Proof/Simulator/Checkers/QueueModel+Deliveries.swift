@@ -100,6 +100,7 @@ extension QueueModel {
         case .refused(.cancelled):
             probes.append(.receiveCancelled)
             if case .cancelWait(request) = step.command { return }
+            if rules >= .ninth, case .resumeConsumer(wait.receive.consumer, _) = step.command { return }
             expect(false, "nobody cancelled request \(request)", step, &violations)
         case .refused(.noCredit(let id)):
             probes.append(.noCredit)

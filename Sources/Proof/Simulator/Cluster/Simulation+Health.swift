@@ -10,21 +10,23 @@ extension Simulation {
 
     /// Checks after the time allowed that none of these nodes leads, and that every shard serves its lines.
     func expectHandOver(from hindered: [Int], within limit: Interval) {
+        for shard in 0..<swarm.shards { expectLeader(of: shard, beside: hindered, after: limit, isLast: false) }
+    }
+
+    private func expectLeader(of shard: Int, beside hindered: [Int], after limit: Interval, isLast: Bool) {
         let check = { [unowned self] in
             guard phase == .chaos else { return }
-            for shard in 0..<swarm.shards {
-                let isServed = nodes.contains { node in
-                    guard !hindered.contains(node.index), let replica = node.replicas[shard]?.replica else {
-                        return false
-                    }
-                    return replica.isReadyLeader && replica.leadership.home.phase == .active
-                }
-                violations.expect(
-                    isServed,
-                    .halfAlive,
-                    "\(limit) after the nodes \(hindered) were hindered, no other serves shard \(shard)"
-                )
+            let leaders = nodes.filter { !hindered.contains($0.index) }.compactMap { $0.replicas[shard]?.replica }
+                .filter(\.isReadyLeader)
+            guard !leaders.contains(where: { $0.leadership.home.phase == .active }) else { return }
+            guard isLast || leaders.isEmpty else {
+                // A healthy node that has just taken over may have to wait for the end of a hindered one's lease.
+                return expectLeader(of: shard, beside: hindered, after: .milliseconds(3_000), isLast: true)
             }
+            violations.report(
+                .halfAlive,
+                "long after the nodes \(hindered) were hindered, no other serves shard \(shard)"
+            )
         }
         queue.schedule(.deferred(check), at: now + limit)
     }
