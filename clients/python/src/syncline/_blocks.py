@@ -17,7 +17,7 @@ from ._core.hold import Hold, Source
 from ._core.keeper import Keeper
 from ._core.lease import Listener, State
 from ._core.session import Claim, OpenSession
-from ._io.waits import T
+from ._io.waits import T, now
 
 THREAD = threading.local()
 NOT_HELD = "This thread or task does not hold the lock."
@@ -146,7 +146,8 @@ class BaseBlock(Generic[T]):
             if len(entries := [each for each in self._entries.copy() if each.hold.owner() is self]) != 1:
                 raise RuntimeError(NOT_HELD)
             [entry] = entries
-        entry.keeper.leave(entry.hold)
+        entry.hold.grace = now() + 1
+        entry.hold.leave()
         self._entries.pop(entry, None)
         return entry
 

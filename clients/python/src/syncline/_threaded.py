@@ -55,11 +55,11 @@ class Block(BaseBlock[T]):
         try:
             return run(self._begin(entry))
         except BaseException:
-            run(entry.keeper.await_end(self._leave(entry).hold))
+            run(entry.keeper.end(self._leave(entry).hold))
             raise
 
     def _exit(self, entry: Entry[T], error: BaseException | None) -> None:
-        run(entry.keeper.await_end(entry.hold))
+        run(entry.keeper.end(entry.hold, is_calm=error is None))
         entry.judge(error)
 
 

@@ -95,12 +95,12 @@ class Block(BaseBlock[T]):
     async def _end(self, entry: Entry[T], error: BaseException | None) -> None:
         # A coroutine that the garbage collector closes cannot wait.
         if isinstance(error, GeneratorExit) and entry.actor != self._actor():
-            return
+            return entry.keeper.leave(entry.hold)
         try:
-            await run(entry.keeper.await_end(entry.hold))
+            await run(entry.keeper.end(entry.hold, is_calm=error is None))
         except asyncio.CancelledError:
             # The program may be about to exit, and take the keeper with it.
-            await run(entry.keeper.await_end(entry.hold))
+            await run(entry.keeper.end(entry.hold))
             raise
 
 

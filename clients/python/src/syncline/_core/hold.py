@@ -35,7 +35,11 @@ class Hold:
         self.tokens: dict[str, int] = {}
         self.has_begun = False
         self.given_back = Signal()
+        self.grace = 0.0
+        """The moment until which the keeper leaves the release to the caller."""
         self._in_doubt: list[Command] = []
+        # The numbered releases, so that the keeper repeats the very one that the caller has begun.
+        self._releases: dict[str, Command] = {}
         self._broken: set[str] = set()
         # The loss at the moment of leaving. Caller and keeper may both append, and the first counts.
         self._ends: list[str] = []
@@ -137,8 +141,20 @@ class Hold:
         if not self.is_left:
             self._broken.add(name)
 
+    async def release_at_once(self, nodes: Nodes) -> bool:
+        """Makes one attempt for a plain block of a session, on a connection that is open."""
+        if self.owns_session or self.loss or len(self.tokens) != 1 or not nodes.has_idle or not self.session:
+            return False
+        [name] = self.tokens
+        try:
+            connection = await nodes.send([self._release_of(self.session, name)], nodes.patience)
+            self._released(self.session, name, left=await nodes.answer(connection, number, nodes.patience))
+        except Error:
+            return False
+        return True
+
     async def give_back(self, nodes: Nodes) -> None:
-        if not (session := self.session):
+        if not (session := self.session) or self.given_back.is_set:
             return
         try:
             await (self._close if self.owns_session else self._release)(nodes, session)
@@ -198,15 +214,21 @@ class Hold:
     async def _release(self, nodes: Nodes, session: OpenSession) -> None:
         if self._in_doubt and not self.tokens:
             self.tokens = await session.settle(nodes, self.claim, self._in_doubt[0])
-        for name, token in self.tokens.items():
+        for name in self.tokens:
             left = 0
             try:
                 if not self._is_broken(name):
-                    left = await session.insist(nodes, session.numbered(self.claim.releases[name]), number)
+                    left = await session.insist(nodes, self._release_of(session, name), number)
             except Refused as refusal:
                 if refusal.code not in ("NOTHELD", "NOSESSION", "WRONGKIND"):
                     raise
                 self._broken.add(name)
-            if not left and session.acquired.get(name, 0) <= token:
-                session.acquired.pop(name, None)
-                session.changed.pop(name, None)
+            self._released(session, name, left)
+
+    def _release_of(self, session: OpenSession, name: str) -> Command:
+        return self._releases.setdefault(name, session.numbered(self.claim.releases[name]))
+
+    def _released(self, session: OpenSession, name: str, left: int) -> None:
+        if not left and session.acquired.get(name, 0) <= self.tokens[name]:
+            session.acquired.pop(name, None)
+            session.changed.pop(name, None)

@@ -67,8 +67,20 @@ class Keeper:
         hold.leave()
         self.scheduler.spawn(lambda: self._give_back(hold))
 
-    async def await_end(self, hold: Hold) -> None:
-        """Waits for the release, which goes on by itself if this is interrupted or takes too long."""
+    async def end(self, hold: Hold, is_calm: bool = False) -> None:
+        """Waits for the release, which goes on by itself if this is interrupted or takes too long.
+
+        Two changes of thread would cost a tenth of a block's time, so one that ends calmly makes the first attempt.
+        """
+        try:
+            hold.grace = now() + self._callers.patience
+            is_open = hold in self._holds and hold not in self._returning
+            if is_calm and is_open and await hold.release_at_once(self._callers):
+                hold.forget()
+                self._holds.pop(hold, None)
+        finally:
+            if not hold.given_back.is_set:
+                self.leave(hold)
         if not sys.is_finalizing():
             await self._await_release(hold, began=now())
         elif os.getpid() == self._pid:
@@ -118,7 +130,7 @@ class Keeper:
                 hold.leave(CLOSED if self.is_closed else "")
             self._announce(hold)
             if hold.is_left:
-                if hold not in self._returning:
+                if hold not in self._returning and hold.grace <= moment:
                     self.leave(hold)
             elif (session := hold.session) and not session.lease.loss:
                 due = min([due, *(at for at in map(session.lease.moment, (RENEWAL, JEOPARDY, LOSS)) if at > moment)])
@@ -133,7 +145,7 @@ class Keeper:
 
     def _announce(self, hold: Hold) -> None:
         state = hold.state
-        if hold.has_begun and state is not self._holds[hold] and (hold.loss or not hold.is_left):
+        if hold.has_begun and state is not self._holds.get(hold, state) and (hold.loss or not hold.is_left):
             self._holds[hold] = state
             try:
                 hold.dispatch(lambda: hold.tell(state))
@@ -161,7 +173,7 @@ class Keeper:
 
     async def _release(self, hold: Hold) -> None:
         await hold.give_back(self._nodes)
-        del self._holds[hold]
+        self._holds.pop(hold, None)
         self._returning.remove(hold)
         hold.forget()
         # Other blocks of its session may have lost their locks with it.

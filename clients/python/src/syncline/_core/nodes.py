@@ -79,6 +79,10 @@ class Nodes:
         self.calls = Gate(MAX_CALLS, longest=2 * self.timeout)
         self._is_closed = False
 
+    @property
+    def has_idle(self) -> bool:
+        return bool(self._idle)
+
     async def call(self, command: Command, shape: Callable[[Any], T], *, may_repeat: bool = True,
                    retries: Retries | None = None) -> T:
         retries = retries or Retries(self.timeout)
