@@ -30,6 +30,8 @@ final class SQSUsers {
     var isWiping: Name?
     var endedTasks = LookupTable<UInt64, MoveTask>()
     private var jobs: [Job] = []
+    /// When each receive without an answer was sent.
+    private var openReceives: [WorldTime] = []
 
     init(in world: Simulation, seed: UInt64) {
         self.world = world
@@ -46,6 +48,9 @@ final class SQSUsers {
         guard world.phase == .chaos else {
             // A slow node would never be level with a log that receives keep growing.
             guard world.checkers.witnesses.contains(where: { $0.state.queues.messageCount > 0 }) else { return }
+            // With the narrowest windows, workers that wait for no answer would ask more than a shard can commit.
+            openReceives.removeAll { [now = world.now] in $0 + .milliseconds(2_000) < now }
+            guard openReceives.count < 8 else { return }
             return receive(from: random.chance(1, in: 2) ? pair.source : pair.dead)
         }
         switch random.pick(weights: [8, 1, 8, 1]) {
@@ -128,7 +133,9 @@ final class SQSUsers {
     }
 
     private func work(_ receive: Receive) {
+        openReceives.append(world.now)
         ask(.receive(receive)) { [unowned self, asked = world.now] in
+            openReceives.removeAll { $0 == asked }
             guard case .received(let messages) = $0 else { return }
             for message in messages {
                 let number = SerialOrder.list(message.content.body)[0]
