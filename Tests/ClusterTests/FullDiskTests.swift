@@ -156,7 +156,12 @@ extension RealProcesses {
                 let (granted, refusals) = try take(6_000, client, session: session)
                 for text in refusals { #expect(text.hasPrefix("BUSY"), "\(text)") }
                 _ = try eventually("a node with room leads and grants", within: .seconds(30)) {
-                    try cluster.leader() !== victim ? try client.acquire("moved", session: session) : nil
+                    () throws -> Int64? in
+                    guard try cluster.leader() === victim else { return try client.acquire("moved", session: session) }
+                    // It may have freed old segments, and taken the shard back.
+                    try disk.fill()
+                    _ = try take(500, client, session: session)
+                    return nil
                 }
                 try held.verifyTokens(on: others)
                 try disk.release()
