@@ -420,9 +420,13 @@ struct QueueModel {
         return UInt64(count)
     }
 
-    mutating func end(_ consumer: String, _ cause: ReturnCause) -> UInt64 {
+    private mutating func endWaits(of consumer: String) {
         answers += waiting.filter { $0.consumer == consumer }.map { ($0.request, nil) }
         waiting.removeAll { $0.consumer == consumer }
+    }
+
+    mutating func end(_ consumer: String, _ cause: ReturnCause) -> UInt64 {
+        endWaits(of: consumer)
         let flying = messages.filter { $0.consumer == consumer }.sorted { $0.flight < $1.flight }.map(\.id)
         for id in flying { comeBack(id, cause) }
         consumers.removeAll { $0.id == consumer }
@@ -430,6 +434,7 @@ struct QueueModel {
     }
 
     mutating func resume(_ consumer: String, _ receipts: [Receipt]) -> ([SettleOutcome], UInt64) {
+        endWaits(of: consumer)
         var kept: [MessageID] = []
         let outcomes = receipts.map { receipt -> SettleOutcome in
             guard let index = index(receipt.message) else { return .gone }

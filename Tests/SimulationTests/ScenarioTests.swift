@@ -241,7 +241,7 @@ struct ScenarioTests {
 
     @Test("nodes and copies come and go under all kinds of fault, and every way of a member is taken", .slow)
     func membership() throws {
-        let probes = try run("membership", seeds: 1..<31)
+        let probes = try run("membership", seeds: 1..<41)
         let expected: [Probe] = [
             .learnerAdded, .learnerDropped, .jointCommitted, .membershipTruncated, .trapSprung, .snapshotInstalled,
             .copyBegun, .copyDeleted, .copyCameBack, .nodeJoined, .joinRepeated, .nameTakenOver, .changeRefused,

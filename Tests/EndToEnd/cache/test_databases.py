@@ -114,7 +114,8 @@ def test_no_name_in_database_0_reaches_another_database(cluster):
 def test_swapdb_is_refused_and_a_refused_select_leaves_no_database(cluster):
     client = database(cluster[0], 1)
     client.must("SET", "k", 1)
-    for answer in ask(client, "SWAPDB 0 1|SELECT 16|GET k|MOVE k 2|RANDOMKEY|FLUSHDB"):
+    refused(client("SWAPDB", 0, 1), "UNSUPPORTED")
+    for answer in ask(client, "SELECT 16|GET k|MOVE k 2|RANDOMKEY|FLUSHDB"):
         refused(answer, "ERR")
     same(ask(client, "SELECT 1|GET k"), ["OK", "1"])
 

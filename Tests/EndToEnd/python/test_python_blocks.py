@@ -115,6 +115,8 @@ def test_an_exception_at_any_line_reaches_the_caller_and_strands_no_lock(cluster
                 lock, error = make(f"{len(kept)}"), kind()
                 kept.append((lock, error))
                 try:
+                    # The finalizer of another client would swallow the exception.
+                    gc.disable()
                     sys.settrace(trace)
                     with lock:
                         pass
@@ -123,6 +125,7 @@ def test_an_exception_at_any_line_reaches_the_caller_and_strands_no_lock(cluster
                     assert caught is error
                 finally:
                     sys.settrace(None)
+                    gc.enable()
             assert len(tried) == count > 150
         eventually("all are free", lambda: not threaded.call("LOCK.LIST", "NAMESPACE", name)["locks"])
         assert all(token_of(lock) for lock, _ in kept[:100])
@@ -244,8 +247,8 @@ def test_a_renewal_takes_two_calls_of_the_system_if_its_answer_is_there(cluster,
     calls = []
     monkeypatch.setattr(socket.socket, "send", send)
     threading.setprofile(note)
-    with threaded.lock(name, ttl=3):
-        threading.setprofile(None)
+    with contextlib.ExitStack() as stack, threaded.lock(name, ttl=3):
+        stack.callback(threading.setprofile, None)
         eventually("it is renewed", lambda: "renewed" in calls)
     first = calls[calls.index("_renew"):calls.index("renewed")]
     assert [each for each in first if each != "_renew"] == ["send", "recv"]
