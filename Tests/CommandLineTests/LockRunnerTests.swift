@@ -88,7 +88,7 @@ struct LockRunnerTests {
             case "SESSION.OPEN": .bulk(words[2])
             case "SESSION.RENEW": isUp.isOn ? .integer(1_000) : .silence
             case "LOCK.ACQUIRE": .integer(77)
-            default: .integer(1)
+            default: isUp.isOn ? .integer(1) : .silence
             }
         }
     }
