@@ -99,7 +99,13 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "orphans-handed-over", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 12),
         PlantedBug(name: "halted-stays", scenario: "halted-copies", checker: .liveness, seeds: 20),
         PlantedBug(name: "change-before-no-op", scenario: "membership", checker: .members, seeds: 60),
-        PlantedBug(name: "joint-by-one-majority", scenario: "membership", checker: .electionSafety, seeds: 60),
+        PlantedBug(
+            name: "joint-by-one-majority",
+            scenario: "membership",
+            checker: .electionSafety,
+            seeds: 60,
+            knownSeed: 2
+        ),
         PlantedBug(name: "absent-voter-is-leader", scenario: "membership", checker: .durability, seeds: 60),
         PlantedBug(name: "number-ignored", scenario: "membership", checker: .members, seeds: 60),
         PlantedBug(
@@ -136,6 +142,7 @@ package struct PlantedBug: Sendable {
             scenario: "commits",
             checker: .commitAtomicity,
             seeds: 20,
+            knownSeed: 6,
             others: [.commitOrder]
         ),
         PlantedBug(
@@ -176,7 +183,7 @@ package struct PlantedBug: Sendable {
             others: [.commitOrder]
         ),
         PlantedBug(name: "sent-before-sync", scenario: "mix", checker: .durableVote, seeds: 200),
-        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 37),
+        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 52),
         PlantedBug(name: "folder-not-synced", scenario: "mix", checker: .durableVote, seeds: 200),
         PlantedBug(
             name: "answered-before-journal",
