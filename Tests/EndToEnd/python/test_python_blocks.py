@@ -99,7 +99,7 @@ class Alarm(TimeoutError, ValueError, TypeError, IndexError, RuntimeError):
 def test_an_exception_at_any_line_reaches_the_caller_and_strands_no_lock(cluster, threaded, name, kind):
     def trace(frame, event, _):
         # A generator that is being freed cannot raise to anybody.
-        if "/syncline/" not in frame.f_code.co_filename or frame.f_code.co_name == "<genexpr>":
+        if not frame.f_code.co_filename.startswith(syncline.__path__[0]) or frame.f_code.co_name == "<genexpr>":
             return None
         if event == "line" and (place := (frame.f_code, frame.f_lineno)) not in tried:
             tried.add(place)
@@ -178,6 +178,20 @@ def test_an_asyncio_worker_takes_a_plain_function(cluster, name):
             assert (await queue.stats())["acked_total"] == 1
 
     asyncio.run(main())
+
+
+def test_a_worker_waits_for_a_handler_that_has_acknowledged_by_itself(cluster, threaded, name):
+    def handle(message):
+        queue.ack(message)
+        worker.stop()
+        outlast(cluster[0], 2_000)
+        finished.append(message.id)
+
+    queue, finished = threaded.queue(name), []
+    worker = queue.work(handle)
+    sent = queue.publish("")
+    worker.join()
+    assert finished == [sent]
 
 
 def test_a_dropped_client_gives_its_thread_back(cluster, name):
@@ -259,6 +273,7 @@ import asyncio, sys, syncline, syncline.asyncio
 
 async def rows():
     async with syncline.asyncio.Client(sys.argv[1]).lock(sys.argv[2], ttl=600):
+        print("held")
         yield
 
 async def main():
@@ -271,7 +286,7 @@ asyncio.run(main())
 
 
 def test_a_generator_that_ends_with_its_program_releases(cluster, driver, name):
-    run(sys.executable, "-c", for_driver(ABANDONED, driver), cluster[0].endpoint, name)
+    assert run(sys.executable, "-c", for_driver(ABANDONED, driver), cluster[0].endpoint, name).stdout == "held\n"
     assert is_free(cluster[0], name)
 
 

@@ -120,6 +120,8 @@ class BaseQueue:
             while not cluster.keeper.is_closed:
                 try:
                     messages = await consumer.receive(options, end - now(), lambda: cluster.keeper.is_closed)
+                    for message in messages:
+                        message._delivery.on_settled = consumer.forget
                     if messages or now() >= end:
                         return messages
                 except Error as error:

@@ -71,7 +71,6 @@ class Consumer:
             return []
         for message in messages:
             message._delivery.deadline = self._confirmed + LOSS * self._ttl
-            message._delivery.on_settled = self.forget
             self.held[message.receipt] = message._delivery
         self._is_in_step = True
         return messages

@@ -55,7 +55,7 @@ class Choice:
 
     async def first(self, timeout: float) -> Node:
         if not (node := await self._names.first(timeout)):
-            raise Unavailable("The name of no node could be looked up.")
+            raise Unavailable("No node's name could be looked up. Check the endpoints and DNS.")
         self.current = self.current or node
         return self.current
 
