@@ -183,7 +183,7 @@ package struct PlantedBug: Sendable {
             others: [.commitOrder]
         ),
         PlantedBug(name: "sent-before-sync", scenario: "mix", checker: .durableVote, seeds: 200),
-        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 52),
+        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 37),
         PlantedBug(name: "folder-not-synced", scenario: "mix", checker: .durableVote, seeds: 200),
         PlantedBug(
             name: "answered-before-journal",
