@@ -183,6 +183,9 @@ extension CacheHome {
             grant.state = .modified
             grant.isSilent = line.isSilent
             if !isKnown { data = current.map { LineData($0, context.stamp) } }
+        } else if held, line.holders.count == 1 {
+            // The writer reads its old value until it has this answer, so the next reader has to ask it first.
+            line.isExclusive = true
         }
         let number = writer.id.number
         let (answer, version, earlier) = (outcome.answer, outcome.version, outcome.earlier)
