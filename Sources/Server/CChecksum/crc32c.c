@@ -47,10 +47,12 @@ uint32_t syncline_crc32c(uint32_t crc, const void *bytes, size_t count) {
     if (__builtin_cpu_supports("sse4.2")) return crc32c_sse42(crc, bytes, count);
     return syncline_crc32c_portable(crc, bytes, count);
 }
-#elif defined(__aarch64__) && defined(__ARM_FEATURE_CRC32)
+#elif defined(__aarch64__) && defined(__linux__)
 #include <arm_acle.h>
+#include <sys/auxv.h>
 
-uint32_t syncline_crc32c(uint32_t crc, const void *bytes, size_t count) {
+__attribute__((target("+crc")))
+static uint32_t crc32c_arm(uint32_t crc, const void *bytes, size_t count) {
     const uint8_t *at = bytes;
     crc = ~crc;
     for (; count >= 8; count -= 8, at += 8) {
@@ -60,6 +62,12 @@ uint32_t syncline_crc32c(uint32_t crc, const void *bytes, size_t count) {
     }
     for (; count > 0; count--) crc = __crc32cb(crc, *at++);
     return ~crc;
+}
+
+// The first processors of ARMv8 may lack the instruction, so the compiler does not assume it.
+uint32_t syncline_crc32c(uint32_t crc, const void *bytes, size_t count) {
+    if (getauxval(AT_HWCAP) & HWCAP_CRC32) return crc32c_arm(crc, bytes, count);
+    return syncline_crc32c_portable(crc, bytes, count);
 }
 #else
 uint32_t syncline_crc32c(uint32_t crc, const void *bytes, size_t count) {
