@@ -13,6 +13,7 @@ struct LockTakeTests {
     private static let opened = Response.lock(.sessionOpened(SessionID("s"), ttlMilliseconds: 3_000))
     private static let granted = Response.lock(.granted(tokens: [7], holds: 1))
     private static let renewed = Response.lock(.renewed(milliseconds: 3_000))
+    private static let noSession = Response.lock(.refused(.noSession(SessionID("s"))))
     private static let unknown = Response.unavailable(.unknown, reason: "silence")
 
     private func take(answering answers: [Response], wait: String = "FOREVER") throws -> Conversation {
@@ -20,7 +21,10 @@ struct LockTakeTests {
             if case .lock(.closeSession) = $0 { .lock(.sessionClosed(locksReleased: 0)) } else { nil }
         }
         #expect(try talk.command("LOCK.TAKE", "a", "TTL", "3000", "WAIT", wait) == "")
-        for (index, answer) in answers.enumerated() { talk.port.complete(index, answer) }
+        for (index, answer) in answers.enumerated() {
+            talk.port.complete(index, answer)
+            talk.channel.embeddedEventLoop.advanceTime(by: .milliseconds(2))
+        }
         return talk
     }
 
@@ -54,12 +58,12 @@ struct LockTakeTests {
     @Test("each failure has its answer, and closes a session that may be open")
     func failures() throws {
         let cases: [([Response], String, String)] = [
-            ([.busy(reason: "full")], "-BUSY", "open"),
-            ([Self.unknown], "-UNKNOWN", "open close"),
+            ([.busy(reason: "full")], "-BUSY", "open acquire"),
+            ([Self.unknown], "-UNKNOWN", "open acquire close"),
             ([Self.opened, .busy(reason: "full")], "-BUSY", "open acquire close"),
             ([Self.opened, .lock(.refused(.limit("locks")))], "-LIMIT", "open acquire close"),
             ([Self.opened, .lock(.notAcquired(holders: []))], "$-1", "open acquire close"),
-            ([Self.opened, .lock(.refused(.noSession(SessionID("s"))))], "-SESSIONENDED", "open acquire close"),
+            ([Self.opened, Self.noSession, Self.noSession], "-SESSIONENDED", "open acquire acquire close"),
             ([Self.opened, Self.unknown], "-UNKNOWN", "open acquire close"),
             ([Self.opened, Self.granted, Self.unknown], "-SESSIONENDED", "open acquire renew close"),
         ]
@@ -77,6 +81,25 @@ struct LockTakeTests {
         try talk.channel.close().wait()
         #expect(!talk.isOpen)
         talk.port.complete(step, answers[step])
-        #expect(steps(talk) == ["open close", "open acquire close", "open acquire renew close"][step])
+        #expect(steps(talk) == ["open acquire close", "open acquire close", "open acquire renew close"][step])
+    }
+
+    @Test("the acquire leaves with the opening, and a free lock needs no renewal", arguments: [[0, 1], [1, 0]])
+    func oneCommit(order: [Int]) throws {
+        let talk = try take(answering: [])
+        try #require(talk.port.requests.count == 2)
+        for place in order { talk.port.complete(place, [Self.opened, Self.granted][place]) }
+        #expect(try talk.received().hasPrefix("*2\r\n:7\r\n") && steps(talk) == "open acquire")
+    }
+
+    @Test("a grant that has waited for the opening's answer is renewed, since its session may have ended")
+    func lateOpening() throws {
+        let talk = try take(answering: [], wait: "0")
+        talk.port.complete(1, Self.granted)
+        talk.advance(seconds: 4)
+        talk.port.complete(0, Self.opened)
+        try #require(steps(talk) == "open acquire renew")
+        talk.port.complete(2, Self.noSession)
+        #expect(try talk.received().hasPrefix("-SESSIONENDED"))
     }
 }

@@ -28,34 +28,67 @@ final class LockTaking {
     private let completion: (ServiceResult) -> Void
     private let cancellation = SecondAttempt()
     private var timer: Scheduled<Void>?
+    /// The moment at which the session's opening was answered.
+    private var openedAt: NIODeadline?
+    /// The step that follows an acquire which was answered before that.
+    private var postponed: (() -> Void)?
+    private var postponedAt: NIODeadline?
+
+    /// The age up to which a session's opening is as good as a renewal.
+    private static let freshness = TimeAmount.milliseconds(1)
 
     init(_ take: LockTake, port: any RequestPort, timeout: Interval, completion: @escaping (ServiceResult) -> Void) {
         (self.take, self.port, self.timeout, self.completion) = (take, port, timeout, completion)
     }
 
+    /// The acquire follows the opening at once, so both share a commit.
     func start(by caller: Caller, as name: String) -> SecondAttempt {
+        var hasFailed = false
         port.submit(.lock(.openSession(take.open)), timeout: timeout) { [self] response in
-            switch response {
-            case .lock(.sessionOpened): acquire(by: caller, as: name)
-            case .unavailable(.unknown, _): fail(.lock(response))
-            default: completion(.lock(response))
+            let next = postponed.take()
+            guard case .lock(.sessionOpened) = response else {
+                hasFailed = true
+                if case .unavailable(.unknown, _) = response { return fail(.lock(response)) }
+                return completion(.lock(response))
+            }
+            openedAt = port.eventLoop.now
+            if take.wait != .none { keepRenewing() }
+            next?()
+        }
+        guard !hasFailed else { return cancellation }
+        let isEarly = openedAt == nil
+        acquire(by: caller, as: name) { [self] result in
+            let next = { [self] in
+                // The acquire has overtaken the opening if that had to be sent again.
+                guard isEarly, case .lock(.lock(.refused(.noSession))) = result else { return settle(result) }
+                acquire(by: caller, as: name, completion: settle)
+            }
+            if openedAt != nil {
+                next()
+            } else if !hasFailed {
+                postponed = next
+                postponedAt = port.eventLoop.now
             }
         }
         return cancellation
     }
 
-    private func acquire(by caller: Caller, as name: String) {
-        guard !cancellation.isCancelled else { return refuse(.cancelled) }
-        if take.wait != .none { keepRenewing() }
-        let call = caller.submit(take.acquire, as: name) { [self] result in
-            timer.take()?.cancel()
-            switch result {
-            case .lock(.lock(.granted(let tokens, _))): confirm(tokens[0])
-            case .lock(.lock(.refused(.noSession))): refuse(.sessionEnded(.expired))
-            default: fail(result)
-            }
+    private func acquire(by caller: Caller, as name: String, completion: @escaping (ServiceResult) -> Void) {
+        var isAnswered = false
+        let call = caller.submit(take.acquire, as: name) {
+            isAnswered = true
+            completion($0)
         }
-        if timer != nil { cancellation.began { caller.cancel(call) } }
+        if !isAnswered, take.wait != .none { cancellation.began { caller.cancel(call) } }
+    }
+
+    private func settle(_ result: ServiceResult) {
+        timer.take()?.cancel()
+        switch result {
+        case .lock(.lock(.granted(let tokens, _))): confirm(tokens[0])
+        case .lock(.lock(.refused(.noSession))): refuse(.sessionEnded(.expired))
+        default: fail(result)
+        }
     }
 
     /// A failed renewal needs no handling, since the wait ends with its session.
@@ -69,7 +102,11 @@ final class LockTaking {
     }
 
     private func confirm(_ token: UInt64) {
-        guard take.wait != .none else { return handOver(token) }
+        guard let since = postponedAt ?? (take.wait == .none ? nil : openedAt),
+            port.eventLoop.now - since > Self.freshness
+        else {
+            return handOver(token)
+        }
         port.submit(.renew(take.open.id), timeout: timeout) { [self] response in
             if case .lock(.renewed) = response { handOver(token) } else { refuse(.sessionEnded(.expired)) }
         }
