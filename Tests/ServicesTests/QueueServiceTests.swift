@@ -24,6 +24,22 @@ struct QueueServiceTests {
         #expect(bench.port.submitted.count == 3)
     }
 
+    @Test("behind an empty lane the others are looked at together, and only those with messages are asked")
+    func looks() {
+        let bench = QueueBench()
+        bench.declare("q", lanes: 16)
+        bench.publish("q", "a")
+        bench.port.forgetSubmitted()
+        #expect(bench.perform(.receive(Receive(queue: "q", count: 9)))?.bodies == ["a"])
+        #expect(bench.port.commands { _ in true }.count == 2)
+        bench.port.forgetSubmitted()
+        bench.port.override = { [unowned port = bench.port] request, _ in
+            if case .queueQuery = request { port.isHolding = true }
+            return nil
+        }
+        #expect(bench.perform(.receive(Receive(queue: "q", count: 9))) == nil && bench.port.heldCount == 15)
+    }
+
     @Test("the number of lanes is learned from a refusal, and each message goes to its key's lane")
     func rerouting() throws {
         let bench = QueueBench()

@@ -3,6 +3,7 @@ import NIOCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineQueueCore
+import SynclineRaftCore
 import SynclineReplica
 
 extension QueueService {
@@ -15,7 +16,8 @@ extension QueueService {
 }
 
 /// A receive under way. From one lane it is one request. From several, the lanes are tried one after another from a
-/// rotating start, and when none had anything all are waited on at once: the first that has something ends the rest.
+/// rotating start. Once one is empty, the rest are looked at together, and those with messages are tried. When none
+/// had anything all are waited on at once: the first that has something ends the rest.
 final class Receiving {
     private let service: QueueService
     private var receive: Receive
@@ -27,7 +29,10 @@ final class Receiving {
     private var routings = 0
     private var lanes = LaneMap(queue: "", lanes: 1)
     private var firstLane = 0
-    private var tried = 0
+    private var untried: ArraySlice<Int> = []
+    private var isTrying = false
+    /// The number of looks that are not answered, or nil before the lanes are looked at.
+    private var looks: Int?
     private var collected: [ReceivedMessage] = []
     /// The counts of the messages taken and of their bytes, including those whose bodies have been removed since.
     private var taken: UInt64 = 0
@@ -61,13 +66,14 @@ final class Receiving {
         round += 1
         mustBeginAnew = false
         failures = []
-        tried = 0
+        looks = nil
         guard lanes.lanes > 1 else {
             open = 1
             return wait(lane: 0, milliseconds: remainingMilliseconds)
         }
         firstLane = lanes.lane(forTurn: service.nextTurn())
-        if receive.terms?.attempt.byteCount ?? 0 > 0 { repeatAttempt(fromLane: 0) } else { tryNext() }
+        untried = (0..<lanes.lanes).map { (firstLane + $0) % lanes.lanes }[...]
+        if receive.terms?.attempt.byteCount ?? 0 > 0 { repeatAttempt() } else { tryNext() }
     }
 
     func cancel() {
@@ -96,31 +102,55 @@ final class Receiving {
     // MARK: One after another
 
     /// Any lane may have served an earlier receive with the same attempt id, so all are asked before anything is taken.
-    private func repeatAttempt(fromLane lane: Int) {
-        guard lane < lanes.lanes else { return taken > 0 ? endTrying() : tryNext() }
-        service.port.submit(part(lane, milliseconds: 0, onlyRepeats: true), timeout: timeout) { response in
-            guard self.completion != nil else { return }
-            self.take(response, lane: lane)
-            if let failure = self.failures.first { return self.finish(.failed(failure.ofQueue)) }
-            if self.mustBeginAnew { self.endTrying() } else { self.repeatAttempt(fromLane: lane + 1) }
+    private func repeatAttempt() {
+        service.gather((0..<lanes.lanes).map { (part($0, milliseconds: 0, onlyRepeats: true), nil) }, timeout) {
+            [self] responses in
+            guard completion != nil else { return }
+            for (lane, response) in responses.enumerated() where !mustBeginAnew { take(response, lane: lane) }
+            if let failure = failures.first { return finish(.failed(failure.ofQueue)) }
+            // The repeat may ask for fewer than the attempt got.
+            collected = Array(collected.prefix(Int(clamping: receive.count)))
+            if mustBeginAnew || taken > 0 { endTrying() } else { tryNext() }
+        }
+    }
+
+    private var patience: Interval { min(timeout ?? Self.laneTimeout, Self.laneTimeout) }
+
+    /// A look takes nothing and needs no log entry. To take from all lanes at once would take more than was asked for.
+    private func lookAtRest() {
+        looks = untried.count
+        for lane in exchange(&untried, with: []) {
+            service.port.submit(.queueQuery(.queue(lanes.name(of: lane)), .readIndex), timeout: patience) {
+                [self, round] response in
+                guard self.round == round else { return }
+                looks? -= 1
+                switch response.queueResponse {
+                case .queue(let view?) where view.depth.ready == 0: break
+                case nil: failures.append(response)
+                default: untried.append(lane)
+                }
+                if !isTrying { tryNext() }
+            }
         }
     }
 
     private func tryNext() {
         // More would be above a limit, or the caller has gone.
         let isFull = taken >= receive.count || (receive.maxBytes > 0 && takenBytes >= receive.maxBytes)
-        guard completion != nil, !isFull, tried < lanes.lanes else { return endTrying() }
-        let lane = (firstLane + tried) % lanes.lanes
-        tried += 1
-        let patience = min(timeout ?? Self.laneTimeout, Self.laneTimeout)
+        let isLate = taken > 0 && service.port.eventLoop.now - began > Self.tryingTime
+        guard completion != nil, !isFull, !isLate else { return endTrying() }
+        guard let lane = untried.popFirst() else { return looks ?? 0 == 0 ? endTrying() : () }
+        isTrying = true
         service.port.submit(part(lane, milliseconds: 0), timeout: patience) { response in
+            self.isTrying = false
             guard self.completion != nil else { return self.giveBack(response) }
             let hadFailed = self.failures.count
             self.take(response, lane: lane)
             // The leases of what is here already run: a lane that does not answer must not use them up.
-            let isLate = self.service.port.eventLoop.now - self.began > Self.tryingTime
-            let isEnough = self.taken > 0 && (isLate || self.failures.count > hadFailed)
-            if self.mustBeginAnew || isEnough { self.endTrying() } else { self.tryNext() }
+            let isEnough = self.taken > 0 && self.failures.count > hadFailed
+            guard !self.mustBeginAnew, !isEnough else { return self.endTrying() }
+            let isEmpty = response.queueResponse == .received([])
+            if isEmpty, self.looks == nil, self.untried.count > 1 { self.lookAtRest() } else { self.tryNext() }
         }
     }
 
