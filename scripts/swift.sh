@@ -50,6 +50,8 @@ case $name in
     release)
         flags+=(-c release -debug-info-format none)
         swiftc_flags -gline-tables-only
+        # The manifest cannot give this flag to NIO, whose checks are a fifth of a lone GET. Debug builds keep them.
+        swiftc_flags -enforce-exclusivity=unchecked
         precompile_headers
         ;;
     # Outside CI this has no flags, so it shares its work with a plain `swift build` or `swift test`.

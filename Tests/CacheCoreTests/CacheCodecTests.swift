@@ -85,7 +85,7 @@ struct CacheCodecTests {
             )
         }
         try comesBack(HomeRequest.sets([set(0), set(.max)]))
-        try comesBack(CacheCommand.sets([set(0), set(1)]))
+        try comesBack(CacheCommand.sets(SetList([set(0), set(1)])))
         try comesBack(CacheNotice.setsDone([1, .max], CacheVersion(index: 5)))
         try comesBack(CacheResponse.setsDone(skipped: [0, 3]))
         var writer = ByteWriter()

@@ -51,13 +51,15 @@ extension Convoy {
 
 @Suite("Convoys")
 struct ConvoyTests {
-    private let others = (0..<100).map { CacheKey("k\($0)") }
+    private let others = (0..<3_100).map { CacheKey("k\($0)") }
 
     @Test("a transaction waits only for a key that is busy, whichever of its keys that is")
     func admission() {
         var table = ConvoyTable()
         let answers = [table.admit(ticket(1), lost: nil), table.admit(ticket(2, attempt: 2), lost: nil)]
         #expect(answers == [.uncontended, .outside] && table.isIdle)
+        let overtaken = table.admit(ticket(3, attempt: ConvoyTable.lastAttempt + 1), lost: hot)
+        #expect(overtaken == .outside)
         let busy = [table.occupy([hot], until: .zero), table.occupy([others[0], hot], until: .zero)]
         #expect(busy == [nil, hot])
         let later = [[others[0], hot], [others[0]], [hot] + others[..<ConvoyLimits.memberKeys]].map {
@@ -73,10 +75,57 @@ struct ConvoyTests {
         var table = ConvoyTable(waiting: (0..<ConvoyLimits.waiting).map { ticket($0) })
         let (admission, full) = (table.admit(ticket(0), lost: nil), try table.next())
         #expect(admission == .outside && full.members == Array(0..<ConvoyLimits.members))
-        table = ConvoyTable(waiting: others.enumerated().map { ticket($0, [hot, $1]) })
+        table = ConvoyTable(waiting: (0..<50).map { ticket($0, [hot] + others[31 * $0..<31 * $0 + 31], attempt: 3) })
         let (wide, rest) = (try table.next(), try table.next())
-        #expect(wide.keys.count == ConvoyLimits.keys && wide.members + rest.members == Array(others.indices))
+        #expect(wide.keys.count == ConvoyLimits.keys && wide.members + rest.members == Array(0..<50))
         #expect(wide.holdTime(now: .zero) == timeout / 4 && full.holdTime(now: .zero) == timeout)
+    }
+
+    @Test("all keys of what is under way lead to one queue, until it departs")
+    func claims() throws {
+        var table = ConvoyTable()
+        _ = table.occupy([hot, others[0]], until: .zero)
+        table.claim([others[1]], for: hot)
+        for number in 0..<2 { _ = table.admit(ticket(number, [others[number]]), lost: nil) }
+        let convoy = try table.next()
+        #expect(convoy.members == [0, 1] && convoy.held.keys.isEmpty && table.busyKey(among: convoy.keys) == nil)
+    }
+
+    @Test(
+        "the homes hold only the contended keys, and none for a convoy that needs no value",
+        arguments: [true, false]
+    )
+    func heldKeys(needsValues: Bool) throws {
+        var table = try ConvoyTable.afterConflict()
+        var first = ticket(0, [others[0], hot])
+        first.needsValues = needsValues
+        _ = table.admit(first, lost: nil)
+        #expect(try table.next().held.keys == (needsValues ? [hot] : []))
+    }
+
+    @Test("the next caller of a key that several have written begins a convoy, until the key calms down")
+    func popular() throws {
+        var table = ConvoyTable(waiting: [ticket(0), ticket(1)])
+        var convoy = try table.next()
+        convoy.written = [hot]
+        _ = table.end(convoy, .committed([], []))
+        _ = table.depart(hot, now: .zero)
+        let held = try (0...ContendedKeys.credit).map { _ in try table.commit(members: 1, read: 1, written: 2) }
+        #expect(held == Array(repeating: false, count: ContendedKeys.credit) + [nil])
+    }
+
+    @Test("the lost keys of scripts and the crowded keys of commits are bounded, and are forgotten")
+    func memories() {
+        var lost = LostKeys()
+        for key in others[..<9] { lost.note(key, of: "s") }
+        lost.keep(of: "s") { $0 != others[7] }
+        #expect(lost["s"] == [others[5], others[6], others[8]])
+        for number in 0..<LostKeys.maxScripts { lost.note(hot, of: "\(number)") }
+        #expect(lost["s"].isEmpty)
+        var crowded = CrowdedKeys()
+        for key in others[...CrowdedKeys.capacity] { crowded.note([key]) }
+        let waits = (0...CrowdedKeys.credit).map { _ in crowded.takeShards(of: others, count: 1).count }
+        #expect(waits == Array(repeating: 1, count: CrowdedKeys.credit) + [0])
     }
 
     @Test("a long member runs alone, and one that finds the convoy full takes the next")
@@ -92,9 +141,9 @@ struct ConvoyTests {
         ]
         #expect(tooMuch.map(convoy.dismissal) == [.alone, .alone, .alone])
         convoy.count(load(bytes: ConvoyLimits.bytes), hasLeft: false)
-        #expect([load(), load(bytes: 1), tooMuch[2]].map(convoy.dismissal) == [nil, .again, .again])
+        #expect([load(), load(bytes: 1), tooMuch[2]].map(convoy.dismissal) == [nil, .later, .later])
         convoy.count(load(steps: ConvoyLimits.steps), hasLeft: true)
-        #expect(convoy.dismissal(for: load()) == .again)
+        #expect(convoy.dismissal(for: load()) == .later)
     }
 
     @Test("members have nearly the same deadline, the earliest go first, and those whose time is up hold nothing")
@@ -107,11 +156,13 @@ struct ConvoyTests {
         #expect(answers == [.outside, .waits])
     }
 
-    @Test("those who come during the hold join if they need no further key")
+    @Test("those who come during the hold join if they need no further key held")
     func lateMembers() throws {
         var table = ConvoyTable(waiting: [ticket(0)])
         var convoy = try table.next()
-        for late in [ticket(1, [hot, others[0]]), ticket(2)] { _ = table.admit(late, lost: nil) }
+        var watcher = ticket(1, [hot, others[0]])
+        watcher.heldKeys = [others[0]]
+        for late in [watcher, ticket(2, [hot, others[1]])] { _ = table.admit(late, lost: nil) }
         table.held(&convoy, [LineData(value: nil, version: .zero)], now: .zero)
         let next = try table.next()
         #expect(convoy.members == [0, 2] && convoy.needsConfirmation && next.members == [1])

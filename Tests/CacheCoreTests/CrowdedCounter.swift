@@ -101,7 +101,7 @@ struct CrowdedCounter {
             case .answered: expect(member.seen >= member.floor, "a read was stale")
             case .alone: if member.writes { writers.append(number) }
             case .unknown: break
-            case .again:
+            case .again, .later:
                 members[number].attempt += 1
                 admit(number)
                 continue

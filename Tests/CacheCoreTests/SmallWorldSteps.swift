@@ -425,7 +425,7 @@ extension SmallWorld {
     }
 
     private mutating func carryOut(
-        _ sets: [PlainSet],
+        _ sets: SetList,
         _ entry: LogEntry,
         _ index: Int,
         _ replica: inout WorldReplica,
@@ -436,7 +436,7 @@ extension SmallWorld {
             replica.acknowledge(set.id, below: set.floor)
             guard replica.isNew(set.id) else { return false }
             replica.answers[set.id] = .written(.done, CacheVersion(index: UInt64(index)))
-            admitted.append(set)
+            admitted += entry.proposal.sets.filter { $0.id == set.id }.prefix(1)
             return true
         }
         if isNew, let old = replica.state.current(Self.key), let new = state.current(Self.key) {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineCacheCore
 import SynclinePrimitives
 import Testing
+
+@testable import SynclineCacheCore
 
 /// A coordinator of two shards, whose calls and requests a test answers by hand.
 private struct Desk {
@@ -40,6 +41,7 @@ private struct Desk {
         effects.send.map { _, shard, request, _ in
             var word = String("\(request)".prefix { $0 != "(" })
             if case .hold(_, _, waits: true, _) = request { word = "wait" }
+            if case .share(_, _, waits: true) = request { word = "queue" }
             return "\(word) \(shard.rawValue)"
         }.joined(separator: ", ")
     }
@@ -86,6 +88,11 @@ struct CommitCoordinatorTests {
         desk.answer(Desk.done)
         let outcome = StepOutcome([.count(1)], CacheVersion(index: 9))
         #expect(desk.results == [.committed([outcome, outcome])] && desk.sent == "" && desk.coordinator.isIdle)
+        // The next commit waits where this one was crowded, and only there.
+        desk.begin(.commit(Desk.both, .replicated))
+        #expect(desk.sent == "wait 0")
+        desk.answer(.held([]))
+        #expect(desk.sent == "prepare 1")
     }
 
     @Test("silence before the decision means that nothing was done, and after it the decider alone may say")
@@ -101,7 +108,7 @@ struct CommitCoordinatorTests {
         #expect(late.results == [.failed(.unknown(reason: "r"))] && late.sent == "release 0")
     }
 
-    @Test("a snapshot needs two equal looks, and after three that differ the logs confirm what was held")
+    @Test("a snapshot needs two equal looks, and beside an older leader the logs confirm what was held")
     func looks() {
         var desk = Desk { $0.window = 1 }
         desk.begin(.consistentRead(Desk.keys + [key]))
@@ -112,10 +119,55 @@ struct CommitCoordinatorTests {
         desk = Desk()
         desk.begin(.consistentRead(Desk.keys))
         desk.read(versions: 1, 1, 1, 2, 1, 3, 1, 4)
+        desk.reply(.failed(.busy(reason: "older")))
+        desk.answer(.ended)
         desk.answer(.held([line(1)]), .held([line(5)]))
         #expect(desk.effects.send.map(\.request.steps) == [[TransactionStep(Desk.keys[1], if: line(5).condition)]])
         desk.answer(Desk.done, Desk.done)
         #expect(desk.results == [.read([line(1), line(5)])])
+    }
+
+    private func shared(_ version: UInt64) -> TransactionAnswer {
+        .shared(HoldStamp(epoch: .none, number: 1), [line(version)])
+    }
+
+    @Test("only the keys that keep changing get shared holds, and the others are read once more")
+    func quietKeys() {
+        var desk = Desk()
+        desk.begin(.consistentRead(Desk.keys))
+        desk.read(versions: 1, 1, 1, 2, 1, 3, 1, 4)
+        #expect(desk.sent == "queue 1")
+        desk.answer(shared(5))
+        #expect(desk.sent == "confirm 1")
+        desk.answer(.confirmed)
+        #expect(desk.effects.calls.map(\.key) == [key])
+        desk.read(versions: 1)
+        #expect(desk.results == [.read([line(1), line(5)])] && desk.sent == "")
+    }
+
+    @Test("a reader that meets a crowd goes in order, and one that has lost a hold begins again")
+    func busyKeys() {
+        var desk = Desk { $0.patience = 1 }
+        desk.begin(.consistentRead(Desk.keys))
+        desk.read(versions: 1, 1, 2, 2)
+        #expect(desk.sent == "share 0, share 1")
+        desk.answer(shared(3), .crowded)
+        #expect(desk.sent == "release 0, release 1, queue 0")
+        desk.answer(.ended, .ended, shared(4), shared(4), .confirmed, .crowded, .ended, .ended)
+        #expect(desk.sent == "share 0, share 1" && desk.results.isEmpty)
+        desk.answer(shared(6), shared(7), .confirmed, .confirmed)
+        #expect(desk.results == [.read([line(6), line(7)])])
+    }
+
+    @Test("a commit's patience bounds its preparation, and not its decision")
+    func patience() {
+        var desk = Desk()
+        var commit = Desk.both
+        commit.patience = .milliseconds(100)
+        desk.begin(.commit(commit, .replicated))
+        #expect(desk.effects.send.allSatisfy { $0.timeout == commit.patience })
+        desk.answer(.held([]), Desk.done)
+        #expect(desk.effects.send.map(\.timeout) == [.milliseconds(5_000)])
     }
 
     @Test("a snapshot is refused when its values are too large, or keep changing and cannot be held")

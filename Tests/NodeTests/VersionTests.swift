@@ -20,6 +20,7 @@ struct VersionTests {
         "0.9.0": ProgramFormats(level: 5, ruleSet: 7, peerVersion: 13),
         "0.10.0": ProgramFormats(level: 5, ruleSet: 8, peerVersion: 14),
         "0.11.0": ProgramFormats(level: 5, ruleSet: 9, peerVersion: 15),
+        "0.12.0": ProgramFormats(level: 5, ruleSet: 9, peerVersion: 16),
     ]
 
     @Test("it changes whenever the level, the rule set or the peer version does")

@@ -101,7 +101,8 @@ struct CacheOrderTests {
         for second in Self.commands {
             let talk = try begin("\(first)|\(second)|PING")
             let mayFollow = Self.queued.contains(first) && (Self.queued.contains(second) || second == Self.fenced)
-            #expect((talk.cache.calls != alone) == mayFollow, "\(second)")
+            let sharesConvoy = first.hasPrefix("MULTI") && second.hasPrefix("EVAL")
+            #expect((talk.cache.calls != alone) == (mayFollow || sharesConvoy), "\(second)")
             talk.cache.holds = false
             talk.cache.completeAll()
             #expect(try talk.heardLater().hasSuffix("+PONG/"), "\(second)")

@@ -126,14 +126,15 @@ struct ConvoyRunTests {
         #expect(cache.calls == ["commit a", "turn a", "commit a", "hold a", "commit a", "hold a", "commit a"])
     }
 
-    @Test("a script that needs a further key takes the next convoy, which holds that too")
+    @Test("a script that cannot peek at a further key takes the next convoy, which holds that too")
     func undeclared() throws {
         let first = try occupy(CacheTalk())
+        first.cache.peeked[CacheKey("b")] = .some(nil)
         let scripts = ["redis.call('incr', 'a') return redis.call('incr', 'b')", increment]
         let talks = try scripts.map { try eval($0, first.world) }
         first.cache.completeAll()
         #expect(try heard(talks) == [":1/", ":2/"])
-        #expect(first.cache.calls == ["commit a", "turn a", "commit a", "turn a b", "commit a b"])
+        #expect(first.cache.calls == ["commit a", "turn a", "peek b", "commit a", "turn b a", "commit b a"])
         #expect(first.cache.entries[a]?.value == [0x33])
     }
 
@@ -191,11 +192,10 @@ struct ConvoyRunTests {
     }
 
     @Test(
-        "reads, what needs versions, and what the homes do better wait for no convoy",
+        "reads and what needs versions wait for no convoy",
         arguments: [
             "EVAL_RO return(redis.call('get',KEYS[1])) 1 a", "MULTI|GET a|TTL a|EXEC", "CACHE.COMMIT INCREMENT a GET a",
-            "CLIENT TRACKING ON NOLOOP|MULTI|INCR a|EXPIRE a 9|EXEC", "MULTI|APPEND a 1|EXPIRE a 9|EXEC",
-            "MULTI|INCR a|EXEC",
+            "CLIENT TRACKING ON NOLOOP|MULTI|INCR a|EXPIRE a 9|EXEC",
         ]
     )
     func outside(commands: String) throws {
@@ -223,5 +223,92 @@ struct ConvoyRunTests {
         let writer = try eval(increment, first.world)
         first.cache.completeAll()
         #expect(try heard([reader, writer]) == ["$1/1/>2/$10/invalidate/*1/$1/a/", ":2/"])
+    }
+
+    private let takeJob = "return redis.call('append', 'j' .. redis.call('incr', KEYS[1]), 'x')"
+
+    @Test("members peek at further keys and stay, and an old peek costs only a conflict", arguments: [false, true])
+    func peeks(isOld: Bool) throws {
+        let first = try occupy(CacheTalk())
+        first.cache.store(CacheKey("j3"), [1, 2])
+        if isOld { first.cache.peeked[CacheKey("j3")] = LineData(value: nil, version: .zero) }
+        let talks = try [takeJob, takeJob].map { try eval($0, first.world) }
+        first.cache.completeAll()
+        #expect(try heard(talks) == [":1/", ":3/"])
+        let again = isOld ? ["hold a j3", "peek j2", "commit a j3 j2"] : []
+        #expect(first.cache.calls == ["commit a", "turn a", "peek j2", "peek j3", "commit a j2 j3"] + again)
+    }
+
+    @Test("a script that has peeked and then fails has its conditions confirmed")
+    func failsAfterPeek() throws {
+        let talk = try CacheTalk()
+        try talk.say("SET b 1")
+        talk.cache.peeked[CacheKey("b")] = LineData(value: nil, version: .zero)
+        #expect(
+            try talk.say(words: "EVAL", "redis.call('incr', 'a') return redis.call('get', 'b') + 1", "1", "a") == ":2/"
+        )
+    }
+
+    @Test("a member whose peek gets no answer goes alone, and the others commit")
+    func silentShard() throws {
+        let first = try occupy(CacheTalk())
+        first.cache.peeked[CacheKey("j2")] = .some(nil)
+        let talks = try [takeJob, increment].map { try eval($0, first.world) }
+        for _ in 0..<2 { first.cache.complete() }
+        first.world.loop.advanceTime(by: .seconds(2))
+        first.cache.complete()
+        #expect(first.cache.held.map(\.text) == ["snapshot a", "commit a"])
+        first.cache.completeAll()
+        #expect(try heard(talks) == [":1/", ":2/"])
+    }
+
+    @Test("a script queues at the undeclared key at which it has lost before")
+    func lostKey() throws {
+        let first = try occupy(CacheTalk())
+        let talks = try [CacheTalk(first.world), CacheTalk(first.world)]
+        try talks[0].say("EVAL return(redis.call('incr','a')) 0")
+        first.cache.complete(1)
+        try talks[1].say("EVAL return(redis.call('incr','a')) 0")
+        first.cache.completeAll()
+        #expect(try heard(talks) == [":2/", ":3/"])
+        #expect(first.cache.calls == ["commit a", "snapshot a", "turn a", "commit a"])
+    }
+
+    @Test("what the homes can answer is joined without a read, but a removal waits for the creation's commit")
+    func forwarded() throws {
+        let first = try occupy(CacheTalk())
+        let talks = try ["APPEND a 1|SET b 1", "GET a|INCR a", "INCR a|DEL b"].map { commands in
+            let talk = try CacheTalk(first.world)
+            try talk.say("MULTI|\(commands)|EXEC")
+            return talk
+        }
+        first.cache.completeAll()
+        #expect(try heard(talks) == ["*2/:2/+OK/", "*2/$2/11/:12/", "*2/:13/:1/"])
+        #expect(first.cache.calls == ["commit a", "commit a b", "commit a b"])
+    }
+
+    @Test("a watcher does not join values from before its EXEC, since its key may have come and gone")
+    func lateWatcher() throws {
+        let first = try occupy(CacheTalk())
+        let cache = first.cache
+        let watcher = try CacheTalk(first.world)
+        try watcher.say("WATCH a")
+        cache.complete(1)
+        let reader = try eval("return redis.call('get', 'b')", first.world)
+        for _ in 0..<2 { cache.complete() }
+        try watcher.say(limiter)
+        cache.completeAll()
+        #expect(try heard([reader, watcher]) == ["$-1/", "*2/:2/:1/"])
+        #expect(cache.calls.count { $0 == "turn a" } == 2)
+    }
+
+    @Test("nobody waits for a key that a convoy only reads")
+    func readKey() throws {
+        let first = try occupy(CacheTalk())
+        let talks = try [CacheTalk(first.world), CacheTalk(first.world)]
+        try talks[0].say(words: "EVAL", increment, "2", "a", "config")
+        first.cache.complete()
+        try talks[1].say(words: "EVAL", increment, "2", "b", "config")
+        #expect(first.cache.held.map(\.text) == ["turn a", "snapshot b config"])
     }
 }

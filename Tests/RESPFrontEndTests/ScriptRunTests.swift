@@ -47,7 +47,11 @@ struct ScriptRunTests {
             if cache.commits.count < 2 { cache.store(a, [0x35 + UInt8(cache.commits.count)]) }
         }
         #expect(try talk.say(words: "EVAL", "redis.call('get', 'b') " + increment, "1", "a") == ":7/")
-        #expect(cache.calls.filter { !$0.hasPrefix("commit") } == ["snapshot a", "snapshot b", "turn a b", "hold a b"])
+        #expect(
+            cache.calls.filter { !$0.hasPrefix("commit") } == [
+                "snapshot a", "snapshot b", "turn a", "peek b", "hold a b",
+            ]
+        )
         #expect(cache.openHolds.isEmpty && talk.world.services.scripts.metrics.conflicts.value == 2)
     }
 

@@ -76,7 +76,8 @@ struct TransactionTests {
     @Test("a home gets the operations that it can answer, and a key that is only read becomes a condition")
     func steps() throws {
         let talk = try CacheTalk()
-        try talk.say("SET b 7|MULTI|INCR a|GET a|GET b|EXEC|MULTI|INCR a|TTL a|EXEC|MULTI|GET a|GET b|EXEC")
+        try talk.say("SET b 7")
+        for commands in ["INCR a|GET a|GET b", "INCR a|TTL a", "GET a|GET b"] { try talk.say("MULTI|\(commands)|EXEC") }
         let wanted = [
             CacheTransaction([
                 TransactionStep(a, [.add(1), .get]), TransactionStep(b, if: .version(CacheVersion(index: 1))),
@@ -98,11 +99,12 @@ struct TransactionTests {
         let talk = try CacheTalk()
         let cache = talk.cache
         cache.beforeCommit = { [a, unowned cache] in
-            if cache.commits.count < 2 { cache.store(a, [0x30 + UInt8(cache.commits.count)]) }
+            // The second commit only confirms the failed check.
+            if [0, 2].contains(cache.commits.count) { cache.store(a, [0x30 + UInt8(cache.commits.count / 2)]) }
         }
         #expect(try talk.say("WATCH a|MULTI|SET b 1|EXEC|GET b") == "+OK/" + opening(1) + "*-1/$-1/")
         #expect(try talk.say("MULTI|GET a|SET b 1|EXEC") == opening(2) + "*2/$1/1/+OK/")
-        #expect(cache.commits.count == 3 && cache.openHolds.isEmpty)
+        #expect(cache.commits.count == 4 && cache.openHolds.isEmpty)
     }
 
     @Test("an EXEC behind a WATCH that failed does nothing")

@@ -50,6 +50,10 @@ extension ReplicaEffects {
     }
 
     fileprivate var outgoingRequests: [TransactionRequest] { transactionRequests.map(\.request) }
+
+    fileprivate var stamp: HoldStamp? {
+        if case .answer(.cache(.commit(.shared(let stamp, _))))? = replies.last?.reply { stamp } else { nil }
+    }
 }
 
 @Suite("A leader's part in commits")
@@ -219,5 +223,81 @@ struct TransactionReplicaTests {
         var (cache, effects) = (state.cache, CacheEffects())
         _ = cache.apply(.commit(.finish(id, isCommitted: true)), index: point.index.next, stamp: 0, into: &effects)
         #expect(cache.current(key)?.value == [49])
+    }
+
+    private func share(_ number: UInt64, waits: Bool = false) -> TransactionRequest {
+        .share(TransactionID(origin: 5, number: number), [key], waits: waits)
+    }
+
+    @Test("readers share a key, a waiting writer goes before new readers, and those get the key together")
+    func sharedHolds() throws {
+        var solo = try SoloReplica.serving()
+        let stamp = try #require(solo.ask(.commit(share(1))).stamp)
+        #expect(solo.commit(share(2)) == ["shared"])
+        #expect(solo.commit(.commit(TransactionID(origin: 6, number: 1), steps, waits: true)).isEmpty)
+        #expect(solo.commit(share(3)) == ["crowded"])
+        #expect(solo.commit(share(4, waits: true)).isEmpty && solo.commit(share(5, waits: true)).isEmpty)
+        #expect(solo.commit(.confirm(id, stamp)) == ["confirmed"] && solo.value == nil)
+        #expect(solo.commit(.release(TransactionID(origin: 5, number: 2))) == ["ended", "done", "shared", "shared"])
+    }
+
+    @Test("a shared hold that has ended is not confirmed, even if a repetition has taken it again")
+    func lostShare() throws {
+        var solo = try SoloReplica.serving()
+        let stamp = try #require(solo.ask(.commit(share(1))).stamp)
+        solo.pass(milliseconds: 2_000)
+        #expect(solo.commit(share(1)) == ["shared"] && solo.commit(.confirm(id, stamp)) == ["crowded"])
+        #expect(!solo.replica.leadership.home.hasGroups)
+    }
+
+    private func servingTrio() throws -> (Trio, leader: Int) {
+        var trio = try Trio()
+        let leader = try trio.leader
+        trio.step(
+            leader,
+            .cache(.membership(CacheView(version: 1, members: [member]), own: member, leaseEnd: .distantFuture))
+        )
+        trio.pass(100)
+        trio.step(
+            leader,
+            .cache(
+                .request(from: member, trio.replicas[leader].leadership.home.epoch, .synchronised(view: CacheView()))
+            )
+        )
+        return (trio, leader)
+    }
+
+    @Test("a home that cannot show that it still leads confirms no shared hold", arguments: [false, true])
+    func deposedHome(isCutOff: Bool) throws {
+        var (trio, leader) = try servingTrio()
+        let request = RoutedRequest(shard: .system, id: id, acknowledgedBelow: 0, request: .commit(share(1)))
+        trio.step(leader, .request(from: member.node, request))
+        let stamp = try #require(trio.effects[leader].stamp)
+        trio.isLost = { _, _ in isCutOff }
+        try trio.ask(.commit(.confirm(id, stamp)))
+        #expect(trio.answers == (isCutOff ? 1 : 2))
+    }
+
+    @Test("a follower leaves a peek to the leader while the key is prepared, in its unapplied log, or has an expiry")
+    func peeks() throws {
+        var (trio, leader) = try servingTrio()
+        func peeked() -> [[UInt8]??] {
+            [leader, (leader + 1) % 3].map { trio.replicas[$0].peek(key, now: trio.now).map(\.value) }
+        }
+        try trio.ask(.commit(prepare))
+        trio.pass(300)
+        #expect(peeked() == [[49], nil])
+        trio.isLost = { [leader] _, place in place == leader }
+        try trio.ask(.commit(.finish(id, isCommitted: false)))
+        #expect(peeked() == [.some(nil), .some(nil)])
+        trio.isLost = { _, _ in false }
+        trio.pass(500)
+        trio.isLost = { [leader] _, place in place == leader }
+        let set = CacheOperation.set(value: [7], expiry: .after(9_000), condition: .always, wantsOld: false)
+        try trio.ask(.commit(.commit(id, [TransactionStep(key, [set])], waits: true)))
+        #expect(peeked() == [.some(nil), nil])
+        trio.isLost = { _, _ in false }
+        trio.pass(800)
+        #expect(peeked() == [[7], nil])
     }
 }

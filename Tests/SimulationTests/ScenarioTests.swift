@@ -208,6 +208,19 @@ struct ScenarioTests {
         #expect(probes[.convoyShared] > 0 && probes[.commitConflict] > 0)
     }
 
+    @Test(
+        "peeks, followers, shared holds and I/O threads keep the one order",
+        .slow,
+        arguments: [
+            ("job-queues", [Probe.convoyFollowed, .homePeeked]), ("readers", [.shareConfirmed]),
+            ("io-threads", [.cacheWritten, .waitGranted]),
+        ]
+    )
+    func shortCuts(_ name: String, _ expected: [Probe]) throws {
+        let probes = try run(name, seeds: 1..<5)
+        for probe in expected { #expect(probes[probe] > 0, "never: \(probe)") }
+    }
+
     @Test("a node that lets go late reads nothing old", .slow)
     func commitsLag() throws {
         let probes = try run("commits-lag", seeds: 1..<5)
@@ -313,7 +326,7 @@ struct ScenarioTests {
             "tokens", "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
             "commits-lag", "commits-redis", "commits-moving", "commits-upgrade", "copied-disks", "forgotten-log",
             "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones", "convoys",
-            "cache-eviction", "commits-eviction", "dead-letters", "sqs",
+            "cache-eviction", "commits-eviction", "dead-letters", "sqs", "io-threads", "job-queues", "readers",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

@@ -8,7 +8,11 @@ import Testing
 /// This says who calls what, and what may go wrong once.
 struct CommitWorldPlan: CustomTestStringConvertible {
     struct Call {
-        enum Kind { case read, transaction, script, heldScript }
+        enum Kind {
+            case read, transaction, script, heldScript
+            /// A read that holds its keys after the first collects that differ.
+            case hastyRead
+        }
 
         /// Even clients use node 0 and odd ones node 1. Each makes its calls one after the other.
         let client: Int
@@ -108,6 +112,21 @@ struct CommitWorldPlan: CustomTestStringConvertible {
         ),
     ]
 
+    /// The first write makes two collects differ, and the second meets the shared holds.
+    static let readers: [CommitWorldPlan] = [
+        .init(
+            "a reader of busy keys",
+            [Call(0, .transaction, "AB"), Call(0, .heldScript, "AB"), Call(1, .hastyRead, "ab")],
+            needs: [.quietKeysUnchecked, .readersWait]
+        ),
+        .init(
+            "a shared hold ends early",
+            [Call(0, .transaction, "AB"), Call(0, .transaction, "AB"), Call(1, .hastyRead, "ab")],
+            Faults(timeOuts: 1),
+            needs: [.lostSharesTrusted]
+        ),
+    ]
+
     static let large: [CommitWorldPlan] = [
         .init(
             "crossed commits and a new home",
@@ -138,9 +157,16 @@ struct TransactionSmallWorldTests {
         #expect(world.ends > 1, "only \(world.states) states")
     }
 
-    @Test("without a rule they go wrong", .deep, arguments: CommitWorldPlan.usual.flatMap(\.needs))
+    @Test("reads under shared holds are of one moment, and end", .deep, arguments: CommitWorldPlan.readers)
+    func sharesHolds(_ plan: CommitWorldPlan) throws { try isSerializable(plan) }
+
+    @Test(
+        "without a rule they go wrong",
+        .deep,
+        arguments: (CommitWorldPlan.usual + CommitWorldPlan.readers).flatMap(\.needs)
+    )
     func isNeeded(_ bug: PlantedTransactionBug) throws {
-        var plan = try #require(CommitWorldPlan.usual.first { $0.needs.contains(bug) })
+        var plan = try #require((CommitWorldPlan.usual + CommitWorldPlan.readers).first { $0.needs.contains(bug) })
         plan.bug = bug
         #expect(try TransactionWorld(plan).explore() != nil)
     }

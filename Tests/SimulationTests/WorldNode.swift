@@ -28,6 +28,7 @@ struct WorldNode: WorldActor {
     init(_ index: Int, _ plan: CommitWorldPlan) {
         var configuration = TransactionConfiguration(origin: UInt64(index + 1), shardCount: 2)
         configuration.plantedTransactionBug = plan.bug
+        if plan.calls.contains(where: { $0.kind == .hastyRead }) { configuration.patience = 1 }
         (self.index, calls, coordinator) = (index, plan.calls, TransactionCoordinator(configuration: configuration))
         router = WorldRouter(actor: index, life: 0)
         (seen, outcomes) = (calls.map { _ in nil }, calls.map { _ in nil })
@@ -111,7 +112,7 @@ struct WorldNode: WorldActor {
     private mutating func start(_ number: Int) {
         let keys = calls[number].steps.map { WorldPost.keys[$0.key] }
         switch calls[number].kind {
-        case .read, .script: begin(.consistentRead(keys), number)
+        case .read, .hastyRead, .script: begin(.consistentRead(keys), number)
         case .heldScript: begin(.hold(keys, isClusterWide: true), number)
         case .transaction: commit(number, through: nil)
         }
@@ -136,7 +137,7 @@ struct WorldNode: WorldActor {
 
     private mutating func completed(_ number: Int, _ result: TransactionResult) {
         switch result {
-        case .read(let data) where calls[number].kind == .read:
+        case .read(let data) where calls[number].kind != .script:
             outcomes[number] = .done(seen: data.map { SerialOrder.list($0.value) })
         case .read(let data):
             seen[number] = data

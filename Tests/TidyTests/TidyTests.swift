@@ -198,7 +198,7 @@ enum UncheckedAllowance {
         // The parts of a simulated world, which lives on one thread.
         "Sources/Proof/SimFiles/SimFileSystem.swift", "Sources/Proof/Simulator/Machine/SimEventLoop.swift",
         "Sources/Proof/Simulator/Machine/SimProcess.swift", "Sources/Proof/Simulator/Machine/SimRedis.swift",
-        "Sources/Proof/Simulator/Machine/SimThread.swift",
+        "Sources/Proof/Simulator/Machine/SimThread.swift", "Sources/Proof/Simulator/Transactions/JobCall.swift",
         // Bytes outside the heap that are written once, before anybody else knows of them.
         "Sources/Core/Primitives/ColdBlock.swift", "Sources/Server/Storage/Bodies/ColdArena.swift",
         // Memory of its own, which cannot be copied: who has it has it alone.

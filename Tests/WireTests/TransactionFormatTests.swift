@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineCacheCore
 import SynclinePrimitives
 import SynclineReplica
 import SynclineScriptTesting
 import SynclineWire
 import Testing
+
+@testable import SynclineCacheCore
 
 @Suite("Formats of level 3")
 struct TransactionFormatTests {
@@ -81,5 +82,22 @@ struct TransactionFormatTests {
         for steps in [steps.reversed(), [steps[0], steps[0]]] {
             #expect(throws: DecodingError.self) { try reread(message(.commit(id, steps, waits: true))) }
         }
+    }
+
+    @Test("shared holds and peeks come back as they were, and are not sent to an older peer")
+    func sharesAndPeeks() throws {
+        let stamp = HoldStamp(epoch: .none, number: 9)
+        let requests: [Request] = [
+            .commit(.share(id, [CacheKey("a")], waits: true)), .commit(.confirm(id, stamp)),
+            .cache(.peek([CacheKey("a")], maxBytes: 300)),
+        ]
+        let answers: [CacheInformation] = [.commit(.shared(stamp, [data])), .commit(.confirmed), .peeked([data, nil])]
+        let all: [PeerMessage] =
+            requests.map {
+                .request(RoutedRequest(shard: ShardID(2), id: Samples.id, acknowledgedBelow: 1, request: $0))
+            } + answers.map { .reply(ShardID(2), Samples.id, .answer(.cache($0))) }
+        #expect(try reread(all) == all)
+        #expect(formatPin(all, PeerMessage.encode, PeerMessage.init(decoding:)) == "be2e8c0f cd907840")
+        #expect(requests.allSatisfy { $0.replyInPlaceOfPeer(version: 15, isLeader: true) != nil })
     }
 }

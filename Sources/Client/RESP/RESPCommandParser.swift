@@ -231,7 +231,7 @@ package enum RESPNumber {
     package static func parse(_ bytes: UnsafeRawBufferPointer) -> Int? {
         guard let first = bytes.first else { return nil }
         let isNegative = first == UInt8(ascii: "-")
-        let digits = bytes.dropFirst(isNegative || first == UInt8(ascii: "+") ? 1 : 0)
+        let digits = UnsafeRawBufferPointer(rebasing: bytes[(isNegative || first == UInt8(ascii: "+") ? 1 : 0)...])
         guard !digits.isEmpty, digits.count <= 19 else { return nil }
         // Summed below zero, where the range is larger by one.
         var value = 0

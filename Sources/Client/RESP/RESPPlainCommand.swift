@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// `GET key`, `SET key value` or `SET key value option word`, whole and in the form that every client library sends,
-/// recognised at one look.
+/// `GET key`, `SET key value`, `SET key value option word` or `SETEX key seconds value`, whole and in the form that
+/// every client library sends, recognised at one look.
 ///
 /// It stores nothing and changes nothing: what it does not recognise (another command, more arguments, an inline or
 /// broken one, one of which a part is missing) is left to `RESPCommandParser`, which knows it all.
@@ -10,6 +10,8 @@ package struct RESPPlainCommand {
     package let key: UnsafeRawBufferPointer
     package let value: UnsafeRawBufferPointer?
     package let option: (name: UnsafeRawBufferPointer, word: UnsafeRawBufferPointer)?
+    /// Whether it is SETEX, which appears as SET with the option EX.
+    package let isSetex: Bool
     /// Where the next command begins.
     package let end: Int
 
@@ -18,6 +20,9 @@ package struct RESPPlainCommand {
     private static let optionHead = word("*5\r\n$3\r\n")
     private static let get = word("GET\r\n$\0\0")
     private static let set = word("SET\r\n$\0\0")
+    private static let setexHead = word("*4\r\n$5\r\n")
+    private static let setex = word("SETEX\r\n$")
+    private static let setexMask: UInt64 = 0xffff_ffdf_dfdf_dfdf
     /// Leaves the case of the three letters out, and what follows the `$`.
     private static let nameMask: UInt64 = 0x0000_ffff_ffdf_dfdf
 
@@ -31,6 +36,19 @@ package struct RESPPlainCommand {
         guard bytes.count - start >= 19, let base = bytes.baseAddress else { return nil }
         let head = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: start, as: UInt64.self))
         let word = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: start + 8, as: UInt64.self))
+        isSetex = head == Self.setexHead
+        if isSetex {
+            guard word & Self.setexMask == Self.setex, let first = Self.bulk(bytes, start + 16, limits),
+                let seconds = Self.bulk(bytes, after: first, limits),
+                let last = Self.bulk(bytes, after: seconds, limits),
+                last.upperBound + 2 - start <= limits.commandBytes
+            else { return nil }
+            key = UnsafeRawBufferPointer(rebasing: bytes[first])
+            value = UnsafeRawBufferPointer(rebasing: bytes[last])
+            option = (.init(rebasing: bytes[start + 11..<start + 13]), .init(rebasing: bytes[seconds]))
+            end = last.upperBound + 2
+            return
+        }
         let name = word & Self.nameMask
         let isGet = head == Self.getHead && name == Self.get
         let hasOption = head == Self.optionHead

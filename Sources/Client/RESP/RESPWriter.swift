@@ -14,9 +14,16 @@ package struct RESPWriter {
 
     /// `text` must be one line.
     package mutating func simple(_ text: StaticString) {
-        byte("+")
-        buffer.writeStaticString(text)
-        endLine()
+        let count = text.utf8CodeUnitCount
+        buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: count + 3) { target in
+            target[0] = UInt8(ascii: "+")
+            UnsafeMutableRawBufferPointer(rebasing: target[1...]).copyMemory(
+                from: .init(start: text.utf8Start, count: count)
+            )
+            target[count + 1] = 0x0d
+            target[count + 2] = 0x0a
+            return count + 3
+        }
     }
 
     package mutating func simple(_ text: String) {
@@ -32,11 +39,7 @@ package struct RESPWriter {
         endLine()
     }
 
-    package mutating func integer(_ value: Int) {
-        byte(":")
-        decimal(value)
-        endLine()
-    }
+    package mutating func integer(_ value: Int) { header(":", value) }
 
     /// Values above 2^63 - 1 do not exist in RESP and are written as that bound.
     package mutating func integer(_ value: UInt64) { integer(Int(clamping: value)) }
@@ -53,11 +56,7 @@ package struct RESPWriter {
     /// Header, bytes and line end in one look at the buffer: what an answer of one value takes.
     package mutating func bulk(_ bytes: UnsafeRawBufferPointer) {
         buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: bytes.count + 25) { target in
-            target[0] = UInt8(ascii: "$")
-            var position = 1 + Self.digits(of: bytes.count, into: target, at: 1)
-            target[position] = 0x0d
-            target[position + 1] = 0x0a
-            position += 2
+            var position = Self.header(UInt8(ascii: "$"), bytes.count, into: target)
             UnsafeMutableRawBufferPointer(rebasing: target[position..<position + bytes.count])
                 .copyMemory(from: bytes)
             position += bytes.count
@@ -67,20 +66,24 @@ package struct RESPWriter {
         }
     }
 
-    /// Writes a number that is not negative; returns how many digits it has.
-    private static func digits(of value: Int, into target: UnsafeMutableRawBufferPointer, at start: Int) -> Int {
-        var count = 1
-        var bound = 10
-        while value >= bound, count < 18 {
-            count += 1
-            bound *= 10
-        }
-        var rest = value
-        for place in stride(from: start + count - 1, through: start, by: -1) {
-            target[place] = UInt8(truncatingIfNeeded: 0x30 + rest % 10)
+    /// Writes a type's character, a number that is not negative and the line's end. Returns their length.
+    @inline(__always)
+    private static func header(_ type: UInt8, _ value: Int, into target: UnsafeMutableRawBufferPointer) -> Int {
+        var end = 2
+        var rest = value.magnitude / 10
+        while rest > 0 {
+            end &+= 1
             rest /= 10
         }
-        return count
+        rest = value.magnitude
+        for place in (1..<end).reversed() {
+            target[place] = UInt8(truncatingIfNeeded: 0x30 &+ rest % 10)
+            rest /= 10
+        }
+        target[0] = type
+        target[end] = 0x0d
+        target[end &+ 1] = 0x0a
+        return end &+ 2
     }
 
     package mutating func bulk(_ bytes: [UInt8]) { bytes.withUnsafeBytes { bulk($0) } }
@@ -150,8 +153,14 @@ package struct RESPWriter {
     private mutating func endLine() { buffer.writeInteger(0x0d0a as UInt16) }
 
     private mutating func header(_ type: StaticString, _ count: Int) {
+        guard count < 0 else {
+            buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: 22) {
+                Self.header(type.utf8Start[0], count, into: $0)
+            }
+            return
+        }
         byte(type)
-        decimal(count)
+        buffer.writeString(String(count))
         endLine()
     }
 
@@ -163,25 +172,4 @@ package struct RESPWriter {
         }
     }
 
-    /// Digits without a `String` in between.
-    private mutating func decimal(_ value: Int) {
-        if value >= 0, value < 10 {
-            buffer.writeInteger(UInt8(truncatingIfNeeded: 0x30 + value))
-            return
-        }
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
-            var magnitude = value.magnitude
-            var start = 20
-            repeat {
-                start -= 1
-                digits[start] = UInt8(truncatingIfNeeded: 0x30 + magnitude % 10)
-                magnitude /= 10
-            } while magnitude > 0
-            if value < 0 {
-                start -= 1
-                digits[start] = UInt8(ascii: "-")
-            }
-            buffer.writeBytes(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(digits)[start..<20]))
-        }
-    }
 }

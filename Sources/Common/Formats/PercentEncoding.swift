@@ -12,6 +12,11 @@ package enum PercentEncoding {
         bytes(text, plusIsBlank: true).flatMap { String(validating: $0, as: UTF8.self) }
     }
 
+    /// Does what `bytes` does for a part of a path, which every request has.
+    package static func bytes(inPath text: UnsafeBufferPointer<UInt8>) -> [UInt8]? {
+        text.contains(UInt8(ascii: "%")) ? bytes(text) : Array(text)
+    }
+
     /// Returns nil when an escape is malformed.
     package static func bytes(_ text: some Collection<UInt8>, plusIsBlank: Bool = false) -> [UInt8]? {
         var bytes: [UInt8] = []

@@ -211,6 +211,9 @@ package final class HTTPExchangeHandler: ChannelDuplexHandler, RemovableChannelH
         }
     }
 
+    /// Whether the connection ends with the present answer.
+    package var isLast: Bool { exchange?.isLast ?? false }
+
     /// Writes an answer in one piece, without the encoder, if it is an ordinary one to which nothing is to be added.
     /// False, and nothing done, otherwise.
     package func write(_ reply: HTTPReply) -> Bool {

@@ -42,22 +42,37 @@ package struct HTTPReply: Sendable {
 
     /// All of it as HTTP/1.1 sends it.
     package var bytes: ByteBuffer {
-        var bytes = ByteBufferAllocator().buffer(capacity: 384 + body.readableBytes)
-        bytes.writeString("HTTP/1.1 \(status) \(HTTPResponseStatus(statusCode: status).reasonPhrase)\r\n")
-        for (name, value) in fields {
-            bytes.writeString(name)
-            bytes.writeStaticString(": ")
-            bytes.writeString(value)
-            bytes.writeStaticString("\r\n")
+        let line =
+            status == 200
+            ? "HTTP/1.1 200 OK" : "HTTP/1.1 \(status) \(HTTPResponseStatus(statusCode: status).reasonPhrase)"
+        let size = fields.reduce(line.utf8.count + 4) { $0 + $1.0.utf8.count + $1.1.utf8.count + 4 }
+        var bytes = ByteBufferAllocator().buffer(capacity: size + body.readableBytes)
+        // Each write to a buffer checks its room and its owners, which costs more than a field's bytes.
+        bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: size) { target in
+            var end = 0
+            func put(_ text: consuming String, before pair: StaticString) {
+                text.withUTF8 {
+                    UnsafeMutableRawBufferPointer(rebasing: target[end...]).copyMemory(from: .init($0))
+                    end += $0.count + 2
+                }
+                target[end - 2] = pair.utf8Start[0]
+                target[end - 1] = pair.utf8Start[1]
+            }
+            put(line, before: "\r\n")
+            for (name, value) in fields {
+                put(name, before: ": ")
+                put(value, before: "\r\n")
+            }
+            put("", before: "\r\n")
+            return end
         }
-        bytes.writeStaticString("\r\n")
         bytes.writeImmutableBuffer(body)
         return bytes
     }
 
     /// Takes the place of the field of this name if there is one.
     package mutating func set(_ field: Field) {
-        if let index = fields.firstIndex(where: { $0.0 == field.0 }) {
+        if let index = fields.firstIndex(where: { $0.0.utf8.count == field.0.utf8.count && $0.0 == field.0 }) {
             fields[index] = field
         } else {
             fields.append(field)

@@ -10,9 +10,10 @@ package struct CapacityMetrics: Sendable {
         dataDirectory: String = ".",
         memoryLimit: Int? = nil,
         memory: MemoryAccount = MemoryAccount(),
-        usesRedis: Bool = false
+        usesRedis: Bool = false,
+        threads: ThreadClocks = ThreadClocks()
     ) {
-        parts = memory.metrics
+        parts = memory.metrics + threads.metrics
         metrics = [
             PulledMetric("disk_free_bytes", "The room left on the data directory's file system.") {
                 Self.disk(dataDirectory)?.free

@@ -6,8 +6,9 @@ package enum PeerFeature: Sendable {
     case cacheLeave, principals, questions, growth, transactions
     case healthReports, lineage, encryptedPrefixes, bodyRepair
     case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms, memoryReluctance
+    case peeks, sharedHolds
 
-    package static let newestVersion: UInt16 = 15
+    package static let newestVersion: UInt16 = 16
 
     /// The first version that has the feature.
     package var version: UInt16 {
@@ -27,6 +28,7 @@ package enum PeerFeature: Sendable {
         case .rules(.seventh), .storeTerms: 13
         case .rules(.eighth), .memoryReluctance: 14
         case .rules(.ninth): 15
+        case .peeks, .sharedHolds: 16
         }
     }
 }

@@ -7,11 +7,18 @@ import SynclineServices
 import SynclineTelemetry
 
 /// The only way in which an admitted request reaches the cluster and the node.
-struct HTTPCall: Sendable {
+final class HTTPCall: Sendable {
     let services: HTTPServices
     let cluster: AsyncCaller
-    let node: NodeCaller
     let trace: TraceContext?
+
+    init(services: HTTPServices, cluster: AsyncCaller, trace: TraceContext?) {
+        self.services = services
+        self.cluster = cluster
+        self.trace = trace
+    }
+
+    var node: NodeCaller { services.node(as: accessContext) }
 
     var accessContext: AccessContext { cluster.accessContext }
 

@@ -15,7 +15,8 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundOut = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
 
-    private struct Request: Sendable {
+    /// It is a class, because each step passes it on.
+    private final class Request {
         let head: HTTPRequestHead
         let route: HTTPRoute
         let call: HTTPCall
@@ -24,6 +25,14 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         var body = ByteBuffer()
         /// The time at which the last byte arrived.
         var began = NIODeadline.distantPast
+
+        init(head: HTTPRequestHead, route: HTTPRoute, call: HTTPCall, parameters: [[UInt8]], query: Substring) {
+            self.head = head
+            self.route = route
+            self.call = call
+            self.parameters = parameters
+            self.query = query
+        }
     }
 
     private let exchanges: HTTPExchangeHandler
@@ -146,18 +155,22 @@ final class HTTPDirectHandler: ChannelInboundHandler, RemovableChannelHandler {
         }
         guard operation.isShort else { return false }
         let loop = context.eventLoop
-        let handler = NIOLoopBound(self, eventLoop: loop)
+        let send = NIOLoopBound(
+            { (outcome: ServiceResult) in
+                self.send(request, operation, table.services) { () throws(Problem) in
+                    try request.route.answer(outcome, given)
+                }
+            },
+            eventLoop: loop
+        )
         let signal = exchanges.signal
         request.call.accessContext.charge(request.route, operations: 1, bytes: request.body.readableBytes)
-        request.call.cluster.begin(operation, from: loop) { outcome in
+        request.call.cluster.begin(operation, from: loop) { [call = request.call, isLast = exchanges.isLast] outcome in
+            guard case .queue(.received) = outcome else {
+                return isLast ? loop.execute { send.value(outcome) } : loop.enter { send.value(outcome) }
+            }
             loop.enter {
-                table.keep(outcome, of: operation, request.call, signal) { outcome in
-                    loop.enter {
-                        handler.value.send(request, operation, table.services) { () throws(Problem) in
-                            try request.route.answer(outcome, given)
-                        }
-                    }
-                }
+                table.keep(outcome, of: operation, call, signal) { outcome in loop.enter { send.value(outcome) } }
             }
         }
         return true

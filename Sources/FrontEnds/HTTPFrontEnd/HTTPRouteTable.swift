@@ -43,22 +43,17 @@ struct HTTPRouteTable: Sendable {
         if method == "OPTIONS", let check = checks[path] { return find("GET", path: check) }
         // Some tools append a route to the OpenAPI document's server `.` without resolving it.
         let path = path.utf8.starts(with: "/./".utf8) ? Substring(path.utf8.dropFirst(2)) : path
-        var parts: [[UInt8]] = []
-        parts.reserveCapacity(4)
-        let names = path.utf8.first == UInt8(ascii: "/") ? path.utf8.dropFirst() : path.utf8[...]
-        for part in names.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false) {
-            guard let bytes = PercentEncoding.bytes(part) else { return .problem(badPath) }
-            parts.append(bytes)
-        }
+        guard var parts = parts(of: path) else { return .problem(badPath) }
         // A slash at the end is forgiven, but not where keys stand: it may be meant as a part of one.
         if parts.last?.isEmpty == true, parts.count < 3 || parts[1] != Array("cache".utf8) { parts.removeLast() }
-        guard !parts.contains(where: \.isEmpty) else { return .problem(emptyPart) }
+        guard !parts.contains(where: { $0.isEmpty }) else { return .problem(emptyPart) }
         var allowed: [String] = []
         for route in places[parts.count > 1 ? String(decoding: parts[1], as: UTF8.self) : ""] ?? [] {
             guard let parameters = route.match(parts) else { continue }
             if route.method.rawValue == method || (method == "HEAD" && route.method == .get) {
-                let isText = parameters.allSatisfy { String(validating: $0, as: UTF8.self) != nil }
-                return isText || route.family == .cache ? .route(route, parameters: parameters) : .problem(badPath)
+                let isValid =
+                    route.family == .cache || parameters.allSatisfy { String(validating: $0, as: UTF8.self) != nil }
+                return isValid ? .route(route, parameters: parameters) : .problem(badPath)
             }
             allowed.append(route.method.rawValue)
         }
@@ -68,6 +63,22 @@ struct HTTPRouteTable: Sendable {
         var problem = Problem(.methodNotAllowed, "\(method) is not possible here; use \(others)")
         problem.allow = allowed
         return .problem(problem)
+    }
+
+    /// Returns what stands between the slashes, or nil if an escape is malformed.
+    private static func parts(of path: Substring) -> [[UInt8]]? {
+        var path = path
+        return path.withUTF8 { bytes in
+            var parts: [[UInt8]] = []
+            parts.reserveCapacity(4)
+            var start = bytes.first == UInt8(ascii: "/") ? 1 : 0
+            for end in start...bytes.count where end == bytes.count || bytes[end] == UInt8(ascii: "/") {
+                guard let part = PercentEncoding.bytes(inPath: .init(rebasing: bytes[start..<end])) else { return nil }
+                parts.append(part)
+                start = end + 1
+            }
+            return parts
+        }
     }
 
     /// A proxy may have decoded a slash in a name. It also merges slashes and resolves dots, so only the one slash that

@@ -42,8 +42,10 @@ final class HTTPServices: Sendable {
         HTTPCall(
             services: self,
             cluster: AsyncCaller(accessContext, requests, as: name),
-            node: administration.caller(accessContext),
+
             trace: trace
         )
     }
+
+    func node(as accessContext: AccessContext) -> NodeCaller { administration.caller(accessContext) }
 }

@@ -10,7 +10,7 @@ package import SynclineServices
 import SynclineTelemetry
 
 /// What all connections of the RESP front end share.
-package struct RESPServices: Sendable {
+package final class RESPServices: Sendable {
     let configuration: RESPServerConfiguration
     let identity: ServerIdentity
     private let administration: NodeRequests

@@ -196,6 +196,23 @@ package final class EncryptingCachePort: CachePort {
         inner.hold(keys, isClusterWide: isClusterWide, timeout: timeout) { self.open(keys, $0, completion: completion) }
     }
 
+    /// A value that does not open is left to the usual read, which tells why.
+    package func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, completion: @escaping ([LineData?]) -> Void)
+    {
+        inner.peek(keys, maxBytes: maxBytes, timeout: timeout) { [self] found in
+            var found = found
+            for (place, key) in keys.enumerated() where covers(key) {
+                guard let sealed = found[place]?.value else { continue }
+                if let value = try? values.open(sealed, key, isFinal: false) {
+                    found[place]?.value = value
+                } else {
+                    found[place] = nil
+                }
+            }
+            completion(found)
+        }
+    }
+
     private func open(
         _ keys: [CacheKey],
         _ result: ConsistentReadResult,
@@ -226,6 +243,16 @@ package final class EncryptingCachePort: CachePort {
     package func release(_ hold: TransactionHold) { inner.release(hold) }
 
     package func isLogged(_ key: CacheKey) -> Bool { inner.isLogged(key) }
+
+    package func suitsPeek(_ key: CacheKey) -> Bool { inner.suitsPeek(key) }
+
+    package var sharesLines: Bool { inner.sharesLines }
+
+    package func discount(hits: Int) { inner.discount(hits: hits) }
+
+    package func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp? {
+        inner.stamp(ofHit: key, at: now)
+    }
 
     package func waitsForRedis(_ key: CacheKey) -> Bool { inner.waitsForRedis(key) }
 

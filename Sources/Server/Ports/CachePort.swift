@@ -16,6 +16,15 @@ package protocol CachePort: AnyObject {
     /// - Parameter isUse: Whether the hit counts as by `noteUses`.
     func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void) -> Bool
 
+    /// Returns what `withHit` would find, without its value. It counts nothing.
+    func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp?
+
+    /// Whether another loop may change the lines between two hits.
+    var sharesLines: Bool { get }
+
+    /// Takes hits out of the statistics, because their request begins anew.
+    func discount(hits: Int)
+
     /// Keeps the keys from being evicted soon. Reads do not do so by themselves, since some only look at a key.
     func noteUses(of keys: @autoclosure () -> [CacheKey])
 
@@ -54,6 +63,13 @@ package protocol CachePort: AnyObject {
     )
 
     func release(_ hold: TransactionHold)
+
+    /// Reads the keys without waiting for any transaction. A value may be old or not yet committed, so it counts only
+    /// as a condition of a commit. Nil stands for a key that has to be read in the usual way.
+    func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, completion: @escaping ([LineData?]) -> Void)
+
+    /// Whether a replica usually has the key's latest value.
+    func suitsPeek(_ key: CacheKey) -> Bool
 
     /// Whether a write of this key alone goes through the log.
     func isLogged(_ key: CacheKey) -> Bool
@@ -109,11 +125,12 @@ package protocol CachePort: AnyObject {
 }
 
 extension CachePort {
-    /// A copy of what `withHit` lends; nil when it is no hit.
-    package func held(_ key: CacheKey, isUse: Bool = false) -> CacheRead? {
+    /// A copy of what `withHit` lends; nil when it is no hit, or a longer one.
+    package func held(_ key: CacheKey, isUse: Bool = false, maxBytes: Int = .max) -> CacheRead? {
         var read: CacheRead?
-        key.bytes.withUnsafeBytes { bytes in
-            _ = withHit(bytes, at: hitTime(), isUse: isUse) { hit in
+        let isHit = key.bytes.withUnsafeBytes { bytes in
+            withHit(bytes, at: hitTime(), isUse: isUse) { hit in
+                guard hit.value.count <= maxBytes else { return }
                 read = CacheRead(
                     value: hit.exists ? Array(hit.value) : nil,
                     version: hit.version,
@@ -122,6 +139,7 @@ extension CachePort {
                 )
             }
         }
+        if isHit, read == nil { discount(hits: 1) }
         return read
     }
 }
@@ -131,6 +149,17 @@ package protocol CacheTracker: AnyObject {
     func invalidate(_ key: CacheKey)
     /// The node lost its lease or a shard's home moved: everything must go.
     func invalidateAll()
+}
+
+/// What differs between two hits if the key has changed between them.
+package struct HitStamp: Equatable {
+    private let version: CacheVersion
+    private let exists: Bool
+
+    package init(version: CacheVersion, exists: Bool) {
+        self.version = version
+        self.exists = exists
+    }
 }
 
 package struct CacheHit {

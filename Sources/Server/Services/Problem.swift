@@ -8,7 +8,7 @@ package import SynclineQueueCore
 /// A problem is an error as clients get it: a line in RESP, and a document after RFC 9457 in HTTP.
 package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
     /// What a client may act on, beside the words.
-    package enum Evidence: Equatable, Sendable {
+    package indirect enum Evidence: Equatable, Sendable {
         case holders([HolderView])
         case cycle([CycleEdge])
         case settings(QueueSettings)

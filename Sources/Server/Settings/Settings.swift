@@ -58,6 +58,7 @@ package struct Settings: Sendable {
     }
     package var insecure: Bool { values.boolean("insecure") }
     package var loops: Int { values.integer("loops") == 0 ? Self.cores : values.integer("loops") }
+    package var ioThreads: Int { values.integer("io-threads") }
     package var requestTimeout: Interval { values.interval("request-timeout-ms") }
     package var slowLogThreshold: Interval { values.interval("slow-log-ms") }
     package var slowLogEntries: Int { values.integer("slow-log-entries") }

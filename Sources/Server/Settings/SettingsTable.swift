@@ -104,8 +104,12 @@ extension SettingDefinition {
             ),
         Self("loops", .integer(0...64), default: "1")
             .advanced(
-                "The number of event loops, or 0 for one for each core. A single loop avoids hops between threads and "
-                    + "is fastest until it is saturated."
+                "The number of event loops that share the shards, or 0 for one for each core. Each has batches of its "
+                    + "own, so raise `io-threads` first."
+            ),
+        Self("io-threads", .integer(0...64), default: "0")
+            .advanced(
+                "The number of further threads for the connections of clients, with their TLS, HTTP and cache hits."
             ),
         Self("request-timeout-ms", .integer(10...600_000), default: "5000")
             .advanced("The time for which the node tries to get an answer to a request."),

@@ -33,7 +33,9 @@ final class DialledConnection: ChannelInboundHandler {
     let certificate: PeerCertificate?
     private let link: PeerLink
     private let transport: PeerTransport
-    private var state = State.handshaking
+    private var state = State.handshaking {
+        didSet { isUp = peer != nil }
+    }
     private var clock = LinkClock(now: .current)
     private var splitter = FrameSplitter(maxFrameBytes: Handshake.maxFrameBytes)
     private var queue = OutboundQueue()
@@ -51,6 +53,9 @@ final class DialledConnection: ChannelInboundHandler {
         if case .up(let hello) = state { return hello }
         return nil
     }
+
+    /// Whether there is a `peer`. It is stored, because a look at the state copies the hello.
+    private(set) var isUp = false
 
     var pendingBytes: Int { queue.bytes + bytesInChannel }
 
@@ -127,7 +132,7 @@ final class DialledConnection: ChannelInboundHandler {
             smallFrame.clear()
             smallFrame.writeBytes(scratch.bytes)
             count(bytes: scratch.count, messages: messages.count)
-            context.writeAndFlush(Self.wrapOutboundOut(smallFrame), promise: nil)
+            context.writeAndFlush(NIOAny(smallFrame), promise: nil)
             return true
         }
         guard let frames = try? FrameBatch.cut(scratch.bytes, messages: messages.count, maxFrameBytes: limit),
@@ -217,7 +222,7 @@ final class DialledConnection: ChannelInboundHandler {
 
     func close(_ reason: LinkFailure) {
         if case .closed = state { return }
-        let wasUp = peer != nil
+        let wasUp = isUp
         state = .closed
         transport.metrics.pendingBytes.add(-queue.bytes)
         transport.metrics.dropped["not_connected"].increment(by: queue.removeAll())

@@ -155,7 +155,7 @@ package final class PeerTransport {
     package func send(_ messages: [PeerMessage], to peer: NodeID) -> Bool {
         eventLoop.preconditionInEventLoop()
         guard !messages.isEmpty else { return true }
-        guard let connection = linkOf[peer]?.dialled, connection.peer != nil else {
+        guard let connection = linkOf[peer]?.dialled, connection.isUp else {
             metrics.dropped["not_connected"].increment(by: messages.count)
             return false
         }

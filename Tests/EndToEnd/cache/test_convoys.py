@@ -4,6 +4,7 @@
 import pytest
 
 from harness import Cluster, same
+from support.certificates import metric
 from support.crowd import LIMITER, by_multi, by_script, check_count, crowd, together
 from support.growth import begun
 
@@ -11,6 +12,8 @@ from support.growth import begun
 @pytest.fixture(scope="module")
 def cluster():
     with Cluster(3, flags=["--shards", 4, "--cache-namespaces", "local:=local,volatile:=volatile"]) as cluster:
+        cluster[1].flags += ["--io-threads", 2]
+        cluster[2].flags += ["--io-threads", 1, "--loops", 2]
         cluster.use_admin_token()
         cluster.start()
         begun(cluster)
@@ -70,3 +73,59 @@ def test_of_all_that_watch_one_version_exactly_one_commits(cluster):
             together(clients, [[("WATCH", "watched")]] * 60)
             answers = together(clients, [by_multi("watched")] * 60)
             same([answer for [answer] in answers if answer is not None], [[number, 1]])
+
+
+def take_jobs(cluster, nodes):
+    script = "local n = redis.call('INCR', KEYS[1]) redis.call('APPEND', 'job:' .. n, 'taken') return n"
+    before = sum(metric(node, "script_runs_total") for node in cluster)
+    with crowd(nodes, 32) as clients:
+        rounds = [together(clients, [[("EVAL", script, 1, "next")]] * 32) for _ in range(6)]
+        check_count([answer for answers in rounds for answer in answers])
+        same(clients[0]("MGET", *(f"job:{number}" for number in range(1, 193))), ["taken"] * 192)
+    assert sum(metric(node, "script_runs_total") for node in cluster) - before <= 3 * 192
+
+
+def test_scripts_that_take_the_next_job_at_three_nodes_seldom_begin_anew(cluster):
+    take_jobs(cluster, cluster)
+
+
+def test_scripts_take_the_next_job_at_a_node_without_the_replicas():
+    with Cluster(4, flags=["--shards", 1]) as cluster:
+        cluster.start()
+        begun(cluster)
+        [outsider] = [node for node in cluster if not node.http("GET", "/v1/cluster/shards").json["shards"]]
+        take_jobs(cluster, [outsider])
+
+
+@pytest.mark.parametrize("node", range(3))
+def test_pipelined_scripts_share_entries_and_keep_their_order_on_an_undeclared_key(cluster, node):
+    script = "redis.call('SET', KEYS[1], 1) return redis.call('INCR', ARGV[1])"
+    client = cluster[node].resp()
+    before = entries(cluster)
+    cluster[node].pause()
+    for number in range(300):
+        client.send("EVAL", script, 1, f"pipelined:{number}", f"order:{node}")
+    cluster[node].resume()
+    same([client.reply() for _ in range(300)], list(range(1, 301)))
+    assert entries(cluster) - before < 300
+
+
+def test_a_read_of_busy_keys_is_of_one_moment(cluster):
+    keys = [f"busy:{number}" for number in range(8)]
+    write = [("MULTI",), *(("INCR", key) for key in keys), ("EXEC",), ("PING",)]
+    with crowd(cluster, 12) as clients:
+        answers = together(clients, [write] * 6 + [[("MGET", *keys)]] * 6, times=40)
+        same([values for own in answers[6:] for values in own if len(set(values)) != 1], [])
+        same(clients[0]("MGET", *keys), ["240"] * 8)
+
+
+def test_io_threads_serve_hits_locks_and_queues_by_resp_and_http(cluster):
+    node = cluster[1]
+    client = node.resp()
+    client.must("SET", "threaded", "value")
+    same([node.http("GET", "/v1/cache/threaded").text for _ in range(3)], ["value"] * 3)
+    client.must("SESSION.CLOSE", client.must("LOCK.TAKE", "threaded")[1])
+    client.must("QUEUE.PUBLISH", "threaded", "body")
+    assert "body" in str(client.must("QUEUE.RECEIVE", "threaded"))
+    same(metric(node, "io_threads"), 2)
+    assert metric(node, "io_thread_processor_seconds_total") > 0 < metric(node, "loop_processor_seconds_total")

@@ -11,7 +11,7 @@ from support.certificates import Authority, client_env, flags, linked
 from support.machine_faults import faults
 
 pytestmark = pytest.mark.needs("c-compiler")
-CHECKS = "nodes ports links quorum requests members services clocks sync space certificates versions".split()
+CHECKS = "nodes ports links quorum requests members services clocks sync space threads certificates versions".split()
 
 
 class Patient(Cluster):

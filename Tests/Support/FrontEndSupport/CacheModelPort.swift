@@ -32,6 +32,8 @@ final class CacheModelPort: CachePort {
     /// Whether this node owns every line in a mode that is not logged.
     var isOwner = false
     var throughKeys: Set<CacheKey> = []
+    /// What peeks find in place of the truth, with nil for a key that they cannot read.
+    var peeked: [CacheKey: LineData?] = [:]
     var holds = false
     var failure: CacheFailure?
     var snapshotRefusal: TransactionRefusal?
@@ -86,6 +88,18 @@ final class CacheModelPort: CachePort {
     // MARK: Hits
 
     func hitTime() -> Instant { .zero }
+
+    /// Other clients do this just before each second look.
+    var beforeStamp: () -> Void = {}
+    var sharesLines: Bool { true }
+
+    func discount(hits count: Int) { hits -= count }
+
+    func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp? {
+        beforeStamp()
+        let entry = current(CacheKey([UInt8](key)))
+        return hasHits ? HitStamp(version: entry?.version ?? .zero, exists: entry != nil) : nil
+    }
 
     func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void) -> Bool {
         guard hasHits else { return false }
@@ -218,6 +232,13 @@ final class CacheModelPort: CachePort {
     func release(_ hold: TransactionHold) { openHolds.remove(hold) }
 
     func isLogged(_ key: CacheKey) -> Bool { !isOwner }
+
+    func suitsPeek(_ key: CacheKey) -> Bool { !isOwner }
+
+    func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, completion: @escaping ([LineData?]) -> Void) {
+        let found = keys.map { key in peeked[key] ?? (data(key).value?.count ?? 0 <= maxBytes ? data(key) : nil) }
+        deliver(Self.text("peek", keys)) { completion(found) }
+    }
 
     func waitsForRedis(_ key: CacheKey) -> Bool { throughKeys.contains(key) }
 

@@ -39,7 +39,7 @@ extension CachePorts {
 }
 
 extension AsyncRequests {
-    init(
+    convenience init(
         loops: [any EventLoop],
         budget: RequestBudget = RequestBudget(),
         cache: @escaping @Sendable (any EventLoop) -> any CachePort = { _ in CacheModelPort() },

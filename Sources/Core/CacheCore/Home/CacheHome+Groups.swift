@@ -12,6 +12,8 @@ extension CacheHome {
         transactions.groups.modify(id) { $0.stage = .queued }
         guard let place = directory.find(key) else { return accept(work, key, context, &effects) }
         let present = directory[place].lineOperation
+        let isShared = present?.readers ?? 0 > 0
+        if isShared, group.isReader, joinReaders(id, at: place, context) { return }
         if let present, case .group(let holder) = present.work.kind, holder != id,
             transactions.holds[group.call.request.id] == holder,
             transactions.groups[holder]?.isHeld == true
@@ -27,18 +29,20 @@ extension CacheHome {
             }
         }
         let isCrowded =
-            present.map { mayLast($0.work, for: id) } == true
-            || directory[place].queue.contains { mayLast($0, for: id) }
-        guard !isCrowded || group.waits || leavesOut(.preparesWait) else {
+            isShared || present.map { mayLast($0.work, for: group) } == true
+            || directory[place].queue.contains { mayLast($0, for: group) }
+        guard !isCrowded || group.waits || leavesOut(group.isReader ? .readersWait : .preparesWait) else {
             return setStage(id, .failed(.answer(.crowded)))
         }
         accept(work, key, context, &effects)
     }
 
     /// Whether the work is of another transaction, whose end may depend on the one that asks.
-    private func mayLast(_ work: HomeWork, for asker: RequestID) -> Bool {
+    private func mayLast(_ work: HomeWork, for asker: HomeGroup) -> Bool {
         switch work.kind {
-        case .group(let id): id != asker && transactions.groups[id]?.endsByItself == false
+        // Readers that wait for a line get it together.
+        case .group(let id) where asker.isReader && transactions.groups[id]?.isReader == true: false
+        case .group(let id): id != asker.call.id && transactions.groups[id]?.endsByItself == false
         case .prepared(let id): transactions.prepared[id]?.isEnding != true
         case .read, .write, .put, .expire, .evict: false
         }
@@ -80,6 +84,9 @@ extension CacheHome {
             if mustClear { group.uncleared += 1 }
         }
         setStage(id, .gathering)
+        if transactions.groups[id]?.isReader == true {
+            lineOperation.readers = 1 + admitReaders(from: &line.queue, of: key)
+        }
         ask(lineOperation, key, &line, &effects)
     }
 
@@ -99,8 +106,11 @@ extension CacheHome {
     mutating func free(_ group: HomeGroup, _ context: HomeContext, _ effects: inout HomeEffects) {
         transactions.groups.modify(group.call.id) { ($0.taken, $0.uncleared) = (0, 0) }
         for held in group.keys.prefix(group.taken) {
-            guard case .group(group.call.id)? = directory[held.key]?.lineOperation?.work.kind else { continue }
-            free(held.key, context, &effects)
+            if group.isReader {
+                leaveReaders(of: held.key, context, &effects)
+            } else if case .group(group.call.id)? = directory[held.key]?.lineOperation?.work.kind {
+                free(held.key, context, &effects)
+            }
         }
     }
 

@@ -69,8 +69,8 @@ extension CacheHome {
             return true
         }
         if case .write(let key, _) = proposal.command { return refuse(proposal.id, key) }
-        guard case .sets(let sets) = proposal.command else { return false }
-        for set in sets { _ = refuse(set.id, set.key) }
+        guard case .sets = proposal.command else { return false }
+        for set in proposal.sets { _ = refuse(set.id, set.key) }
         return true
     }
 

@@ -188,7 +188,9 @@ extension CacheHome {
 
     /// At the end of each turn: proposes the SETs, the owners' data and the removals that have come in it.
     package mutating func proposeGathered(into effects: inout HomeEffects) {
-        Self.propose(&gatheredSets, as: CacheCommand.sets, &effects) { $0.bytes }
+        Self.split(&gatheredSets, size: { $0.bytes }) {
+            effects.proposals.append(HomeProposal(id: nil, floor: 0, command: .sets(SetList($0)), sets: $0))
+        }
         Self.propose(&gathered, as: CacheCommand.persist, &effects) { $0.key.bytes.count + ($0.data.value?.count ?? 0) }
         Self.propose(&gatheredRemovals, as: CacheCommand.expire, &effects) { $0.key.bytes.count }
         if !gatheredEvictions.isEmpty {
@@ -202,12 +204,17 @@ extension CacheHome {
         _ effects: inout HomeEffects,
         size: (Entry) -> Int
     ) {
+        split(&all, size: size) { effects.proposals.append(HomeProposal(id: nil, floor: 0, command: command($0))) }
+    }
+
+    /// Empties the list into batches that fit into an entry each.
+    private static func split<Entry>(_ all: inout [Entry], size: (Entry) -> Int, take: ([Entry]) -> Void) {
         var (start, bytes) = (0, 0)
         for place in all.indices {
             bytes += size(all[place])
             let isFull = bytes >= CacheCommand.maxBatchBytes || place + 1 - start == CacheCommand.maxBatch
             guard isFull || place == all.count - 1 else { continue }
-            effects.proposals.append(HomeProposal(id: nil, floor: 0, command: command(Array(all[start...place]))))
+            take(Array(all[start...place]))
             (start, bytes) = (place + 1, 0)
         }
         all = []
@@ -304,7 +311,7 @@ extension CacheHome {
             } else {
                 applied(key, response, isFirst, context, &effects)
             }
-        case .sets(let sets): applied(sets, at: index, response, context, &effects)
+        case .sets: applied(proposal.sets, at: index, response, context, &effects)
         case .removeAll:
             clearing = .applied
             forgetExpiries()

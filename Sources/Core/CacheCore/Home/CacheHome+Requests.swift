@@ -327,7 +327,7 @@ extension CacheCurrent {
 }
 
 extension LineData {
-    init(_ current: CacheCurrent, _ stamp: UInt64) {
+    package init(_ current: CacheCurrent, _ stamp: UInt64) {
         self.init(value: current.value, version: current.version, remaining: current.remaining(stamp))
     }
 }

@@ -37,16 +37,18 @@ extension CacheHome {
             endHold(id, context, &effects)
             return effects.answers.append((call.id, .answer(.ended)))
         case .prepare where transactions.isClearWanted: return effects.answers.append((call.id, .answer(.crowded)))
-        case .hold(let id, _, _, _): endHold(id, context, &effects)
+        case .hold(let id, _, _, _), .share(let id, _, _): endHold(id, context, &effects)
         case .commit, .prepare, .decide: break
-        case .finish, .outcome: return
+        case .finish, .outcome, .confirm: return
         }
         guard transactions.groups.count + transactions.prepared.count < configuration.maxGroups else {
             let reason = "too many transactions are waiting for the shard's home"
             return effects.answers.append((call.id, .failed(.busy(reason: reason))))
         }
-        if case .hold(let id, _, _, _) = call.request { transactions.holds[id] = call.id }
-        transactions.groups[call.id] = HomeGroup(call)
+        var group = HomeGroup(call)
+        if case .share = call.request { group.stamp = HoldStamp(epoch: epoch, number: takeGid()) }
+        if !call.request.isLogged { transactions.holds[call.request.id] = call.id }
+        transactions.groups[call.id] = group
         transactions.ready.append(call.id)
     }
 
@@ -96,7 +98,7 @@ extension CacheHome {
             // Other shards show their keys as soon as the entry is there, so no old line of these may be left by then.
             guard group.uncleared == 0 || leavesOut(.decideBeforeAcks) else { return }
             command = { .decide(id, others: others, $0) }
-        case .hold, .finish, .outcome, .release:
+        case .hold, .finish, .outcome, .release, .share, .confirm:
             guard group.uncleared == 0 || leavesOut(.decideBeforeAcks) else { return }
             setStage(group.call.id, .held(until: context.now + configuration.holdTime))
             return answerHold(group, context, &effects)
@@ -116,11 +118,11 @@ extension CacheHome {
         guard values.reduce(0, { $0 + ($1.value?.count ?? 0) }) <= TransactionLimits.shardBytes else {
             return setStage(group.call.id, .failed(.answer(.refused(.tooLarge))))
         }
-        effects.answers.append((group.call.id, .answer(.held(values))))
+        effects.answers.append((group.call.id, .answer(group.stamp.map { .shared($0, values) } ?? .held(values))))
     }
 
     /// Returns what stands under a key that a group has taken and needs to know.
-    private func current(_ key: CacheKey, _ context: HomeContext) -> CacheCurrent {
+    func current(_ key: CacheKey, _ context: HomeContext) -> CacheCurrent {
         context.store.current(key) ?? directory[key]?.lineOperation?.fill ?? context.store.absent
     }
 
@@ -191,7 +193,7 @@ extension CacheHome {
         }
     }
 
-    private mutating func endHold(_ id: TransactionID, _ context: HomeContext, _ effects: inout HomeEffects) {
+    mutating func endHold(_ id: TransactionID, _ context: HomeContext, _ effects: inout HomeEffects) {
         guard let request = transactions.holds[id], let hold = transactions.groups[request] else { return }
         end(hold, hold.isHeld ? nil : .answer(.crowded), context, &effects)
     }

@@ -53,11 +53,15 @@ struct HomeGroup: Sendable {
     /// The number of keys that are its own, and of those whose holders have yet to release them.
     var taken = 0
     var uncleared = 0
+    /// The stamp of a shared hold, or nil for any other request.
+    var stamp: HoldStamp?
 
     init(_ call: TransactionCall) {
         self.call = call
         if case .hold(_, let held, _, let reads) = call.request {
             keys = held.map { Key(key: $0.key, isWritten: $0.isWritten, needsCurrent: reads) }
+        } else if case .share(_, let shared, _) = call.request {
+            keys = shared.map { Key(key: $0, isWritten: false, needsCurrent: true) }
         } else {
             keys = call.request.steps.map { Key(key: $0.key, isWritten: $0.isWrite, needsCurrent: $0.needsCurrent) }
         }
@@ -66,8 +70,8 @@ struct HomeGroup: Sendable {
     /// Whether it waits for other transactions. Its sender then holds only lower keys, so no circle of waits can form.
     var waits: Bool {
         switch call.request {
-        case .hold(_, _, let waits, _), .commit(_, _, let waits): waits
-        case .prepare, .decide, .finish, .outcome, .release: false
+        case .hold(_, _, let waits, _), .commit(_, _, let waits), .share(_, _, let waits): waits
+        case .prepare, .decide, .finish, .outcome, .release, .confirm: false
         }
     }
 
@@ -75,12 +79,14 @@ struct HomeGroup: Sendable {
     var isFinal: Bool {
         switch call.request {
         case .commit, .decide: true
-        case .hold, .prepare, .finish, .outcome, .release: false
+        case .hold, .prepare, .finish, .outcome, .release, .share, .confirm: false
         }
     }
 
     /// Whether its keys will be free whatever other transactions do.
     var endsByItself: Bool { isFinal && taken == keys.count }
+
+    var isReader: Bool { stamp != nil }
 
     var isHeld: Bool { if case .held = stage { true } else { false } }
 

@@ -38,6 +38,8 @@ package struct HomeProposal: Sendable, Equatable {
     package var command: CacheCommand
     /// The sender has the answers of these requests above its floor too.
     package var acknowledged: [UInt64] = []
+    /// The SETs of a command that has them as bytes.
+    var sets: [PlainSet] = []
 }
 
 package struct HomeConfiguration: Sendable {
@@ -216,6 +218,8 @@ struct HomeOperation: Sendable {
     var isPreparation = false
     /// Whether subscribers are to hear of a change when the targets have acknowledged.
     var hasUntoldChange = false
+    /// The number of groups that share the line, of which `work` names the first.
+    var readers: Int32 = 0
     /// What the backing store has.
     @Rare var fill: CacheCurrent?
     var since: Instant

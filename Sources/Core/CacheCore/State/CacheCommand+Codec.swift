@@ -60,7 +60,7 @@ extension CacheCommand: ByteCodable {
         case 16: self = try .commit(.abandon(reader.read()))
         case 17: self = try .commit(.forget(reader.list(limit: Self.maxBatch, "commits")))
         case 18: self = try .commit(.refuse(reader.read()))
-        case 19: self = try .sets(reader.list(limit: Self.maxBatch, "sets"))
+        case 19: self = try .sets(reader.read())
         case 20: self = try .evict(reader.list(limit: Self.maxBatch, "cache entries"))
         case 21: self = try .removeAll(reader.read())
         case 22: self = try .stand(reader.read(), isCandidate: reader.read())

@@ -5,7 +5,7 @@ package enum CacheCommand: Sendable, Equatable {
     /// A client's write, after earlier ones of the same node.
     case write(CacheKey, WritePayload)
     /// Clients' writes of different keys, which all get the entry's version, from rule set 4 on.
-    case sets([PlainSet])
+    case sets(SetList)
     /// Owners' unlogged data reaches the log.
     case persist([CacheKeyData])
     /// The removal of the keys that still have these versions and whose time has come.

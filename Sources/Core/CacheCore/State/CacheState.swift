@@ -141,20 +141,28 @@ package struct CacheState: Sendable {
 
     /// - Parameter admits: is asked for each in turn whether its request is new, and remembers its answer if so.
     package mutating func apply(
-        _ sets: [PlainSet],
+        _ sets: SetList,
         index: LogIndex,
         stamp: UInt64,
         into effects: inout CacheEffects,
-        admits: (PlainSet) -> Bool
+        admits: (SetList.Item) -> Bool
     ) -> CacheResponse {
         var skipped: [Int] = []
-        for (position, set) in sets.enumerated() {
-            guard admits(set) else {
-                skipped.append(position)
-                continue
-            }
-            let end = set.lifetime == 0 ? 0 : stamp &+ UInt64(set.lifetime)
-            change(.store(set.value, expiresAt: end), set.key, CacheVersion(index: index.rawValue), &effects)
+        var position = 0
+        sets.visit { set, key, value in
+            defer { position += 1 }
+            guard admits(set) else { return skipped.append(position) }
+            let entry = BorrowedEntry(
+                key: key,
+                hash: CacheKey.hash(of: key),
+                value: value,
+                version: CacheVersion(index: index.rawValue),
+                expiresAt: set.lifetime == 0 ? 0 : stamp &+ UInt64(set.lifetime),
+                isDirty: store.isWrittenBack
+            )
+            let expiring = store.expiringCount
+            guard store.put(entry) else { return }
+            report(CacheKey([UInt8](key)), expiresAt: entry.expiresAt, expiringBefore: expiring, &effects)
         }
         return .setsDone(skipped: skipped)
     }
@@ -253,8 +261,22 @@ package struct CacheState: Sendable {
     ) {
         let expiring = store.expiringCount
         guard store.apply(effect, to: key, hash: key.hash, at: version) else { return }
-        if store.expiringCount < expiring { effects.expiries.append((key, 0)) }
-        if case .store(_, let expiresAt) = effect, expiresAt != 0 { effects.expiries.append((key, expiresAt)) }
+        let end: UInt64 = if case .store(_, let expiresAt) = effect { expiresAt } else { 0 }
+        report(key, expiresAt: end, expiringBefore: expiring, &effects)
+    }
+
+    /// Tells the effects of a change. The key is made only if they need it.
+    @inline(__always)
+    private mutating func report(
+        _ changed: @autoclosure () -> CacheKey,
+        expiresAt: UInt64,
+        expiringBefore: Int,
+        _ effects: inout CacheEffects
+    ) {
+        let changesExpiry = expiresAt != 0 || store.expiringCount < expiringBefore
+        guard changesExpiry || effects.wantsChanges || store.isWrittenBack else { return }
+        let key = changed()
+        if changesExpiry { effects.expiries.append((key, expiresAt)) }
         if effects.wantsChanges { effects.changed.append(key) }
         if store.isWrittenBack { effects.dirty.append(key) }
     }

@@ -62,6 +62,24 @@ package struct TransactionLedger: Sendable {
         !isUnused && tables.prepared.contains { $0.value.version == version }
     }
 
+    /// The most prepared transactions among which a peek looks for its key.
+    private static let peekedTransactions = 64
+
+    /// Returns what a prepared transaction would make of the key.
+    package func preparedChange(of key: CacheKey) -> (id: TransactionID, value: CacheCurrent)? {
+        for (id, prepared) in tables.prepared.prefix(Self.peekedTransactions) {
+            let place = partitionPoint(from: 0, to: prepared.changes.count) { prepared.changes[$0].key < key }
+            guard place < prepared.changes.count, prepared.changes[place].key == key else { continue }
+            switch prepared.changes[place].effect {
+            case .none: return nil
+            case .remove: return (id, CacheCurrent(value: nil, version: prepared.version))
+            case .store(let value, let end):
+                return (id, CacheCurrent(value: value, version: prepared.version, expiresAt: end))
+            }
+        }
+        return nil
+    }
+
     func isBarred(_ id: TransactionID) -> Bool { tables.barred[id.origin].map { id.number <= $0.number } ?? false }
 
     mutating func bar(_ id: TransactionID, stamp: UInt64) {

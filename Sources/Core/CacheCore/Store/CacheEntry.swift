@@ -21,3 +21,13 @@ package struct CacheEntry: Sendable, Equatable {
     /// the allocator's waste, as measured with a million entries.
     package static let overhead = 48
 }
+
+/// An entry on its way into a store, whose bytes belong to the caller.
+struct BorrowedEntry {
+    let key: UnsafeRawBufferPointer
+    let hash: UInt64
+    let value: UnsafeRawBufferPointer?
+    let version: CacheVersion
+    let expiresAt: UInt64
+    let isDirty: Bool
+}

@@ -48,8 +48,9 @@ package struct CacheStore: Sendable {
 
     private func find(_ key: CacheKey, _ hash: UInt64) -> Found? {
         let table = key.database.number
-        guard table < tables.count, case let place = tables[table].find(key, hash), place.isFound else { return nil }
-        return (table, place)
+        guard table < tables.count else { return nil }
+        let place = key.bytes.withUnsafeBytes { tables[table].find($0, hash) }
+        return place.isFound ? (table, place) : nil
     }
 
     @inline(__always) private func look<Result>(at found: Found, _ body: (StoreRecord) -> Result) -> Result {
@@ -112,14 +113,31 @@ package struct CacheStore: Sendable {
 
     /// Returns false, and does nothing, if what is held of the key is as new.
     mutating func put(_ entry: CacheEntry) -> Bool {
-        let table = entry.key.database.number
+        entry.key.bytes.withUnsafeBytes { key in
+            (entry.value ?? []).withUnsafeBytes { value in
+                let borrowed = BorrowedEntry(
+                    key: key,
+                    hash: entry.hash,
+                    value: entry.value == nil ? nil : value,
+                    version: entry.version,
+                    expiresAt: entry.expiresAt,
+                    isDirty: entry.isDirty
+                )
+                return put(borrowed, sharing: entry.value)
+            }
+        }
+    }
+
+    /// - Parameter array: The value's own array, if it has one, which spares a long value its copy.
+    mutating func put(_ entry: BorrowedEntry, sharing array: [UInt8]? = nil) -> Bool {
+        let table = CacheDatabase(markOf: entry.key)?.number ?? 0
         while tables.count <= table { tables.append(.empty) }
         let place = tables[table].find(entry.key, entry.hash)
         if place.isFound {
             guard look(at: (table, place), { $0.version < entry.version }) else { return false }
             account((table, place), -1)
         }
-        tables[table].put(entry, at: place)
+        tables[table].put(entry, sharing: array, at: place)
         account((table, place), 1)
         tables[table].balance(place)
         return true

@@ -57,36 +57,38 @@ struct StoreRecord {
     }
 
     /// Returns a number below zero if the record comes before the key, and zero if it is the key's.
-    @inline(__always) func compare(to key: CacheKey, _ hash: UInt64) -> Int {
+    @inline(__always) func compare(to other: UnsafeRawBufferPointer, _ hash: UInt64) -> Int {
         guard self.hash == hash else { return self.hash < hash ? -1 : 1 }
-        return key.bytes.withUnsafeBytes { other in
-            let own = keyBytes
-            let common = min(own.count, other.count)
-            var equal = 0
-            while equal &+ 8 <= common,
-                own.loadUnaligned(fromByteOffset: equal, as: UInt64.self)
-                    == other.loadUnaligned(fromByteOffset: equal, as: UInt64.self)
-            { equal &+= 8 }
-            for place in equal..<common where own[place] != other[place] {
-                return Int(own[place]) - Int(other[place])
-            }
-            return own.count - other.count
+        let own = keyBytes
+        let common = min(own.count, other.count)
+        var equal = 0
+        while equal &+ 8 <= common,
+            own.loadUnaligned(fromByteOffset: equal, as: UInt64.self)
+                == other.loadUnaligned(fromByteOffset: equal, as: UInt64.self)
+        {
+            equal &+= 8
         }
+        for place in equal..<common where own[place] != other[place] { return Int(own[place]) - Int(other[place]) }
+        return own.count - other.count
     }
 
     // MARK: Writing
 
-    static func length(of entry: CacheEntry) -> Int {
+    static func length(of entry: BorrowedEntry) -> Int {
         let count = entry.value?.count ?? 0
         return headerBytes + (entry.version.minor == 0 ? 0 : 4) + (entry.expiresAt == 0 ? 0 : 8)
-            + entry.key.bytes.count + (count > maxInlineBytes ? outsideBytes : count)
+            + entry.key.count + (count > maxInlineBytes ? outsideBytes : count)
     }
 
-    static func write(_ entry: CacheEntry, length: Int, to start: UnsafeMutableRawPointer) {
+    static func write(_ entry: BorrowedEntry, length: Int, to start: UnsafeMutableRawPointer) {
         var next = start
         func put<Number: FixedWidthInteger & BitwiseCopyable>(_ number: Number) {
             next.storeBytes(of: number, as: Number.self)
             next += MemoryLayout<Number>.size
+        }
+        func copy(_ bytes: UnsafeRawBufferPointer) {
+            UnsafeMutableRawBufferPointer(start: next, count: bytes.count).copyMemory(from: bytes)
+            next += bytes.count
         }
         func bit(_ flag: Flag, _ isSet: Bool) -> UInt8 { isSet ? flag.rawValue : 0 }
         let isOutside = entry.value?.count ?? 0 > maxInlineBytes
@@ -94,15 +96,14 @@ struct StoreRecord {
         put(entry.hash)
         put(entry.version.index)
         put(UInt16(length))
-        put(UInt16(entry.key.bytes.count))
+        put(UInt16(entry.key.count))
         put(fields | bit(.dirty, entry.isDirty) | bit(.tombstone, entry.value == nil) | bit(.outside, isOutside))
         if entry.version.minor != 0 { put(entry.version.minor) }
         if entry.expiresAt != 0 { put(entry.expiresAt) }
-        next.copyMemory(from: entry.key.bytes, byteCount: entry.key.bytes.count)
-        next += entry.key.bytes.count
+        copy(entry.key)
         guard let value = entry.value else { return }
-        guard isOutside else { return next.copyMemory(from: value, byteCount: value.count) }
-        put(value.withUnsafeBytes { StableHash.bytes($0) })
+        guard isOutside else { return copy(value) }
+        put(StableHash.bytes(value))
         put(UInt32(value.count))
     }
 

@@ -62,14 +62,15 @@ struct StoreSlab: Sendable {
 
     // MARK: Changing
 
-    mutating func put(_ entry: CacheEntry, at offset: Int, replaces: Bool) {
+    mutating func put(_ entry: BorrowedEntry, sharing array: [UInt8]?, at offset: Int, replaces: Bool) {
         let length = StoreRecord.length(of: entry)
         resize(at: offset, from: replaces ? vacate(at: offset) : 0, to: length)
         bytes.withUnsafeMutableBytes {
             StoreRecord.write(entry, length: length, to: $0.baseAddress.unsafelyUnwrapped + offset)
         }
         if offset == 0 { firstHash = entry.hash }
-        guard var value = entry.value, value.count > StoreRecord.maxInlineBytes else { return }
+        guard let borrowed = entry.value, borrowed.count > StoreRecord.maxInlineBytes else { return }
+        var value = array ?? [UInt8](borrowed)
         // Spare room, as APPEND leaves it, would be memory that nobody counts.
         if value.capacity > value.count + value.count / 8 { value = value.withUnsafeBufferPointer { Array($0) } }
         outside.insert(value, at: outsideCount(before: offset))
@@ -130,13 +131,18 @@ struct StoreSlab: Sendable {
             if count < end { bytes.removeSubrange(count..<end) }
             return
         }
-        var resized = [UInt8](repeating: 0, count: count)
-        bytes.withUnsafeBytes { source in
-            resized.withUnsafeMutableBytes { target in
-                target.copyMemory(from: .init(rebasing: source[..<offset]))
-                UnsafeMutableRawBufferPointer(rebasing: target[(offset + new)...]).copyMemory(
-                    from: .init(rebasing: source[(offset + old)...])
-                )
+        // `Array(repeating:count:)` would look its type's metadata up each time. The caller fills the gap.
+        var resized: [UInt8] = []
+        resized.append(addingCapacity: count) { room in
+            room.withUnsafeMutableBufferPointer { target, filled in
+                bytes.withUnsafeBytes { source in
+                    UnsafeMutableRawBufferPointer(target).copyMemory(from: .init(rebasing: source[..<offset]))
+                    let rest = UnsafeMutableRawBufferPointer(
+                        rebasing: UnsafeMutableRawBufferPointer(target)[(offset + new)...]
+                    )
+                    rest.copyMemory(from: .init(rebasing: source[(offset + old)...]))
+                }
+                filled = count
             }
         }
         bytes = resized

@@ -26,7 +26,7 @@ struct StoreTable: Sendable {
         _modify { yield &buckets[place.bucket][place.slab] }
     }
 
-    func find(_ key: CacheKey, _ hash: UInt64) -> Place {
+    func find(_ key: UnsafeRawBufferPointer, _ hash: UInt64) -> Place {
         var place = Place(bucket: Self.bucket(hash))
         buckets[place.bucket].withUnsafeBufferPointer { slabs in
             guard !slabs.isEmpty else { return }
@@ -56,9 +56,9 @@ struct StoreTable: Sendable {
         return nil
     }
 
-    mutating func put(_ entry: CacheEntry, at place: Place) {
+    mutating func put(_ entry: BorrowedEntry, sharing array: [UInt8]?, at place: Place) {
         if buckets[place.bucket].isEmpty { buckets[place.bucket] = [StoreSlab()] }
-        self[place].put(entry, at: place.offset, replaces: place.isFound)
+        self[place].put(entry, sharing: array, at: place.offset, replaces: place.isFound)
     }
 
     /// Splits or joins the slab after a change, which ends the validity of all places.

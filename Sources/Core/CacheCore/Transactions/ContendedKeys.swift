@@ -3,7 +3,7 @@
 /// The keys that other loops have lately been changing too, so that an attempt without a hold would be in vain.
 ///
 /// A key's hash chooses its slot and stands for it. Keys that displace or resemble each other only lose some time.
-struct ContendedKeys: Sendable {
+package struct ContendedKeys: Sendable {
     static let slots = 1_024
     /// The number of convoys without a sign of a crowd after which a key is forgotten.
     static let credit = 8
@@ -19,9 +19,17 @@ struct ContendedKeys: Sendable {
 
     private func place(_ key: CacheKey) -> Int { Int(key.hash % UInt64(Self.slots)) }
 
-    func contains(_ key: CacheKey) -> Bool { slots[place(key)].hash == key.hash && slots[place(key)].credit > 0 }
+    package init() {}
 
-    mutating func noteConflict(_ key: CacheKey) { slots[place(key)] = Slot(hash: key.hash, credit: Self.credit) }
+    package func contains(_ key: CacheKey) -> Bool {
+        slots[place(key)].hash == key.hash && slots[place(key)].credit > 0
+    }
+
+    package mutating func noteConflict(_ key: CacheKey) {
+        slots[place(key)] = Slot(hash: key.hash, credit: Self.credit)
+    }
+
+    mutating func noteCalm(_ key: CacheKey) { if contains(key) { slots[place(key)].credit -= 1 } }
 
     /// Holds prevent conflicts, so the sign of a crowd is then that several write here and somebody else in between.
     mutating func noteCommit(_ key: CacheKey, read: CacheVersion, written: CacheVersion?, isShared: Bool) {

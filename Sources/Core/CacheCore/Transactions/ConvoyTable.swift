@@ -3,14 +3,17 @@ package import SynclinePrimitives
 
 /// Gathers the transactions of one loop that want the same key into convoys (docs/COHERENCE.md).
 ///
-/// A key is *busy* while a transaction or a convoy is under way for it. Whoever makes it so calls `depart` when that
-/// has ended. The table decides only who runs together: the conditions of the commits keep the results right.
+/// A key is *busy* while a transaction or a convoy is under way for it. All keys of that one have the same queue, so
+/// that the different scripts of a job queue travel together. Whoever has begun a queue calls `depart` with its key
+/// afterwards. The table decides only who runs together: the conditions of the commits keep the results right.
 package struct ConvoyTable: Sendable {
     private struct Queue: Sendable {
         /// The deadline of what is under way.
         var deadline: Instant
         /// The waiting transactions, in the order of their deadlines.
         var tickets: [ConvoyTicket] = []
+        /// The further keys that lead to this queue.
+        var claimed: [CacheKey] = []
     }
 
     package enum Admission: Sendable, Equatable {
@@ -35,9 +38,16 @@ package struct ConvoyTable: Sendable {
 
     /// The attempt from which the homes hold the keys, as they do for a transaction that runs alone.
     package static let heldAttempt = 3
+    /// The last attempt in a convoy, where the conflicts of the others count too.
+    package static let lastAttempt = 6
 
     private var queues = LookupTable<CacheKey, Queue>()
+    /// For each claimed key, the key of its queue.
+    private var claims = LookupTable<CacheKey, CacheKey>()
     private var contended = ContendedKeys()
+    /// The keys that several members have lately shared. Their callers come back together when nothing is under way,
+    /// and would all run in vain but one.
+    private var popular = ContendedKeys()
 
     #if PLANTED_BUGS
         package var plantedTransactionBug: PlantedTransactionBug?
@@ -49,14 +59,26 @@ package struct ConvoyTable: Sendable {
 
     package func hasWaiters(_ key: CacheKey) -> Bool { queues[key]?.tickets.isEmpty == false }
 
+    private func isBusy(_ key: CacheKey) -> Bool { queues[key] != nil || claims[key] != nil }
+
+    package func isCrowded(_ key: CacheKey) -> Bool { contended.contains(key) || popular.contains(key) }
+
+    /// Returns the lowest, so that two queues with the same keys become one.
+    package func busyKey(among keys: [CacheKey]) -> CacheKey? { isIdle ? nil : keys.lazy.filter(isBusy).min() }
+
     /// A transaction begins an attempt.
     /// - Parameter lost: The key at which its last attempt was overtaken.
     package mutating func admit(_ ticket: ConvoyTicket, lost: CacheKey?) -> Admission {
-        guard ticket.keys.count <= ConvoyLimits.memberKeys else { return .outside }
-        let busy = ticket.keys.first { queues[$0] != nil }
-        guard let key = busy ?? lost ?? ticket.keys.first(where: contended.contains) else {
+        guard ticket.keys.count <= ConvoyLimits.memberKeys * ticket.size, ticket.attempt <= Self.lastAttempt else {
+            return .outside
+        }
+        // A connection's transactions are a convoy by themselves.
+        let own = ticket.size > 1 ? ticket.keys.first ?? CacheKey("pipeline \(ticket.member)") : nil
+        guard let wanted = busyKey(among: ticket.keys) ?? lost ?? ticket.keys.first(where: isCrowded) ?? own
+        else {
             return ticket.attempt == 1 ? .uncontended : .outside
         }
+        let key = claims[wanted] ?? wanted
         guard let (deadline, count) = queues[key].map({ ($0.deadline, $0.tickets.count) }) else {
             queues[key] = Queue(deadline: ticket.deadline, tickets: [ticket])
             return .departs(key)
@@ -67,58 +89,97 @@ package struct ConvoyTable: Sendable {
         return .waits
     }
 
-    /// An uncontended transaction is about to commit changes of these keys. They become busy, unless one is already.
-    /// That one is returned, because the commit would lose against what is under way.
+    /// An uncontended transaction is about to commit changes of these keys. They get the first one's queue, unless one
+    /// is busy. That one is returned, because the commit would lose against what is under way.
     package mutating func occupy(_ keys: [CacheKey], until deadline: Instant) -> CacheKey? {
-        if let busy = keys.first(where: { queues[$0] != nil }) { return busy }
-        for key in keys { queues[key] = Queue(deadline: deadline) }
+        if let busy = busyKey(among: keys) { return busy }
+        guard let first = keys.first else { return nil }
+        queues[first] = Queue(deadline: deadline)
+        if keys.count > 1 { claim(keys, for: first) }
         return nil
+    }
+
+    /// Leads those keys that are not busy to a queue, until its next convoy departs.
+    package mutating func claim(_ keys: [CacheKey], for owner: CacheKey) {
+        let free = keys.filter { !isBusy($0) }
+        for key in free { claims[key] = owner }
+        queues[owner]?.claimed += free
     }
 
     /// Returns the key's next convoy. If nobody waits, the key is no longer busy.
     package mutating func depart(_ key: CacheKey, now: Instant) -> Convoy? {
-        guard var queue = queues.removeValue(forKey: key), !queue.tickets.isEmpty else { return nil }
+        guard var queue = queues.removeValue(forKey: key) else { return nil }
+        for claimed in exchange(&queue.claimed, with: []) { claims[claimed] = nil }
+        guard !queue.tickets.isEmpty else { return nil }
         var convoy = Convoy(key, first: queue.tickets.removeFirst(), now: now)
-        Self.fill(&convoy, from: &queue, mayAddKeys: true, now)
+        Self.fill(&convoy, from: &queue, now: now) { _ in true }
         queues[key] = queue
-        convoy.isClusterWide =
-            convoy.keys.contains(where: contended.contains) && !leavesOut(.neverHeldEarly)
-            || convoy.tickets.contains { $0.attempt >= Self.heldAttempt }
+        guard convoy.needsValues else { return convoy }
+        let atHomes = convoy.tickets.flatMap(keysToHoldAtHomes)
+        convoy.isClusterWide = !atHomes.isEmpty
+        convoy.held = KeyIndex(atHomes + convoy.tickets.flatMap(\.heldKeys))
+        // This hold is only a turn among the loop's transactions, and its line serves the next convoy too.
+        if atHomes.isEmpty, convoy.named.contains(key) { convoy.held.insert(key) }
+        // A home's hold may be lost unnoticed.
+        convoy.needsConfirmation = convoy.isClusterWide
         return convoy
     }
 
-    /// The convoy's keys are held and have these values. Those who have come meanwhile and need no others join it.
-    package mutating func held(_ convoy: inout Convoy, _ values: [LineData], now: Instant) {
-        let early = convoy.tickets.count
-        if var queue = queues.removeValue(forKey: convoy.key) {
-            Self.fill(&convoy, from: &queue, mayAddKeys: false, now)
-            queues[convoy.key] = queue
-        }
-        convoy.versions = values.map(\.version)
-        // The values may be older than a late member, and a home's hold may have been lost unnoticed.
-        let hasLate = convoy.tickets.count > early && !leavesOut(.lateMembersUnconfirmed)
-        convoy.needsConfirmation = convoy.isClusterWide || hasLate
+    private func keysToHoldAtHomes(_ ticket: ConvoyTicket) -> [CacheKey] {
+        guard ticket.attempt < Self.heldAttempt else { return ticket.keys }
+        return leavesOut(.neverHeldEarly) ? [] : ticket.keys.filter(contended.contains)
     }
 
-    private static func fill(_ convoy: inout Convoy, from queue: inout Queue, mayAddKeys: Bool, _ now: Instant) {
-        let end = min(queue.tickets.count, ConvoyLimits.members)
-        let passed = queue.tickets[..<end].filter { !convoy.take($0, mayAddKeys: mayAddKeys, now: now) }
+    /// The convoy's keys are held and have these values.
+    package mutating func held(_ convoy: inout Convoy, _ values: [LineData], now: Instant) {
+        convoy.versions = values.map(\.version)
+        refill(&convoy, now: now)
+    }
+
+    /// Lets those join who have come since the convoy departed, if it holds all that they need held.
+    package mutating func refill(_ convoy: inout Convoy, now: Instant) {
+        guard convoy.needsValues, hasWaiters(convoy.key), var queue = queues.removeValue(forKey: convoy.key) else {
+            return
+        }
+        let early = convoy.size
+        Self.fill(&convoy, from: &queue, now: now) { [held = convoy.held] in
+            !$0.hasChecks && ($0.heldKeys + keysToHoldAtHomes($0)).allSatisfy(held.contains)
+        }
+        queues[convoy.key] = queue
+        // The values may be older than a late member.
+        if convoy.size > early, !leavesOut(.lateMembersUnconfirmed) { convoy.needsConfirmation = true }
+    }
+
+    private static func fill(
+        _ convoy: inout Convoy,
+        from queue: inout Queue,
+        now: Instant,
+        where mayJoin: (ConvoyTicket) -> Bool
+    ) {
+        let end = min(queue.tickets.count, ConvoyLimits.members - convoy.size)
+        let passed = queue.tickets[..<end].filter { !mayJoin($0) || !convoy.take($0, now: now) }
         queue.tickets.replaceSubrange(..<end, with: passed)
         queue.deadline = convoy.last.deadline
     }
 
     /// Returns what becomes of the members that have stayed to the end. None of them may be answered before.
     package mutating func end(_ convoy: Convoy, _ ending: Ending) -> ConvoyFate {
+        for key in convoy.keys { popular.noteCalm(key) }
         switch ending {
         case .committed(let steps, let outcomes):
-            for (key, read) in zip(convoy.keys, convoy.versions) {
+            for (key, read) in zip(convoy.held.keys, convoy.versions) where contended.contains(key) {
                 let written = zip(steps, outcomes).first { $0.0.key == key && $0.0.isWrite }?.1.version
-                contended.noteCommit(key, read: read, written: written, isShared: convoy.tickets.count > 1)
+                contended.noteCommit(key, read: read, written: written, isShared: convoy.size > 1)
+            }
+            if convoy.needsValues {
+                for key in convoy.sharedKeys where convoy.written.contains(key) { popular.noteConflict(key) }
             }
             return .answered
         case .conflict(let key, let isLogged):
             // The convoy had its turn at this loop, so the rival is one that only a home can keep away.
             if isLogged { contended.noteConflict(key) }
+            // Each node meets its conflict at another key, but they have to hold a common one.
+            for key in convoy.sharedKeys where isLogged && convoy.written.contains(key) { contended.noteConflict(key) }
             return leavesOut(.answeredAfterConflict) ? .answered : .again
         // The refusal may be due to one member, so each finds out by itself.
         case .refused: return .alone
@@ -126,7 +187,7 @@ package struct ConvoyTable: Sendable {
         }
     }
 
-    private func leavesOut(_ rule: PlantedTransactionBug) -> Bool {
+    package func leavesOut(_ rule: PlantedTransactionBug) -> Bool {
         #if PLANTED_BUGS
             plantedTransactionBug == rule
         #else

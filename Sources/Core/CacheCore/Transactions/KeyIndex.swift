@@ -2,7 +2,7 @@
 import SynclinePrimitives
 
 /// The index numbers keys in the order in which they first come.
-package struct KeyIndex {
+package struct KeyIndex: Sendable {
     /// The most keys that are searched. Most transactions have no more, and searching them costs less than hashing one.
     package static let searchedKeys = 16
 

@@ -8,6 +8,10 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     case decidedBySome
     /// The first collect of several keys is taken for a consistent read.
     case collectOnce
+    /// What a shared hold has read counts although the hold was lost.
+    case lostSharesTrusted
+    /// The keys that were not held are not read again behind the shared holds.
+    case quietKeysUnchecked
 
     // The convoys.
     /// The members are given their results although the commit has met a conflict.
@@ -20,6 +24,12 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     case lateMembersUnconfirmed
     /// A convoy on a contended key has to lose before the homes hold the key for it.
     case neverHeldEarly
+    /// What a peek has read is no condition of the commit.
+    case peekIsNoCondition
+    /// A connection's later transactions stay in a convoy that an earlier one has left.
+    case followersOvertake
+    /// Each member whose operations were forwarded gets the answers of the first.
+    case firstAnswersForAll
 
     // The home.
     /// A prepare is answered before the other holders have released their lines.
@@ -32,6 +42,8 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     case readsNotHeld
     /// Requests that were sent in parallel wait for other transactions.
     case preparesWait
+    /// The same for shared holds.
+    case readersWait
     /// Whoever was told to release a line for a transaction is no holder any more, even without an answer.
     case holdersForgotten
 

@@ -20,7 +20,7 @@ extension TransactionCoordinator {
         -> TransactionResult?
     {
         job.enter(.collecting(before: before))
-        job.values = Array(repeating: LineData(value: nil, version: .zero), count: job.keys.count)
+        job.values = before ?? Array(repeating: LineData(value: nil, version: .zero), count: job.keys.count)
         job.collected = (0, 0)
         fillWindow(&job, &effects)
         return nil
@@ -28,7 +28,7 @@ extension TransactionCoordinator {
 
     private mutating func fillWindow(_ job: inout TransactionJob, _ effects: inout TransactionEffects) {
         while job.collected.keys < job.keys.count, job.awaited < configuration.window {
-            call(&job, job.collected.keys, .read, &effects)
+            if !job.skipsBusyKeys || !job.isBusy[job.collected.keys] { call(&job, job.collected.keys, .read, &effects) }
             job.collected.keys += 1
         }
     }
@@ -64,10 +64,14 @@ extension TransactionCoordinator {
         guard job.keys.count > 1, !leavesOut(.collectOnce) else { return seen(&job, now, &effects) }
         guard let before else { return collect(&job, before: job.values, &effects) }
         if zip(before, job.values).allSatisfy({ $0.isSame(as: $1) }) { return seen(&job, now, &effects) }
+        job.isBusy = before.indices.map {
+            !before[$0].isSame(as: job.values[$0]) || !job.isBusy.isEmpty && job.isBusy[$0]
+        }
+        job.skipsBusyKeys = false
         job.misses += 1
         let obstacle = reach == .full ? job.obstacle : .needsUpgrade
         if let obstacle, job.misses >= configuration.maxCollects { return .refused(obstacle) }
-        if obstacle == nil, job.misses >= configuration.patience { return order(&job, now, &effects) }
+        if obstacle == nil, job.misses >= configuration.patience { return share(&job, inOrder: false, now, &effects) }
         return now < job.deadline ? collect(&job, before: job.values, &effects) : Self.late
     }
 

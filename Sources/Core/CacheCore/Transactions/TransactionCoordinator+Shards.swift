@@ -32,7 +32,13 @@ extension TransactionCoordinator {
     }
 
     /// Begins to hold the keys in order.
-    mutating func order(_ job: inout TransactionJob, _ now: Instant, _ effects: inout TransactionEffects)
+    /// - Parameter shards: The only shards that a commit waits for, before it asks the others in parallel.
+    mutating func order(
+        _ job: inout TransactionJob,
+        only shards: [ShardID]? = nil,
+        _ now: Instant,
+        _ effects: inout TransactionEffects
+    )
         -> TransactionResult?
     {
         giveBack(&job, &effects)
@@ -43,14 +49,16 @@ extension TransactionCoordinator {
         if job.isCommit, job.parts.count == 1 { return attempt(&job, now, &effects) }
         job.values = Array(repeating: LineData(value: nil, version: .zero), count: job.keys.count)
         job.enter(.ordering)
-        hold(&job, 0, waits: true, now, &effects)
+        job.unheld = job.parts.indices.filter { shards?.contains(job.parts[$0].shard) ?? true }[...]
+        let first = job.unheld.removeFirst()
+        hold(&job, first, waits: true, now, &effects)
         return nil
     }
 
     /// Each attempt has an id of its own, so that nothing of an earlier one can be taken for a part of it.
-    private mutating func beginAttempt(_ job: inout TransactionJob) {
+    mutating func beginAttempt(_ job: inout TransactionJob, onlyBusyKeys: Bool = false) {
         job.id = TransactionID(origin: configuration.origin, number: takeNumber())
-        job.divide(shardCount: configuration.shardCount)
+        job.divide(shardCount: configuration.shardCount, onlyBusyKeys: onlyBusyKeys)
     }
 
     private mutating func hold(
@@ -81,7 +89,7 @@ extension TransactionCoordinator {
         return nil
     }
 
-    private mutating func send(
+    mutating func send(
         _ job: inout TransactionJob,
         _ part: Int,
         _ request: TransactionRequest,
@@ -110,6 +118,8 @@ extension TransactionCoordinator {
         _ now: Instant,
         _ effects: inout TransactionEffects
     ) -> TransactionResult? {
+        if case .sharing(let inOrder) = job.phase { return shared(&job, part, reply, inOrder: inOrder, now, &effects) }
+        if case .confirming = job.phase { return confirmed(&job, reply, now, &effects) }
         var reply = reply
         let (shard, places) = (job.parts[part].shard, job.parts[part].places)
         switch reply {
@@ -119,13 +129,14 @@ extension TransactionCoordinator {
             job.held.removeAll { $0 == shard }
         case .answer(.held(let values)) where values.isEmpty || values.count == places.count && !job.values.isEmpty:
             for (place, value) in zip(places, values) { job.values[place] = value }
-        case .answer(.done), .answer(.held), .answer(.committed), .answer(.ended):
+        case .answer(.done), .answer(.held), .answer(.committed), .answer(.ended), .answer(.shared),
+            .answer(.confirmed):
             reply = .failed(.unknown(reason: "the answer of a shard did not fit its request"))
         case .answer: job.prepared.removeAll { $0 == shard }
         case .failed: break
         }
         switch job.phase {
-        case .ordering: return ordered(&job, part, reply, now, &effects)
+        case .ordering: return ordered(&job, reply, now, &effects)
         case .preparing: return prepared(&job, part, reply, now, &effects)
         default: return decided(&job, reply, now, &effects)
         }
@@ -133,20 +144,14 @@ extension TransactionCoordinator {
 
     private mutating func ordered(
         _ job: inout TransactionJob,
-        _ part: Int,
         _ reply: TransactionReply,
         _ now: Instant,
         _ effects: inout TransactionEffects
     ) -> TransactionResult? {
-        if reply == .answer(.refused(.tooLarge)) {
-            // The values do not fit into one answer, so only a double collect can read them.
-            giveBack(&job, &effects)
-            job.obstacle = .tooLarge
-            return collect(&job, before: nil, &effects)
-        }
+        if reply == .answer(.refused(.tooLarge)) { return collectLargeValues(&job, &effects) }
         guard case .answer(.held) = reply else { return fail(&job, reply, now, &effects) }
-        guard part + 1 == job.parts.count else {
-            hold(&job, part + 1, waits: true, now, &effects)
+        if let next = job.unheld.popFirst() {
+            hold(&job, next, waits: true, now, &effects)
             return nil
         }
         switch job.goal {
@@ -170,6 +175,7 @@ extension TransactionCoordinator {
         // Only a crowd is worth another attempt, so any other setback counts more.
         default: if job.setback == nil || job.setback == .answer(.crowded) { job.setback = reply }
         }
+        if reply == .answer(.crowded) { crowded.note(job.parts[part].places.map { job.keys[$0] }) }
         guard job.awaited == 0 || leavesOut(.decidedBySome) && part != job.decider else { return nil }
         if let setback = job.setback { return fail(&job, setback, now, &effects) }
         return decide(&job, .decide(job.id, others: job.prepared, job.steps(of: job.decider)), &effects)
@@ -195,7 +201,7 @@ extension TransactionCoordinator {
     }
 
     /// The attempt has certainly changed nothing.
-    private mutating func fail(
+    mutating func fail(
         _ job: inout TransactionJob,
         _ reply: TransactionReply,
         _ now: Instant,

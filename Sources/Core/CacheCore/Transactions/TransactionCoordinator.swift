@@ -54,6 +54,7 @@ package struct TransactionCoordinator: Sendable {
     /// No answer will come for these jobs, so their time is watched here.
     private var resting = OrderedMap<UInt64, Instant>()
     private var turns = TransactionTurns()
+    var crowded = CrowdedKeys()
     private var woken: [UInt64] = []
     private var lastNumber: UInt64 = 0
 
@@ -84,6 +85,7 @@ package struct TransactionCoordinator: Sendable {
                 job = TransactionJob(number: lent.number, token: token, deadline: deadline, now: now)
                 (job.phase, job.round, job.id, job.held) = (.lent, lent.round, lent.id, lent.held)
             }
+            if let patience = commit.patience, commit.steps.count > 1 { job.deadline = min(deadline, now + patience) }
             refusal = commit.validate(shardCount: configuration.shardCount)
             (job.goal, job.steps, job.keys) = (.commit(durability), commit.steps, commit.steps.map(\.key))
         case .consistentRead(let keys): job.read(keys)
@@ -225,7 +227,10 @@ package struct TransactionCoordinator: Sendable {
     {
         guard !job.keys.isEmpty else { return seen(&job, now, &effects) }
         switch job.goal {
-        case .commit where !job.held.isEmpty || job.keys.count > 1 && job.writes: return attempt(&job, now, &effects)
+        case .commit where !job.held.isEmpty: return attempt(&job, now, &effects)
+        case .commit where job.keys.count > 1 && job.writes:
+            let shards = crowded.takeShards(of: job.keys, count: configuration.shardCount)
+            return shards.isEmpty ? attempt(&job, now, &effects) : order(&job, only: shards, now, &effects)
         case .commit(let durability):
             guard let payload = job.singleWrite else { break }
             job.enter(.writing(answers: nil))

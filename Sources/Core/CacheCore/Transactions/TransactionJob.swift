@@ -18,6 +18,9 @@ struct TransactionJob: Sendable {
         case writing(answers: [CacheAnswer]?)
         /// It waits for the hold of one shard after the other.
         case ordering
+        /// It waits for the shared holds of its busy keys, and then for the word that they have stood.
+        case sharing(inOrder: Bool)
+        case confirming
         /// The caller has the keys.
         case lent
         case preparing
@@ -29,6 +32,7 @@ struct TransactionJob: Sendable {
     struct Part: Sendable {
         var shard: ShardID
         var places: [Int]
+        var stamp: HoldStamp?
     }
 
     let number: UInt64
@@ -54,12 +58,18 @@ struct TransactionJob: Sendable {
     var values: [LineData] = []
     /// The number of keys that the present collect has asked for, and of bytes that it has got.
     var collected = (keys: 0, bytes: 0)
+    /// For each key, whether it has changed between two collects.
+    var isBusy: [Bool] = []
+    /// Whether the values of the busy keys are of one moment, so that the present collect leaves them out.
+    var skipsBusyKeys = false
 
     // One attempt at the homes.
     var id = TransactionID.internal
     /// They ascend by shard.
     var parts: [Part] = []
     var held: [ShardID] = []
+    /// The parts that have yet to be held in order.
+    var unheld: ArraySlice<Int> = []
     /// The shards that have prepared their keys, or may have.
     var prepared: [ShardID] = []
     var outcomes: [StepOutcome] = []
@@ -72,14 +82,9 @@ struct TransactionJob: Sendable {
     }
 
     mutating func read(_ named: [CacheKey]) {
-        var places = LookupTable<CacheKey, Int>()
-        for key in named {
-            if places[key] == nil {
-                places[key] = keys.count
-                keys.append(key)
-            }
-            asked.append(places[key] ?? 0)
-        }
+        var index = KeyIndex()
+        asked = named.map { index.insert($0) }
+        keys = index.keys
     }
 
     var askedValues: [LineData] { asked.map { values[$0] } }
@@ -94,9 +99,9 @@ struct TransactionJob: Sendable {
         awaited = 0
     }
 
-    mutating func divide(shardCount: Int) {
+    mutating func divide(shardCount: Int, onlyBusyKeys: Bool = false) {
         var places = OrderedMap<ShardID, [Int]>()
-        for place in keys.indices.sorted(by: { keys[$0] < keys[$1] }) {
+        for place in keys.indices.sorted(by: { keys[$0] < keys[$1] }) where !onlyBusyKeys || isBusy[place] {
             let shard = CacheKey.shard(hash: keys[place].hash, count: shardCount)
             if places.modify(shard, { $0.append(place) }) == nil { places[shard] = [place] }
         }

@@ -13,6 +13,8 @@ extension TransactionRequest: ByteCodable {
         case .finish(let id, let isCommitted): writer.put(Byte(5), id, isCommitted)
         case .outcome(let id): writer.put(Byte(6), id)
         case .release(let id): writer.put(Byte(7), id)
+        case .share(let id, let keys, let waits): writer.put(Byte(8), id, keys, waits)
+        case .confirm(let id, let stamp): writer.put(Byte(9), id, stamp)
         }
     }
 
@@ -25,6 +27,8 @@ extension TransactionRequest: ByteCodable {
         case 5: self = try .finish(reader.read(), isCommitted: reader.read())
         case 6: self = try .outcome(reader.read())
         case 7: self = try .release(reader.read())
+        case 8: self = try .share(reader.read(), reader.ascending { $0 }, waits: reader.read())
+        case 9: self = try .confirm(reader.read(), reader.read())
         case let tag: throw .unknownTag(what: "commit request", value: UInt64(tag))
         }
     }
@@ -41,6 +45,8 @@ extension TransactionAnswer: ByteCodable {
         case .abandoned: writer.u8(6)
         case .committed: writer.u8(7)
         case .ended: writer.u8(8)
+        case .shared(let stamp, let values): writer.put(Byte(9), stamp, values)
+        case .confirmed: writer.u8(10)
         }
     }
 
@@ -54,8 +60,18 @@ extension TransactionAnswer: ByteCodable {
         case 6: self = .abandoned
         case 7: self = .committed
         case 8: self = .ended
+        case 9: self = try .shared(reader.read(), reader.perKey())
+        case 10: self = .confirmed
         case let tag: throw .unknownTag(what: "commit answer", value: UInt64(tag))
         }
+    }
+}
+
+extension HoldStamp: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(epoch, number) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(epoch: reader.read(), number: reader.read())
     }
 }
 

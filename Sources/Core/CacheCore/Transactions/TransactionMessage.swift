@@ -16,6 +16,12 @@ package struct HeldKey: Sendable, Equatable {
     }
 }
 
+/// What tells a shared hold from one that a repetition of its request has taken later.
+package struct HoldStamp: Sendable, Equatable {
+    let epoch: CacheEpoch
+    let number: UInt64
+}
+
 /// What a node asks of a shard's leader for a transaction (docs/COHERENCE.md). Keys and steps are in ascending order.
 package enum TransactionRequest: Sendable, Equatable {
     /// Keeps others from the keys until the next request with this id takes them over. Unless it `waits`, it is
@@ -32,11 +38,15 @@ package enum TransactionRequest: Sendable, Equatable {
     case outcome(TransactionID)
     /// Ends a hold.
     case release(TransactionID)
+    /// A hold that reads, and that keeps only writers from the keys.
+    case share(TransactionID, [CacheKey], waits: Bool)
+    /// Ends a shared hold. The answer is `confirmed` if it has stood until now, and otherwise `crowded`.
+    case confirm(TransactionID, HoldStamp)
 
     package var id: TransactionID {
         switch self {
         case .hold(let id, _, _, _), .commit(let id, _, _), .prepare(let id, _, _), .decide(let id, _, _),
-            .finish(let id, _), .outcome(let id), .release(let id):
+            .finish(let id, _), .outcome(let id), .release(let id), .share(let id, _, _), .confirm(let id, _):
             id
         }
     }
@@ -45,14 +55,14 @@ package enum TransactionRequest: Sendable, Equatable {
     package var steps: [TransactionStep] {
         switch self {
         case .commit(_, let steps, _), .prepare(_, _, let steps), .decide(_, _, let steps): steps
-        case .hold, .finish, .outcome, .release: []
+        case .hold, .finish, .outcome, .release, .share, .confirm: []
         }
     }
 
     /// Whether it may go into the log, where the request table has it carried out once.
     package var isLogged: Bool {
         switch self {
-        case .hold, .release: false
+        case .hold, .release, .share, .confirm: false
         case .commit, .prepare, .decide, .finish, .outcome: true
         }
     }
@@ -63,7 +73,7 @@ package enum TransactionRequest: Sendable, Equatable {
         switch self {
         case .finish(let id, let isCommitted): .finish(id, isCommitted: isCommitted)
         case .outcome(let id): .abandon(id)
-        case .hold, .commit, .prepare, .decide, .release: nil
+        case .hold, .commit, .prepare, .decide, .release, .share, .confirm: nil
         }
     }
 }
@@ -84,6 +94,9 @@ package enum TransactionAnswer: Sendable, Equatable {
     case committed
     /// The answer to `finish` and `release`.
     case ended
+    /// The answer to `share`, with the values in the order of the request.
+    case shared(HoldStamp, [LineData])
+    case confirmed
 }
 
 /// What the router brings back for a `TransactionRequest`.

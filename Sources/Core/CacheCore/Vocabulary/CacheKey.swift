@@ -43,6 +43,10 @@ package struct CacheKey: Sendable {
 
     package static func hash(of bytes: UnsafeRawBufferPointer) -> UInt64 { StableHash.bytes(bytes) }
 
+    package static func hash(of name: UnsafeRawBufferPointer, in database: CacheDatabase) -> UInt64 {
+        database.needsMark(name) ? CacheKey(name, in: database).hash : hash(of: name)
+    }
+
     /// - Parameter hash: `hash(of:)` of the key.
     package static func shard(hash: UInt64, count: Int) -> ShardID {
         // The high bits: tables index by the low ones.

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclinePrimitives
+package import SynclinePrimitives
 
 /// A change of several keys at one moment. If every condition holds, all operations are carried out, and otherwise none
 /// is.
 package struct CacheTransaction: Sendable, Equatable {
     /// Each key has one step.
     package var steps: [TransactionStep]
+    /// The time for all that comes before the decision, if that is to be less than the whole timeout.
+    package var patience: Interval?
 
     package init(_ steps: [TransactionStep]) { self.steps = steps }
 

@@ -51,13 +51,15 @@ extension PlainSet: ByteCodable {
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        let found = try SetList.Item(decoding: &reader)
+        var key = ByteReader(reader.bytes, from: found.key.lowerBound, to: found.key.upperBound)
+        var value = ByteReader(reader.bytes, from: found.value.lowerBound, to: found.value.upperBound)
         try self.init(
-            id: RequestID(origin: reader.u64(), number: reader.read()),
-            floor: reader.read(),
-            key: reader.read(),
-            value: reader.blob(limit: Self.maxValueBytes, "value"),
-            lifetime: reader.read()
+            id: found.id,
+            floor: found.floor,
+            key: CacheKey(key.raw(key.remaining)),
+            value: value.raw(value.remaining),
+            lifetime: found.lifetime
         )
-        guard lifetime >= 0 else { throw .invalidValue(what: "lifetime") }
     }
 }

@@ -201,6 +201,10 @@ extension Replica {
                 clear(now)
                 emitHome(now, &effects)
             }
+        case .peek(let keys, let maxBytes):
+            var room = min(Int(clamping: maxBytes), ConvoyLimits.bytes)
+            let values = keys.map { room < 0 ? nil : peek($0, now: now)?.fitting(&room) }
+            reply(.answer(.cache(.peeked(values))), id, to: from, &effects)
         // In the order in which they came: a lease that is asked for before is not granted after.
         case .lease, .leave, .naming, .count, .scan, .stored:
             read(.request(.cache(query), id, from: from), .readIndex, now, &effects)
@@ -217,7 +221,7 @@ extension Replica {
     ) {
         switch query {
         case .count, .scan: if awaitTransactions(query, id, from: from, now, &effects) { return }
-        case .lease, .leave, .naming, .stored, .suspect, .removeAll: break
+        case .lease, .leave, .naming, .stored, .suspect, .removeAll, .peek: break
         }
         answerAtOnce(query, id, from: from, now, &effects)
     }
@@ -283,7 +287,7 @@ extension Replica {
             let isLast = page.next == 0 && state.cache.store.isWrittenBack
             let next = isLast ? CacheQuery.backingStoreCursor : page.next
             reply(.answer(.cache(.page(page.keys, next: next))), id, to: from, &effects)
-        case .suspect, .removeAll: break
+        case .suspect, .removeAll, .peek: break
         }
     }
 }

@@ -250,6 +250,8 @@ extension Replica {
             // If the reason has gone meanwhile, the router sends the command again.
             let refusal = refusalAsFirst(command).map { RoutedReply.answer(.access(.refused($0))) }
             reply(refusal ?? .notLeader(hint: nil), id, to: from, &effects)
+        case .request(.commit(.confirm), let id, let from):
+            reply(.answer(.cache(.commit(.confirmed))), id, to: from, &effects)
         case .request(.lock, _, _), .request(.queue, _, _), .request(.cluster, _, _), .request(.commit, _, _):
             invariantFailure("a change was taken for a read")
         case .confirmCopy(let ticket): leadership.confirmedTicket = max(leadership.confirmedTicket, ticket)

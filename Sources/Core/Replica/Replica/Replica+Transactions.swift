@@ -29,6 +29,7 @@ struct TransactionCallers: Sendable {
         guard callers.modify(call.id, { $0.heardAt = now }) == nil else { return true }
         var size = call.request.steps.reduce(Self.overhead) { $0 + $1.bytes }
         if case .hold(_, let keys, _, _) = call.request { size = keys.reduce(size) { $0 + $1.key.bytes.count } }
+        if case .share(_, let keys, _) = call.request { size = keys.reduce(size) { $0 + $1.bytes.count } }
         guard callers.isEmpty || bytes + size <= Self.maxBytes else { return false }
         callers[call.id] = Caller(call: call, bytes: size, heardAt: now)
         bytes += size
@@ -53,6 +54,12 @@ extension Replica {
         _ now: Instant,
         _ effects: inout ReplicaEffects
     ) {
+        if case .confirm(let id, let stamp) = request {
+            let hasStood = leadership.home.endShare(id, stamp: stamp, homeContext(now), into: &leadership.homeEffects)
+            emitHome(now, &effects)
+            guard hasStood else { return reply(.answer(.cache(.commit(.crowded))), routed.id, to: from, &effects) }
+            return read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
+        }
         let call = TransactionCall(
             id: routed.id,
             floor: routed.acknowledgedBelow,

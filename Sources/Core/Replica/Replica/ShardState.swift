@@ -143,7 +143,7 @@ package struct ShardState: Sendable {
 
     /// Each SET goes through the request table as if it had an entry of its own.
     private mutating func apply(
-        _ sets: [PlainSet],
+        _ sets: SetList,
         _ envelope: CommandEnvelope,
         _ index: LogIndex,
         _ effects: inout CacheEffects

@@ -20,6 +20,8 @@ package enum CacheQuery: Sendable, Equatable {
     case leave(CacheMember)
     /// The question to the system shard which node is named, with the asker's word on whether it may be.
     case naming(CacheMember, isCandidate: Bool)
+    /// What the leader's replica has under these keys, as far as their values fit into so many bytes.
+    case peek([CacheKey], maxBytes: UInt64)
 
     /// Cursors from here on walk the backing store, with Redis as backing store.
     package static let backingStoreCursor: UInt64 = 1 << UInt64(CacheStore.cursorBits)
@@ -32,7 +34,7 @@ package enum CacheQuery: Sendable, Equatable {
         switch self {
         case .count(let database), .scan(_, _, let database): database != .zero
         case .removeAll(let databases): databases != .zero
-        case .lease, .suspect, .stored, .leave, .naming: false
+        case .lease, .suspect, .stored, .leave, .naming, .peek: false
         }
     }
 }
@@ -46,6 +48,8 @@ package enum CacheInformation: Sendable, Equatable {
     indirect case commit(TransactionAnswer)
     /// The answer to `naming` from rule set 9 on, with the version of its view.
     indirect case naming(Naming, version: UInt64)
+    /// The answer to `peek`, with nil for a key that has to be read in the usual way.
+    case peeked([LineData?])
 }
 
 extension CacheQuery: ByteCodable {
@@ -64,6 +68,7 @@ extension CacheQuery: ByteCodable {
         case .stored(let key, let version): writer.put(Byte(6), key, version)
         case .leave(let member): writer.put(Byte(7), member)
         case .naming(let member, let isCandidate): writer.put(Byte(11), member, isCandidate)
+        case .peek(let keys, let maxBytes): writer.put(Byte(12), keys, maxBytes)
         }
     }
 
@@ -83,6 +88,7 @@ extension CacheQuery: ByteCodable {
         case 8: self = try .count(reader.read())
         case 10: self = try .removeAll(reader.read())
         case 11: self = try .naming(reader.read(), isCandidate: reader.read())
+        case 12: self = try .peek(reader.list(limit: TransactionLimits.keys, "keys"), maxBytes: reader.read())
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
     }
@@ -97,6 +103,7 @@ extension CacheInformation: ByteCodable {
         case .done: writer.u8(4)
         case .commit(let answer): writer.put(Byte(5), answer)
         case .naming(let naming, let version): writer.put(Byte(6), naming, version)
+        case .peeked(let values): writer.put(Byte(7), values)
         }
     }
 
@@ -108,6 +115,7 @@ extension CacheInformation: ByteCodable {
         case 4: self = .done
         case 5: self = try .commit(reader.read())
         case 6: self = try .naming(reader.read(), version: reader.read())
+        case 7: self = try .peeked(reader.list(limit: TransactionLimits.keys, "keys"))
         case let tag: throw .unknownTag(what: "cache information", value: UInt64(tag))
         }
     }

@@ -74,6 +74,8 @@ package enum Request: Sendable, Equatable {
         case .cluster(.finishUpgrade): .databases
         case .cache(let query) where query.needsDatabases: .databases
         case .cluster: .growth
+        case .commit(.share), .commit(.confirm): .sharedHolds
+        case .cache(.peek): .peeks
         case .commit: .transactions
         case .queue(let command): .rules(command.rules)
         case .queueQuery(let query, _): .rules(query.rules)

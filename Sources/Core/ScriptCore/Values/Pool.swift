@@ -41,7 +41,7 @@ struct Pool<Object: Pooled> {
         if objects.capacity > Self.keptCapacity {
             remains.append(Remains(objects: objects))
             objects = objects[..<permanentCount].map { $0 }
-        } else {
+        } else if objects.count > permanentCount {
             objects.removeLast(objects.count - permanentCount)
         }
         if !marks.isEmpty { (vacancies, marks) = ([], []) }

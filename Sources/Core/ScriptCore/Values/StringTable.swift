@@ -24,12 +24,20 @@ struct StringTable {
     /// Hashes as Redis' Lua does, because the hash decides the order in which `pairs` visits the keys.
     static func hash(_ bytes: ArraySlice<UInt8>) -> UInt32 {
         var hash = UInt32(truncatingIfNeeded: bytes.count)
-        for byte in bytes.reversed() { hash ^= (hash << 5) &+ (hash >> 2) &+ UInt32(byte) }
+        bytes.withUnsafeBufferPointer { bytes in
+            var place = bytes.count
+            while place > 0 {
+                place &-= 1
+                hash ^= (hash &<< 5) &+ (hash &>> 2) &+ UInt32(bytes[place])
+            }
+        }
         return hash
     }
 
     /// Each entry that it passes costs a step, so strings that were made to collide only slow their own script.
-    func find(_ bytes: ArraySlice<UInt8>, hash: UInt32, fuel: inout Int) -> StringID? {
+    /// It is mutating only because the table would otherwise be copied for each call.
+    @inline(never)
+    mutating func find(_ bytes: ArraySlice<UInt8>, hash: UInt32, fuel: inout Int) -> StringID? {
         var handle = buckets[Int(hash) & (buckets.count - 1)]
         while handle >= 0 {
             if pool[handle].hash == hash {

@@ -82,7 +82,7 @@ struct CacheEncoder {
         case .keys(let found): keys(found, into: &writer)
         case .count(let count): writer.integer(Int(clamping: count))
         case .removedAll: writer.simple("OK")
-        case .line, .statistics, .flushed, .evicted, .resealed, .transacted, .checkFailed, .scripted:
+        case .line, .statistics, .flushed, .evicted, .resealed, .transacted, .convoyed, .checkFailed, .scripted:
             return Problem.unanswered.line
         case .failed(let problem): return problem.line
         }

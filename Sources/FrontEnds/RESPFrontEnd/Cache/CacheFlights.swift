@@ -46,8 +46,8 @@ struct CacheFlights {
     func allows(_ request: CacheRequest) -> Bool {
         guard count > 0 else { return true }
         switch request {
-        case .read(let key): return count < Self.maxKeys && keys[key.hash] == nil
-        case .write(let key, _, _): return count < Self.maxKeys && (looseCount == 0 || keys[key.hash]?.loose ?? 0 == 0)
+        case .read(let key): return allowsRead(key.hash)
+        case .write(let key, _, _): return allowsWrite(key.hash)
         case .readMany(let keys), .watch(let keys):
             return count + keys.count <= Self.maxKeys && keys.allSatisfy { self.keys[$0.hash] == nil }
         case .writeMany(let writes):
@@ -56,6 +56,12 @@ struct CacheFlights {
             return count + writes.count <= Self.maxKeys && writes.allSatisfy { keys[$0.key.hash] == nil }
         default: return false
         }
+    }
+
+    /// The same for a read of the key with this hash, and for a write of it without a lock.
+    func allowsRead(_ hash: UInt64) -> Bool { count < Self.maxKeys && keys[hash] == nil }
+    func allowsWrite(_ hash: UInt64) -> Bool {
+        count < Self.maxKeys && (looseCount == 0 || keys[hash]?.loose ?? 0 == 0)
     }
 
     mutating func releaseRoom() { if keys.isEmpty { keys = [:] } }
@@ -78,7 +84,7 @@ struct CacheFlights {
         }
     }
 
-    private mutating func change(_ key: CacheKey, queued: Int32 = 0, loose: Int32 = 0) {
+    mutating func change(_ key: CacheKey, queued: Int32 = 0, loose: Int32 = 0) {
         count += Int(queued + loose)
         looseCount += Int(loose)
         keys[key.hash].add(queued: queued, loose: loose)

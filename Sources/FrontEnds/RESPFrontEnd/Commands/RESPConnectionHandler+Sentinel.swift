@@ -64,7 +64,7 @@ extension RESPConnectionHandler {
 
     /// No later reply may take this one's place, even if closing has begun.
     private func closeUnanswered() {
-        replies.removeWaiting()
+        replies.removeWaiting(from: 0)
         close(afterError: nil)
     }
 

@@ -8,8 +8,8 @@ extension RESPConnectionHandler {
     func close(afterError line: String?) {
         guard !isClosing else { return }
         closing.begin(lingering: line != nil)
-        // What was queued but not started was never begun and stays so.
-        replies.removeWaiting()
+        // What was queued but not started was never begun and stays so, unless it follows in a convoy.
+        replies.removeWaiting(from: followers.end)
         if let line { append(.quit, input.lastActivity, .answered(.fatal(line))) }
         cancelWaiting()
         advance()

@@ -16,7 +16,7 @@ extension RESPConnectionHandler {
                 while hasMore, !isClosing, !isPushingBack {
                     takePlainCommands()
                     guard writer.buffer.readableBytes <= Self.flushBytes else { break }
-                    if takePlainSet() || takeRun() { continue }
+                    if takePlainRun() || takeRun() { continue }
                     guard let command = try input.parser.next() else {
                         hasMore = false
                         break
@@ -78,9 +78,12 @@ extension RESPConnectionHandler {
 
     private func accept(_ id: CommandID, _ command: RESPCommand, _ arguments: RESPArguments) throws {
         if transaction != nil || !id.isCache, try acceptTransactional(id, command, arguments) { return }
+        if id == .mget, answerFromLines(arguments) { return }
         guard let form = try table.operation(id, arguments) else {
             guard id.isCache, id != .script else { return acceptLocal(id, command) }
-            return accept(id, try parser(id, arguments, in: database).call())
+            let call = try parser(id, arguments, in: database).call()
+            if case .script(let script) = call.request, answerFromLines(script, as: id) { return }
+            return accept(id, call)
         }
         if id == .queuePublish, arguments.count == 3 {
             return accept(id, try PublishOperations.plain(command), .plain(form))
@@ -129,9 +132,9 @@ extension RESPConnectionHandler {
         guard !replies.hasWaiting, mayStart() else { return append(id, input.lastActivity, waiting()) }
         append(id, input.lastActivity, .inFlight(nil))
         // An answer that is given at once must not begin to advance from within.
-        isAdvancing = true
+        let wasAdvancing = exchange(&isAdvancing, with: true)
         start()
-        isAdvancing = false
+        isAdvancing = wasAdvancing
     }
 
     /// A transaction in which a command was refused is not carried out.

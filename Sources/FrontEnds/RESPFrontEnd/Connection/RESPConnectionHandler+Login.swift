@@ -76,6 +76,7 @@ extension RESPConnectionHandler {
         seat.leave()
         charge()
         caller.accessContext.login = login
+        host = nil
         seat.places = places
         gate.follow(caller.accessContext)
         input.parser.limits = login.kind == .nobody ? Self.anonymousLimits : services.configuration.limits

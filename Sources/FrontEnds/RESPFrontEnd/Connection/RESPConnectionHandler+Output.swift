@@ -40,7 +40,8 @@ extension RESPConnectionHandler {
             context.writeAndFlush(wrapOutboundOut(unsent)).whenComplete { _ in withExtendedLifetime(share) {} }
         }
         if writer.buffer.capacity == 0, unsent.capacity <= 64 << 10 {
-            writer.buffer = unsent
+            // A second owner would make it allocate anew.
+            writer.buffer = consume unsent
             writer.buffer.clear()
         }
         // What was held back until there is room again.

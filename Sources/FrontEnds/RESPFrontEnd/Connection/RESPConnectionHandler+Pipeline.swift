@@ -25,7 +25,13 @@ extension RESPConnectionHandler {
     }
 
     private func writeAnswered() {
-        while let reply = replies.dueReply {
+        while true {
+            if let run = replies.dueRun {
+                guard run.hits.buffer.readableBytes == 0 || hasRoom(), writeAnswers(of: run) else { return }
+                replies.removeDueRun()
+                continue
+            }
+            guard let reply = replies.dueReply else { break }
             if case .cache = reply, !hasRoom() { return }
             let head = replies.removeFirst()
             self.reply { write(reply) }
@@ -111,10 +117,10 @@ extension RESPConnectionHandler {
 
     /// Starts the first command that waits, and returns false if there is none or it must wait for others.
     private func startNext() -> Bool {
-        guard let slot = replies.firstWaiting else { return false }
+        guard replies.hasWaiting, let slot = replies.firstWaiting else { return false }
         switch slot.state {
         case .answered: replies.pass()
-        case .inFlight: invariantFailure("a command is in flight that was never started")
+        case .inFlight, .plain: invariantFailure("a command is in flight that was never started")
         case .request(let request, let order, let shape):
             guard mayStart(order) else { return false }
             start(request, order, shape)
@@ -133,6 +139,9 @@ extension RESPConnectionHandler {
             guard !replies.hasStarted else { return false }
             let number = replies.start(nil).number
             caller.perform(request, as: table[slot.id].name) { self.answer(number, .result($0, form)) }
+        case .queued(let queued, _, _) where followers.isUnderWay(after: queued.slot): return false
+        // Its transaction was checked as a follower, and is done.
+        case .queued(let queued, _, _) where followers.hasResult(after: queued.slot): replies.pass(.status("QUEUED"))
         case .queued(let queued, let command, let request): replies.pass(check(slot.id, command, request, of: queued))
         case .exec(let queued):
             guard !replies.hasStarted, hasRoomForAnswers else { return false }
@@ -216,6 +225,10 @@ extension RESPConnectionHandler {
         } else {
             replies.store(reply, for: number)
         }
+        goOnAfterAnswer()
+    }
+
+    func goOnAfterAnswer() {
         guard !isAdvancing else { return }
         advance()
         if !input.isReading { resume() }

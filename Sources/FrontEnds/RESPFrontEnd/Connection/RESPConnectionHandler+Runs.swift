@@ -40,9 +40,9 @@ extension RESPConnectionHandler {
         let shape: QueueShape =
             if case .settle(let settle) = operation { .acks(form, settle) } else { .publishes(form, count: run.count) }
         // An answer that is given at once must not begin to advance from within.
-        isAdvancing = true
+        let wasAdvancing = exchange(&isAdvancing, with: true)
         start(operation, Ordering(operation), shape)
-        isAdvancing = false
+        isAdvancing = wasAdvancing
         return true
     }
 

@@ -53,8 +53,6 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     // MARK: The cache
 
     var flights = CacheFlights()
-    /// The reply to every SET that is done, made once because it allocates.
-    let storedReply = SlotReply.cache(.written(.done, version: .zero), .okOrNull)
     /// Whether plain commands may be answered straight from the input, if nothing is ahead of them.
     var isPlainRead: Bool
     var database = CacheDatabase.zero {
@@ -72,7 +70,9 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     /// The commands that were read behind a MULTI, until its EXEC or DISCARD.
     var transaction: QueuedTransaction?
     var watched = WatchedKeys()
-    var scriptLoop: ScriptLoop?
+    /// What the present login lends to its scripts, once it has run any.
+    var host: ScriptHost?
+    var followers = Followers()
 
     // MARK: Pushes
 

@@ -2,6 +2,7 @@
 import NIOCore
 import SynclineCatalogue
 import SynclinePrimitives
+import SynclineRESP
 import SynclineServices
 
 /// A connection's commands from their arrival until their replies are written, in their order.
@@ -42,7 +43,17 @@ struct ReplyQueue {
 
     /// The reply whose turn has come.
     var dueReply: SlotReply? {
-        if case .answered(let reply)? = slots.first?.state { reply } else { nil }
+        if !isEmpty, case .answered(let reply) = slots[slots.startIndex].state { reply } else { nil }
+    }
+
+    /// The plain commands whose turn has come.
+    var dueRun: PlainRun? {
+        if started > 0, case .plain(let run) = slots[slots.startIndex].state { run } else { nil }
+    }
+
+    /// The slots that have not been started.
+    var waiting: some Sequence<(number: UInt64, state: Slot.State)> {
+        (started..<slots.count).lazy.map { [slots, headNumber] in (headNumber + UInt64($0), slots[offset: $0].state) }
     }
 
     /// The requests in flight that wait for other clients.
@@ -90,6 +101,23 @@ struct ReplyQueue {
         slots[index].state = .inFlight(nil)
         (started, inFlight, self.order) = (started + 1, inFlight + 1, order)
         return (headNumber + UInt64(started - 1), slots[index].id)
+    }
+
+    /// - Precondition: No command waits.
+    mutating func start(_ run: PlainRun, order: Ordering) {
+        let bytes = run.hits.buffer.readableBytes
+        append(
+            Slot(id: .set, commands: Int32(run.count), arrived: run.arrived, state: .plain(run), promisedBytes: bytes)
+        )
+        promisedBytes += bytes
+        started += 1
+        inFlight += 1
+        self.order = order
+    }
+
+    mutating func removeDueRun() {
+        inFlight -= 1
+        _ = removeFirst()
     }
 
     /// Passes over the first waiting command, which has its reply or is given it here.
@@ -161,7 +189,7 @@ struct ReplyQueue {
 
     mutating func releaseRoom() { if isEmpty, slots.capacity > 2 { slots = CircularBuffer(initialCapacity: 2) } }
 
-    mutating func removeWaiting() { while hasWaiting { slots.removeLast() } }
+    mutating func removeWaiting(from number: UInt64) { while hasWaiting, endNumber > number { slots.removeLast() } }
 
     mutating func removeAll() -> CircularBuffer<Slot> {
         headNumber = endNumber

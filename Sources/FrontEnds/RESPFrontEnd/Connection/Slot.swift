@@ -24,6 +24,8 @@ struct Slot {
         case exec(QueuedTransaction?)
         /// A command whose answer comes later, with what must be cancelled if the client goes.
         case inFlight(Cancellable?)
+        /// Plain commands, which count as in flight until their last answer is written.
+        case plain(PlainRun)
         indirect case answered(SlotReply)
     }
 
@@ -49,7 +51,7 @@ struct Slot {
 enum SlotReply {
     case result(ServiceResult, RESPOperation)
     indirect case queue(QueueResult, QueueShape)
-    indirect case cache(CacheResult, CacheShape)
+    case cache(CacheResult, CacheShape)
     case error(String)
     /// An error after which the connection cannot go on.
     case fatal(String)

@@ -78,7 +78,7 @@ extension CacheCommandParser {
 
     static func digest(_ bytes: UnsafeRawBufferPointer) -> String {
         String(unsafeUninitializedCapacity: bytes.count) { text in
-            for (place, byte) in bytes.enumerated() { text[place] = (0x41...0x5a).contains(byte) ? byte | 0x20 : byte }
+            for place in 0..<bytes.count { text[place] = bytes[place] | (bytes[place] &- 0x41 < 26 ? 0x20 : 0) }
             return bytes.count
         }
     }

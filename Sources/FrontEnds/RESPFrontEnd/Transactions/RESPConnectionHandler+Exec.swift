@@ -15,6 +15,14 @@ private final class Execution {
         /// A command that, like the next case, is answered after the transaction and by itself.
         case local(CommandID, RESPCommand)
         case aboutAll(CommandID, ParsedCacheCommand)
+
+        /// Whether nothing of it is left to do after the transaction.
+        var endsWithCommit: Bool {
+            switch self {
+            case .mistake, .committed: true
+            case .local, .aboutAll: false
+            }
+        }
     }
 
     /// Once the array has this many bytes, what is answered after the transaction gets an error.
@@ -80,13 +88,27 @@ extension RESPConnectionHandler {
         let (number, transaction) = (execution.number, execution.transaction)
         guard !transaction.requests.isEmpty || !transaction.checks.isEmpty else { return gather(execution, []) }
         let request = CacheRequest.transaction(transaction)
-        perform(request, as: .exec, slot: number, askedAt: queued.slot) { result in
+        let mayLead = execution.parts.allSatisfy { $0.endsWithCommit }
+        perform(request, as: .exec, slot: number, askedAt: queued.slot, mayLead: mayLead) { result in
             switch withExtendedLifetime(queued, { result }) {
             case .transacted(let done): self.gather(execution, done.results, to: request)
             case .checkFailed: self.answer(number, .written(self.nilArray), to: .cache(request))
             default: self.answer(number, .cache(result, .plain), to: .cache(request))
             }
         }
+    }
+
+    /// Returns the transaction that a later EXEC will make, if it is short and that is all that the EXEC does.
+    func preview(_ queued: QueuedTransaction) -> RequestTransaction? {
+        guard !queued.isAborted, queued.commands.count <= ConvoyLimits.memberRequests, watched.checks.isEmpty,
+            !watched.isBroken
+        else { return nil }
+        var transaction = RequestTransaction(requests: [])
+        transaction.readsOnlyValues = true
+        for case let (id, command)? in queued.commands {
+            guard id != .script, part(id, command, in: database, &transaction).endsWithCommit else { return nil }
+        }
+        return transaction.requests.isEmpty ? nil : transaction
     }
 
     var nilArray: LongOutput {

@@ -18,13 +18,13 @@ extension RESPConnectionHandler {
     ]
 
     var scriptHost: ScriptHost? {
-        guard let loop = scriptLoop ?? context.map({ services.scripts.loop($0.eventLoop, budget) }) else { return nil }
-        scriptLoop = loop
-        let host = ScriptHost(services.scripts, loop: loop, accessContext: caller.accessContext) {
-            ScriptRunner($0, $1, $2, self.services)
+        if host == nil, let loop = context.map({ services.scripts.loop($0.eventLoop, budget) }) {
+            host = ScriptHost(services.scripts, loop: loop, accessContext: caller.accessContext) { [services] in
+                ScriptRunner($0, $1, $2, services)
+            }
         }
         // NOLOOP tells the connection's own changes by their versions.
-        host.needsVersions = tracker?.terms.isNoLoop == true
+        host?.needsVersions = tracker?.terms.isNoLoop == true
         return host
     }
 

@@ -21,7 +21,7 @@ final class QueuedTransaction {
     /// A command was refused, so EXEC carries out none.
     private(set) var isAborted = false
     private var taken = 0
-    private var bytes = 0
+    private(set) var bytes = 0
     private var reservation = Reservation()
 
     /// The database that the last queued SELECT names.

@@ -12,9 +12,7 @@ final class ScriptRunner: ScriptRun {
     static let logLineBytes = 1_024
 
     private let host: ScriptHost
-    /// The clock, in milliseconds since 1970.
-    private let clock: @Sendable () -> Int64
-    private let logger: Logger
+    private let services: RESPServices
     private let machine: ScriptMachine
     private let isReadOnly: Bool
     /// The script waits for the answer to this command.
@@ -27,7 +25,8 @@ final class ScriptRunner: ScriptRun {
     private(set) var calls = 0
 
     init(_ program: ScriptProgram, _ call: ScriptCall, _ host: ScriptHost, _ services: RESPServices) {
-        (self.host, clock, logger) = (host, services.wallClock, services.logger)
+        self.host = host
+        self.services = services
         database = call.database
         machine = host.loop.takeMachine()
         isReadOnly = call.isReadOnly || program.isReadOnly
@@ -45,7 +44,7 @@ final class ScriptRunner: ScriptRun {
     func takeUsedSteps() -> Int { machine.takeUsedSteps() }
 
     func advance(on overlay: inout TransactionOverlay) -> ScriptProgress {
-        if let command = pending { return perform(command, on: &overlay) }
+        if let command = pending { return perform(command, on: &overlay) ?? .worked(0) }
         switch machine.run(steps: ScriptLimits.stepsPerSlice) {
         case .paused: return .worked(ScriptLimits.stepsPerSlice)
         case .finished(let reply): return .ended(reply)
@@ -53,10 +52,14 @@ final class ScriptRunner: ScriptRun {
         case .log(let level, let message): log(level, message)
         case .call(let words):
             calls += 1
-            do { try call(words) } catch { machine.resume(with: .error(error.line)) }
-            return .worked(
-                ScriptProgress.stepsPerCall + words.reduce(0) { $0 + $1.count } / ScriptProgress.bytesPerStep
-            )
+            let steps = ScriptProgress.stepsPerCall + words.reduce(0) { $0 + $1.count } / ScriptProgress.bytesPerStep
+            do {
+                // What has to wait is performed again by the next step, which tells what it waits for.
+                if let command = try call(words), perform(command, on: &overlay) != nil { pending = command }
+            } catch {
+                machine.resume(with: .error(error.line))
+            }
+            return .worked(steps)
         }
         return .worked(ScriptProgress.stepsPerCall)
     }
@@ -74,32 +77,39 @@ final class ScriptRunner: ScriptRun {
     private func log(_ level: Int, _ message: String) {
         // Any client can make a script log, so the node's log takes at most a line a second.
         let level: Logger.Level = level < 2 ? .debug : level == 2 ? .info : .warning
-        guard level >= logger.logLevel, let count = host.store.logLines.pass() else { return }
+        guard level >= services.logger.logLevel, let count = host.store.logLines.pass() else { return }
         let text = String(decoding: message.utf8.prefix(Self.logLineBytes), as: UTF8.self)
-        logger.log(level: level, "a script logged a message", metadata: ["text": "\(text)", "count": "\(count)"])
+        services.logger.log(
+            level: level,
+            "a script logged a message",
+            metadata: ["text": "\(text)", "count": "\(count)"]
+        )
     }
 
     // MARK: Commands
 
-    private func perform(_ command: ParsedCacheCommand, on overlay: inout TransactionOverlay) -> ScriptProgress {
+    /// Returns what the command waits for, if anything.
+    private func perform(_ command: ParsedCacheCommand, on overlay: inout TransactionOverlay) -> ScriptProgress? {
         if command.request.isAboutAllKeys { return .asks(command.request) }
         let missing = overlay.missing(for: command.request)
         guard missing.isEmpty else { return .needs(missing) }
         // The result only shares the overlay's values, so it is weighed before anything is copied or hashed.
         let result = overlay.perform(command.request, isUse: !isPendingLook)
-        answer(result.weight <= CacheService.readBytes ? result : .failed(.tooManyReadBytes))
-        return .worked(0)
+        answer(result.weight <= CacheService.readBytes ? result : .failed(.tooManyReadBytes), shape: command.shape)
+        return nil
     }
 
-    func answer(_ result: CacheResult) {
+    func answer(_ result: CacheResult) { answer(result, shape: pending?.shape ?? .plain) }
+
+    private func answer(_ result: CacheResult, shape: CacheShape) {
         var builder = ScriptReplyBuilder()
-        let error = CacheEncoder(clock: clock).write(result, pending?.shape ?? .plain, into: &builder)
+        let error = CacheEncoder(clock: services.wallClock).write(result, shape, into: &builder)
         pending = nil
         machine.resume(with: error.map { .error($0) } ?? builder.reply)
     }
 
-    /// Answers the command, or leaves it `pending`.
-    private func call(_ words: [[UInt8]]) throws(RedisError) {
+    /// Answers the command, or returns it if it is one of the cache.
+    private func call(_ words: [[UInt8]]) throws(RedisError) -> ParsedCacheCommand? {
         let table = CommandTable.shared
         guard let id = words[0].withUnsafeBytes({ table.find($0) }) else {
             let name = String(decoding: words[0].prefix(32), as: UTF8.self)
@@ -107,13 +117,16 @@ final class ScriptRunner: ScriptRun {
             throw .other(MissingFeature.refusal(of: name, saying: text) ?? "ERR \(text)")
         }
         guard table[id].accepts(count: words.count) else { throw Self.wrongArguments }
-        guard id.isCache else { return machine.resume(with: try answer(id, words)) }
+        guard id.isCache else {
+            machine.resume(with: try answer(id, words))
+            return nil
+        }
         guard id.fitsTransaction, !id.isAboutScripts else { throw Self.notAllowed }
         guard let database else { throw .other(Problem.noDatabase.line) }
         guard !isReadOnly || !table[id].flags.contains("write") else {
             throw .other("ERR Write commands are not allowed from read-only scripts.")
         }
-        let command = try CacheCommandParser.parse(id, words, clock: clock, database: database)
+        let command = try CacheCommandParser.parse(id, words, clock: services.wallClock, database: database)
         guard !command.request.hasWriteOptions else { throw Self.notAllowed }
         if host.accessContext.login.kind != .unchecked {
             do {
@@ -125,8 +138,8 @@ final class ScriptRunner: ScriptRun {
                 throw .other(error.line)
             }
         }
-        pending = command
         isPendingLook = id.isLook
+        return command
     }
 
     private static let notAllowed = RedisError.other("ERR This Redis command is not allowed from script")

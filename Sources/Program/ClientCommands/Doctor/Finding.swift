@@ -5,6 +5,7 @@ import SynclineCommandSupport
 struct Finding: Encodable, Sendable {
     enum Check: String, Encodable, CaseIterable {
         case nodes, ports, links, quorum, requests, members, zones, services, clocks, sync, space, memory, store,
+            threads,
             damage, certificates,
             sealing,
             versions

@@ -19,7 +19,9 @@ struct MachineChecks {
     let survey: ClusterSurvey
     let earlier: ClusterSurvey
 
-    var all: [Finding] { [clocks, sync, space, memory, store, damage, certificates, sealing, versions].flatMap { $0 } }
+    var all: [Finding] {
+        [clocks, sync, space, memory, store, threads, damage, certificates, sealing, versions].flatMap { $0 }
+    }
 
     /// Judges a figure of every node. A node that does not report it is named, so that it does not pass unseen.
     func judge<Figure>(

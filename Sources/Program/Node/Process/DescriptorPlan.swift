@@ -35,10 +35,11 @@ struct DescriptorPlan: Equatable {
         // Nodes may join at any time.
         let peers = max(settings.peers.count, min(Self.mostPeers, limit / 128))
         handshakes = min(mostHandshakes, max(8, limit / 32) + settings.peers.count)
+        let loops = settings.loops + settings.ioThreads
         // A log's files, a snapshot in the making, listeners and the like; then transfers of snapshots, connections in
         // both directions that are being replaced, and the loops' polls and the pipes of their three bells.
         let own =
-            40 + 2 * settings.shards + 4 * peers + 3 * (settings.loops + 1) + 6 * settings.loops + bodyFiles
+            40 + 2 * settings.shards + 4 * peers + 3 * (loops + 1) + 6 * loops + bodyFiles
             + handshakes
             + (settings.redis.isBackingStore ? 32 : 0) + RESPServerConfiguration.surplus + HTTPListener.surplus
         let left = max(16, limit - own)

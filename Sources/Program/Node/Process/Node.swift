@@ -37,14 +37,14 @@ struct Node: Sendable {
     static func build(
         _ given: Settings,
         _ descriptors: DescriptorPlan,
-        group: MultiThreadedEventLoopGroup,
+        threads: NodeThreads,
         workers: Workers,
         httpPort: HTTPPort,
         tls: TLSIdentity?,
         metrics: SynclineMetrics,
         logger: Logger
     ) async throws -> Node {
-        let admission = Admission(settings: given, loop: group.next(), tls: tls, metrics: metrics, log: logger)
+        let admission = Admission(settings: given, loop: threads.shards.next(), tls: tls, metrics: metrics, log: logger)
         let directory = try await admission.open(httpPort: httpPort)
         let identity = directory.identity
         let settings = try given.adopting(shards: Int(identity.shardCount), quotas: identity.configuration.quotas)
@@ -52,7 +52,7 @@ struct Node: Sendable {
         announceOpening(of: identity, acceptsDataLoss: settings.acceptDataLoss, to: logger)
         var configuration = try EngineConfiguration(settings, directory: directory, address: address, logger: logger)
         configuration.snapshots.openFiles = descriptors.bodyFiles
-        let loops = Array(group.makeIterator())
+        let loops = threads.loops
         let links = try PeerTransport(
             directory: directory,
             engine: configuration,
@@ -70,11 +70,12 @@ struct Node: Sendable {
             metrics: metrics,
             log: logger
         )
+        environment.ioThreads = settings.ioThreads
         environment.useRedis(settings, clusterID: identity.clusterID, on: loops[0], logger: logger)
         let engine = try Engine(configuration, environment: environment)
         links.delegate = engine.relay
         links.onDiscovery = JoinHandler(context: engine.context, directory: directory, address: address.text).answer
-        return try await Node(engine, transport: links, settings: settings, descriptors: descriptors, group: group)
+        return try await Node(engine, transport: links, settings: settings, descriptors: descriptors, threads: threads)
     }
 
     private static func announceOpening(of identity: NodeIdentity, acceptsDataLoss: Bool, to logger: Logger) {
@@ -90,7 +91,7 @@ struct Node: Sendable {
         transport: PeerTransport,
         settings: Settings,
         descriptors: DescriptorPlan,
-        group: any EventLoopGroup
+        threads: NodeThreads
     ) async throws {
         let context = engine.context
         try context.attachCipher(settings, cluster: context.directory.identity.clusterID)
@@ -101,8 +102,9 @@ struct Node: Sendable {
         self.transport = transport
         administrator = NodeAdministrator(context, context.directory, context.addresses)
         authenticator = Authenticator(settings, context)
-        http = Self.makeHTTP(settings, descriptors, services, administrator, authenticator)
-        resp = Self.makeRESP(settings, descriptors, group, services, administrator, authenticator)
+        let clocks = try await threads.clocks()
+        http = Self.makeHTTP(settings, descriptors, services, administrator, authenticator, clocks: clocks)
+        resp = Self.makeRESP(settings, descriptors, threads.clients, services, administrator, authenticator)
         sqs = Self.makeSQS(settings, beside: http, services: services, authenticator: authenticator)
         logger = context.log
     }
@@ -149,7 +151,8 @@ struct Node: Sendable {
         _ descriptors: DescriptorPlan,
         _ services: NodeServices,
         _ administrator: NodeAdministrator,
-        _ authenticator: Authenticator
+        _ authenticator: Authenticator,
+        clocks: ThreadClocks
     ) -> HTTPApplication {
         let context = services.context
         var configuration = HTTPConfiguration(settings, descriptors)
@@ -160,7 +163,8 @@ struct Node: Sendable {
             dataDirectory: settings.dataDirectory,
             memoryLimit: context.memoryGuard.limit,
             memory: context.memoryGuard.account,
-            usesRedis: settings.redis.isBackingStore
+            usesRedis: settings.redis.isBackingStore,
+            threads: clocks
         )
         return HTTPApplication(
             configuration: configuration,

@@ -59,7 +59,8 @@ package struct NodeProcess: Sendable {
             logger: logger,
             interceptor: sqs
         )
-        let httpGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        // HTTP never shares a thread with shards, so that health checks are answered while those are busy.
+        let httpGroup = MultiThreadedEventLoopGroup(numberOfThreads: max(1, settings.ioThreads))
         try await NodeStartError.naming("http-port", settings.host, settings.httpPort) {
             try await httpPort.start(group: httpGroup, tls: tls)
         }
@@ -74,7 +75,7 @@ package struct NodeProcess: Sendable {
                 try await Node.build(
                     settings,
                     descriptors,
-                    group: group,
+                    threads: NodeThreads(shards: group, http: httpGroup, hasIOThreads: settings.ioThreads > 0),
                     workers: Workers(helper: threads.helper, reader: threads.reader, map: threads.map),
                     httpPort: httpPort,
                     tls: tls,

@@ -27,9 +27,10 @@ struct NodeServices {
         context.onScripts = { [scripts] in scripts.receive($0, from: $1) }
         let encrypting = try await EncryptingPorts(settings, context)
         requests = AsyncRequests(
-            loops: context.loops.map(\.loop),
+            loops: context.clientLoops,
             timeout: settings.requestTimeout,
             budget: context.budget,
+            owner: context.keyOwner,
             cache: {
                 encrypting?.port(on: $0).map(CachePorts.init(encrypting:))
                     ?? CachePorts(plain: context.cachePort(on: $0))

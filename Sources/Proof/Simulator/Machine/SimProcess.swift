@@ -69,7 +69,7 @@ final class SimProcess: @unchecked Sendable {
         let directory = try openDirectory()
         let configuration = world.configuration(of: node, directory: directory)
         node.registration = configuration.registration
-        loops = (0..<world.drawLoopCount()).map { _ in SimEventLoop(of: self) }
+        loops = (0..<world.drawLoopCount() + world.swarm.ioThreads).map { _ in SimEventLoop(of: self) }
         threads = loops.map(\.thread)
         var log = Logger(label: node.name) { _ in SimLogHandler(process: self) }
         log.logLevel = .notice
@@ -86,6 +86,7 @@ final class SimProcess: @unchecked Sendable {
             metrics: SynclineMetrics(),
             log: log
         )
+        environment.ioThreads = world.swarm.ioThreads
         environment.audit = log
         environment.audit.logLevel = world.options.verbose ? .info : .error
         environment.observer = self
@@ -185,7 +186,8 @@ final class SimProcess: @unchecked Sendable {
 
     /// Runs `body` on the loop of that client, if the process lives so long.
     func accept(client: Int, timeout: Interval, _ body: @escaping (Connection) -> Void) {
-        let loop = loops[client % loops.count]
+        let serving = world.swarm.ioThreads > 0 ? loops.suffix(world.swarm.ioThreads) : loops[...]
+        let loop = serving[serving.startIndex + client % serving.count]
         loop.thread.post(source: 1_000 + client) { [self] in
             guard let context = engine?.context else { return }
             let requests =
@@ -194,6 +196,7 @@ final class SimProcess: @unchecked Sendable {
                     loops: loops,
                     timeout: timeout,
                     budget: context.budget,
+                    owner: context.keyOwner,
                     cache: { CachePorts(plain: context.cachePort(on: $0)) },
                     port: { context.port(on: $0) }
                 )

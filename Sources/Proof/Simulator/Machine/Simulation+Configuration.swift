@@ -105,6 +105,7 @@ extension Simulation {
         let modes = transactions?.keys.map { (prefix: Array($0.key.name), durability: $0.durability) } ?? []
         cache.rules = DurabilityRules(namespaces: modes.sorted { $0.prefix.count > $1.prefix.count })
         cache.limitBytes = swarm.cache.limitBytes
+        cache.patience = swarm.transactions?.collects
         // The state releases at once what Redis has, so that most requests need it.
         cache.heldBytes = 0
         cache.countedLease = swarm.cache.keeper

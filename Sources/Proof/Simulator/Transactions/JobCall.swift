@@ -6,17 +6,20 @@ import SynclineScriptCore
 import SynclineServices
 
 /// One job as a request to the services. It also stands in for Lua, as a script that reads and writes whole values.
-final class JobCall: ScriptRun {
+/// All loops of a simulation run on one thread.
+final class JobCall: ScriptRun, @unchecked Sendable {
     /// Its number in the history.
     let number: Int
     /// The number of times that the script has run to its end.
     private(set) var runs = 0
     /// Whether the script has seen a write that the log lacked, as the later members of a convoy do.
     private(set) var hasFollowedOthers = false
-    private let job: ClientJob
+    let job: ClientJob
     private let transactions: SimTransactions
     private let keys: [CacheKey]
     private let hasOldNodes: Bool
+    /// Whether the script is too long for a convoy.
+    private let isLong: Bool
     /// What the script's last run has read.
     private var seen: [[Int]?] = []
 
@@ -24,6 +27,7 @@ final class JobCall: ScriptRun {
         self.job = job
         self.transactions = transactions
         self.hasOldNodes = hasOldNodes
+        isLong = transactions.swarm.hasJobQueues && transactions.random.chance(1, in: 16)
         keys = job.steps.map { transactions.keys[$0.key].key }
         number = transactions.order.begin(job.steps)
     }
@@ -42,15 +46,35 @@ final class JobCall: ScriptRun {
             return .transaction(transaction)
         case .script:
             // Some scripts use keys that they have not declared.
-            let declared = keys.filter { $0.database == .zero && transactions.random.chance(9, in: 10) }
+            let declared = keys.filter {
+                $0.database == .zero && transactions.random.chance(transactions.swarm.hasJobQueues ? 5 : 9, in: 10)
+            }
             return .script(
                 ScriptCall(
                     body: .source(Array("return".utf8)),
                     keys: declared.map { Array($0.name) },
-                    arguments: [],
+                    arguments: [SerialOrder.value([number])],
                     isReadOnly: false
                 )
             )
+        }
+    }
+
+    /// Returns the calls that wait behind this one on its connection.
+    func drawFollowers() -> [(call: JobCall, transaction: RequestTransaction)] {
+        guard transactions.swarm.hasJobQueues, job.kind == .script || job.kind == .transaction else { return [] }
+        return (0..<transactions.draw([0, 0, 1, 3])).map { _ in
+            let kind = transactions.draw([job.kind, job.kind, job.kind, .script, .transaction])
+            let next = ClientJob(
+                client: job.client,
+                node: job.node,
+                kind: kind,
+                steps: transactions.drawSteps(for: kind)
+            )
+            let call = JobCall(next, transactions, hasOldNodes: hasOldNodes)
+            let request = call.makeRequest()
+            if case .transaction(let transaction) = request { return (call, transaction) }
+            return (call, RequestTransaction(requests: [request]))
         }
     }
 
@@ -66,6 +90,7 @@ final class JobCall: ScriptRun {
         case .read(let read): return .done(seen: [SerialOrder.list(read.value)])
         case .reads(let reads): return .done(seen: reads.map { SerialOrder.list($0.value) })
         case .written: return .done(seen: [])
+        case .scripted: return .done(seen: seen)
         case .transacted where job.kind == .script: return .done(seen: seen)
         case .transacted(let done):
             let lists: [[Int]?] = keys.map { key in
@@ -102,7 +127,7 @@ final class JobCall: ScriptRun {
         return .ended(.null)
     }
 
-    func takeUsedSteps() -> Int { ScriptProgress.stepsPerCall }
+    func takeUsedSteps() -> Int { isLong ? ConvoyLimits.memberSteps + 1 : ScriptProgress.stepsPerCall }
 
     func answer(_ result: CacheResult) { invariantFailure("this script asks for no list of keys") }
 

@@ -18,6 +18,8 @@ extension Simulation {
     /// Returns by how much a message comes after the rest of its frame, if it does.
     func delay(of message: PeerMessage, at receiver: Int) -> Interval? {
         if case .cacheNotice = message, receiver == 1 { return transactions?.swarm.lag }
+        if case .reply(_, _, .answer(.cache(.peeked))) = message { probes.hit(.homePeeked) }
+        if case .reply(_, _, .answer(.cache(.commit(.confirmed)))) = message { probes.hit(.shareConfirmed) }
         guard case .request(let routed) = message, case .commit(let request) = routed.request else { return nil }
         return stall(before: request, to: routed.shard)
     }
@@ -30,6 +32,8 @@ extension Simulation {
         switch request {
         case .decide(_, let others, _): waiting = others
         case .finish(_, isCommitted: true): waiting = [shard]
+        // The shared holds that came before it may end meanwhile.
+        case .share: waiting = []
         default: return nil
         }
         guard transactions.random.chance(1, in: 10) else { return nil }

@@ -45,22 +45,46 @@ extension Simulation {
         let call = JobCall(job, transactions, hasOldNodes: swarm.growth?.origin == .oldProgram)
         let shared = process.scripts.loop(connection.port.loop, budget)
         options.plant(in: shared)
+        let followers = call.drawFollowers()
+        let calls = [call] + followers.map(\.call)
         let host = ScriptHost(process.scripts, loop: shared, accessContext: connection.caller.accessContext) {
-            _,
-            _,
-            _ in call
+            [options] _, script, host in
+            // The script may have moved to another loop.
+            options.plant(in: host.loop)
+            return calls.first { [$0.number] == SerialOrder.list(script.arguments[0]) } ?? call
         }
+        host.followers = followers.map(\.transaction)
         // A convoy's members share one write, in which the log shows each of them only if all append.
         host.needsVersions = !transactions.swarm.hasConvoys
         let answered = process.whileAlive { [unowned self] (result: CacheResult) in
             note(job.node.index, "call \(call.number) of \(job.kind) \(job.steps): \(result)")
             trace.note(15, UInt64(call.number), now.nanoseconds)
-            transactions.order.end(call.number, call.outcome(of: result))
+            let results = if case .convoyed(let all) = result { all } else { [result] }
+            note(results, of: calls, transactions)
             if call.runs > 1 { probes.hit(.commitConflict) }
             if call.hasFollowedOthers { probes.hit(.convoyShared) }
-            end(job, transactions, result)
+            end(job, transactions, results[0])
         }
-        connection.caller.cache.perform(call.makeRequest(), as: "EXEC", scripts: host, completion: answered)
+        let request = call.makeRequest()
+        if case .script(let script) = request, let (reply, _) = connection.caller.cache.runOnLines(script, by: host) {
+            probes.hit(.scriptOnLines)
+            return answered(.scripted(reply))
+        }
+        connection.caller.cache.perform(request, as: "EXEC", scripts: host, completion: answered)
+    }
+
+    /// Followers without a result must have done nothing, and the others must not be seen by those before them.
+    private func note(_ results: [CacheResult], of calls: [JobCall], _ transactions: SimTransactions) {
+        if results.count > 1 { probes.hit(.convoyFollowed) }
+        for (place, call) in calls.enumerated() {
+            let outcome = place < results.count ? call.outcome(of: results[place]) : .notDone
+            transactions.order.end(call.number, outcome)
+            guard case .done(let seen) = outcome else { continue }
+            for later in calls[(place + 1)...] {
+                let isOvertaken = seen.contains { $0?.contains(later.number) == true }
+                violations.expect(!isOvertaken, .commitOrder, "call \(later.number) has overtaken call \(call.number)")
+            }
+        }
     }
 
     private func end(_ job: ClientJob, _ transactions: SimTransactions, _ result: CacheResult?) {

@@ -22,6 +22,10 @@ struct TransactionSwarm: Sendable {
     var evicts = false
     /// Scripts run in convoys. No key may be mortal or volatile then.
     var hasConvoys = false
+    /// Scripts declare few of their keys, and transactions have followers.
+    var hasJobQueues = false
+    /// The number of collects that differ after which a reader holds its keys, if it is not the usual one.
+    var collects: Int?
     /// The longest time between two faults that are aimed at a transaction. Zero means that there are none.
     var ambushGap = Interval.zero
     /// If this is set, no time limit helps, and yet every job must succeed within it.
@@ -100,6 +104,29 @@ extension Scenario {
             (transactions.thinkMax, transactions.timeout) = (.milliseconds(60), .milliseconds(600))
             transactions.weights = [10, 5, 5, 75, 5, 1, 0]
             (swarm.nodes, swarm.chaos) = (3, .milliseconds(5_000))
+        },
+        transactions("job-queues", "pipelined scripts peek at undeclared keys, also from I/O threads") {
+            swarm,
+            transactions,
+            random in
+            transactions.hasConvoys = true
+            transactions.hasJobQueues = true
+            transactions.mortal = 0
+            transactions.volatile = 0
+            transactions.clients = 10
+            transactions.timeout = .milliseconds(1_500)
+            transactions.weights = [5, 5, random.chance(1, in: 2) ? 10 : 200, 60, 5, 1, 0]
+            swarm.ioThreads = Int(random.below(3))
+            swarm.chaos = .milliseconds(3_000)
+        },
+        transactions("readers", "keys that keep changing are read under shared holds") { swarm, transactions, random in
+            transactions.collects = 1
+            transactions.clients = 10
+            transactions.keys = 4
+            transactions.thinkMax = .milliseconds(10)
+            transactions.weights = [5, 35, 15, 3, 45, 1, 0]
+            swarm.hasRedis = random.chance(1, in: 4)
+            swarm.chaos = .milliseconds(3_000)
         },
         growth("commits-moving", "shards move while commits are prepared in them") { swarm, growth, random in
             var transactions = TransactionSwarm.mixed(&random)

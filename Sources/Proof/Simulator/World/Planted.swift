@@ -182,6 +182,29 @@ package struct PlantedBug: Sendable {
             seeds: 20,
             others: [.commitOrder]
         ),
+        PlantedBug(
+            name: "peek-is-no-condition",
+            scenario: "job-queues",
+            checker: .commitAtomicity,
+            seeds: 20,
+            others: [.commitOrder, .exactlyOnce]
+        ),
+        PlantedBug(
+            name: "followers-overtake",
+            scenario: "job-queues",
+            checker: .commitAtomicity,
+            seeds: 20,
+            others: [.commitOrder]
+        ),
+        PlantedBug(
+            name: "first-answers-for-all",
+            scenario: "job-queues",
+            checker: .commitOrder,
+            seeds: 20,
+            others: [.commitAtomicity]
+        ),
+        PlantedBug(name: "lost-shares-trusted", scenario: "readers", checker: .commitOrder, seeds: 100),
+        PlantedBug(name: "quiet-keys-unchecked", scenario: "readers", checker: .commitOrder, seeds: 20),
         PlantedBug(name: "sent-before-sync", scenario: "mix", checker: .durableVote, seeds: 200),
         PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 37),
         PlantedBug(name: "folder-not-synced", scenario: "mix", checker: .durableVote, seeds: 200),

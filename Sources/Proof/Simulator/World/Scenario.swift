@@ -38,6 +38,10 @@ package struct Scenario: Sendable {
             swarm.addTrouble(&random)
             swarm.chaos = .milliseconds(15_000)
         },
+        Scenario("io-threads", "the mix, with the clients on loops without shards") { swarm, random in
+            swarm.addTrouble(&random)
+            swarm.ioThreads = 1 + Int(random.below(2))
+        },
         Scenario("calm", "no faults at all") { swarm, _ in swarm.faults = [] },
         only("partitions", "full, one-way, partial and flapping partitions") {
             [.partition, .isolateNode, .isolateLeader, .oneWay, .bridge, .flapping]

@@ -35,6 +35,7 @@ package struct Swarm: Sendable {
     /// Whether the cluster stays at feature level 1, if nothing in the run needs a later one.
     var prefersFirstLevel = false
     package var loops = 1
+    var ioThreads = 0
     var segmentBytes = 64 << 10
     /// Whether each start draws its own loops, sizes and times.
     var hasUnequalSettings = false

@@ -16,7 +16,11 @@ struct GatheredWriter {
 extension LoopCache {
     func gather(_ key: CacheKey, _ shard: ShardID, _ kind: CacheCall.Kind, _ end: Instant, _ writer: GatheredWriter) {
         let token = writers.insert(writer) | GatheredWriter.mark
-        gathered.append(key, CacheCall(token: token, kind: kind, deadline: end), to: shard)
+        gather(key, shard, CacheCall(token: token, kind: kind, deadline: end))
+    }
+
+    func gather(_ key: CacheKey, _ shard: ShardID, _ call: CacheCall) {
+        gathered.append(key, call, to: shard)
         if gathered.isFull { sendGathered() } else { loop.scheduleTurn() }
     }
 

@@ -12,11 +12,27 @@ import SynclineTelemetry
 
 /// What the front ends ask of the cache.
 extension LoopCache: CachePort {
-    func hitTime() -> Instant { loop.leaseTime() }
+    /// The hits of one read share a tick, since all loops would otherwise write the same word for each.
+    func hitTime() -> Instant {
+        hitTick = cache.nextTick()
+        return loop.leaseTime()
+    }
+
+    var sharesLines: Bool { loop.context.loops.count > 1 }
+
+    func discount(hits: Int) { counts.hits -= UInt64(hits) }
+
+    func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp? {
+        let hash = CacheKey.hash(of: key)
+        return cache.stripe(hash).requestor.withLock { requestor in
+            guard let slot = requestor.hit(hash, key, now: now) else { return nil }
+            return HitStamp(version: requestor.lines.version(slot), exists: requestor.lines.exists(slot))
+        }
+    }
 
     func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void) -> Bool {
         let hash = CacheKey.hash(of: key)
-        let tick = cache.nextTick()
+        let tick = hitTick
         let isHit = cache.stripe(hash).requestor.withLock { requestor in
             guard let slot = requestor.hit(hash, key, now: now) else { return false }
             let end = requestor.lines.expiresAt(slot)
@@ -187,15 +203,17 @@ extension LoopCache: CachePort {
         let owner = owner(shard)
         guard owner !== loop else { return begin(key, shard, CacheCall(token: token, kind: kind, deadline: deadline)) }
         let home = loop
-        owner.post(
-            .perform { loop in
-                let cache = loop.cache
-                let remote = cache.callers.insert { result in
-                    home.post(.perform { $0.cache.callers.remove(token)?(result) })
-                }
-                cache.begin(key, shard, CacheCall(token: remote, kind: kind, deadline: deadline))
+        home.handOver(to: owner) { loop in
+            let remote = loop.cache.callers.insert { result in
+                loop.handOver(to: home) { $0.cache.callers.remove(token)?(result) }
             }
-        )
+            let call = CacheCall(token: remote, kind: kind, deadline: deadline)
+            if !home.hasShards, case .write(_, let durability) = kind, durability.isLogged {
+                loop.cache.gather(key, shard, call)
+            } else {
+                loop.cache.begin(key, shard, call)
+            }
+        }
     }
 
     private func begin(_ key: CacheKey, _ shard: ShardID, _ call: CacheCall) {

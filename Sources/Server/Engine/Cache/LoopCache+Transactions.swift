@@ -81,29 +81,23 @@ extension LoopCache {
         values.reserveCapacity(keys.count)
         var bytes = 0
         for key in keys {
-            guard bytes <= Self.lookedBytes, let (data, _) = peek(key) else { return nil }
+            guard bytes <= Self.lookedBytes, let (data, _) = line(of: key) else { return nil }
             bytes += data.value?.count ?? 0
             guard loop.context.budget.hasRoom(for: bytes) else { return nil }
             values.append(data)
         }
         // The moment is that of the last key's look, so that key needs no second one.
         let now = hitTime()
-        for (key, data) in zip(keys, values.dropLast()) {
-            let isSame = cache.stripe(key.hash).requestor.withLock { requestor in
-                guard let slot = key.bytes.withUnsafeBytes({ requestor.hit(key.hash, $0, now: now) }) else {
-                    return false
-                }
-                return requestor.lines.version(slot) == data.version
-                    && requestor.lines.exists(slot) == (data.value != nil)
-            }
-            guard isSame else { return nil }
+        for (key, data) in zip(keys, values.dropLast()) where sharesLines {
+            let found = key.bytes.withUnsafeBytes { stamp(ofHit: $0, at: now) }
+            guard found == HitStamp(version: data.version, exists: data.value != nil) else { return nil }
         }
         counts.hits += UInt64(keys.count)
         return values
     }
 
     /// Reads a line without counting a hit, because a key counts once however often it is collected.
-    private func peek(_ key: CacheKey) -> (LineData, LineState)? {
+    func line(of key: CacheKey) -> (LineData, LineState)? {
         guard let read = held(key) else { return nil }
         counts.hits -= 1
         return (LineData(value: read.value, version: read.version, remaining: read.remaining), read.state)
@@ -198,7 +192,7 @@ extension LoopCache {
     private func carryOut(_ wanted: CacheCall, _ key: CacheKey) {
         var time = loop.context.metrics.cache.writeTime
         if case .read = wanted.kind {
-            if let (data, state) = peek(key) { return complete(wanted.token, .read(data, state)) }
+            if let (data, state) = line(of: key) { return complete(wanted.token, .read(data, state)) }
             time = loop.context.metrics.cache.fillTime
         }
         let begun = clock.now()

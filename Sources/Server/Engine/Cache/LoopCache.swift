@@ -41,6 +41,8 @@ package final class LoopCache {
     /// of each shard waits here until then, because the home would repeat it only after a quarter of a second.
     private var greetings = OrderedMap<ShardID, (envelope: CacheNoticeEnvelope, from: NodeID)>()
     var counts = LoopCacheCounts()
+    /// The tick that the hits since the last `hitTime` give their lines.
+    var hitTick: UInt64 = 0
     var isShedding = false
     /// All requestors were idle, and none of their timers is so short that they must be looked at before then.
     var restsUntil = Instant.zero
@@ -59,6 +61,7 @@ package final class LoopCache {
             origin: loop.router.configuration.origin,
             shardCount: cache.stripes.count
         )
+        transactions.patience = loop.context.configuration.cache.patience ?? transactions.patience
         transactions.consistentReadBytes = min(transactions.consistentReadBytes, loop.context.budget.limit)
         #if PLANTED_BUGS
             transactions.plantedTransactionBug = loop.context.configuration.replica.home.plantedTransactionBug

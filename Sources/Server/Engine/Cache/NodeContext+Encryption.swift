@@ -20,6 +20,12 @@ extension NodeContext {
         loop(ofShard: CacheKey.shard(hash: key.hash, count: shardCount)).loop
     }
 
+    /// The same as a function, or nil if the node has one loop.
+    package var keyOwner: (@Sendable (CacheKey) -> any EventLoop)? {
+        guard loops.count > 1 else { return nil }
+        return { self.owner(of: $0) }
+    }
+
     /// Tells the peers and the audit trail of the keys that the cipher has now.
     package func announce(_ cipher: ValueCipher) {
         noteSeals(cipher.uses.map(EncryptionClaim.init), of: node)

@@ -12,6 +12,8 @@ package enum Mail: Sendable {
     case leader(ShardID, NodeID?)
     case events(ShardID, [LockEvent], from: NodeID)
     case outbox(NodeID, [PeerMessage])
+    /// The messages of an I/O thread, which leave in the frame of the next turn.
+    case requests(NodeID, [PeerMessage])
     case peerConnected(NodeID, version: UInt16)
     case peerDisconnected(NodeID)
     case durable(batch: UInt64)
@@ -21,7 +23,7 @@ package enum Mail: Sendable {
     var mustArrive: Bool {
         switch self {
         case .durable, .perform, .peerConnected, .peerDisconnected, .leader: true
-        case .step, .peer, .reply, .events, .outbox: false
+        case .step, .peer, .reply, .events, .outbox, .requests: false
         }
     }
 }

@@ -54,8 +54,10 @@ package final class NodeContext: @unchecked Sendable {
     let damaged: Shared<[ShardID]>
     /// The number of loops with replicas that a leader has still to fill after a loss of data.
     let unfilledLoops: Atomic<Int>
-    /// With more segments than this the shards that hold the oldest one are snapshotted.
-    let maxSegments = 8
+    /// The bytes of all shards' newest snapshots, without the bodies of messages.
+    let snapshotBytes = Atomic(0)
+    /// The number of loops that have shards. They come first.
+    let shardLoopCount: Int
     let workers: Workers
     let audit: Logger
     private let watchers = Atomic<Int>(0)
@@ -91,6 +93,7 @@ package final class NodeContext: @unchecked Sendable {
         shardCount = configuration.map.shards.count
         replicas = ReplicaFactory(configuration, directory: directory, arena: store.arena)
         unfilledLoops = Atomic(environment.loops.count)
+        shardLoopCount = environment.loops.count - environment.ioThreads
         memoryGuard = MemoryGuard(limit: configuration.memoryLimit, process: environment.process)
         board = StatusBoard(shards: shardCount, metrics: metrics.raft)
         budget = RequestBudget(memoryLimit: memoryGuard.limit)
@@ -116,6 +119,11 @@ package final class NodeContext: @unchecked Sendable {
 
     func loop(ofOrigin origin: UInt64) -> ShardLoop? { loopOfOrigin[origin] }
 
+    /// The loops that serve connections.
+    package var clientLoops: [any EventLoop] {
+        loops[(shardLoopCount < loops.count ? shardLoopCount : 0)...].map(\.loop)
+    }
+
     /// The front ends' entry point on one of the node's event loops.
     package func port(on loop: any EventLoop) -> ShardLoop {
         guard let found = loops.first(where: { $0.loop === loop }) else {
@@ -126,7 +134,7 @@ package final class NodeContext: @unchecked Sendable {
 
     /// Returns the loop that handles the node's replica and its lines of a shard, whether or not the node has either at
     /// present.
-    package func loop(ofShard shard: ShardID) -> ShardLoop { loops[Int(shard.rawValue) % loops.count] }
+    package func loop(ofShard shard: ShardID) -> ShardLoop { loops[Int(shard.rawValue) % shardLoopCount] }
 
     func loop(for message: PeerMessage) -> ShardLoop? {
         switch message {
@@ -149,8 +157,10 @@ package final class NodeContext: @unchecked Sendable {
     func send(_ messages: [PeerMessage], to node: NodeID, from loop: ShardLoop) {
         if loop === loops[0] {
             links.send(messages, to: node)
-        } else {
+        } else if loop.hasShards {
             loops[0].post(.outbox(node, messages))
+        } else {
+            loops[0].post(.requests(node, messages))
         }
     }
 

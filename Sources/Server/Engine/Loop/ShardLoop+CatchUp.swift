@@ -16,7 +16,7 @@ extension ShardLoop {
         let feeding = leaders.filter { $0.replica.raft.hasLaggingFollower }
         for leader in leaders { leader.replica.limitCatchUp(toBytes: firstCatchUpWindow) }
         for leader in feeding {
-            let share = Self.catchUpBytes / context.loops.count / feeding.count
+            let share = Self.catchUpBytes / context.shardLoopCount / feeding.count
             leader.replica.limitCatchUp(toBytes: max(firstCatchUpWindow, share))
         }
     }

@@ -12,6 +12,24 @@ import SynclineTelemetry
 /// Snapshot files. Writing and installing wait for the disk, so they run on the helper thread; reading a chunk and
 /// storing one are a single call on a file in the page cache and stay on the loop.
 extension ShardLoop {
+    /// The length of the log that even the smallest state is allowed.
+    private static let leastSegments = 8
+
+    /// With more segments, the shards that hold the oldest one are snapshotted. The log may be as large as the state,
+    /// or the disk's writes for a stored byte would grow with the store. On a full disk everything goes that can.
+    var maxSegments: Int {
+        guard shortage == nil else { return shortage == .space ? 1 : Self.leastSegments }
+        return max(
+            Self.leastSegments,
+            context.snapshotBytes.load(ordering: .relaxed) / context.configuration.log.segmentBytes
+        )
+    }
+
+    func noteSnapshotBytes() {
+        let bytes = hosted.reduce(0) { $0 + ($1?.replica.raft.snapshotStateBytes ?? 0) }
+        context.snapshotBytes.add(bytes - exchange(&snapshotBytes, with: bytes), ordering: .relaxed)
+    }
+
     func takeSnapshot(_ job: SnapshotJob, _ shard: ShardID) {
         guard let hosted = hosted[Int(shard.rawValue)] else { return }
         // A job that waited would keep all that its shard replaces meanwhile.

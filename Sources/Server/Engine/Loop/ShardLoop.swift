@@ -45,6 +45,10 @@ package final class ShardLoop: @unchecked Sendable {
     var routes: [RequestHandle: WaitRoute] = [:]
     var watches = WatchTable()
     var outboxes = Outboxes()
+    /// What this pass has for other loops, by their indexes.
+    var handOvers = OrderedMap<Int, [HandOver]>()
+    /// This loop's part of `NodeContext.snapshotBytes`.
+    var snapshotBytes = 0
     /// What is carried out changes places with these, so that a turn allocates nothing and may add more meanwhile.
     var spare = (outboxes: Outboxes(), routerEffects: RouterEffects(), dirty: [HostedReplica](), batch: LogBatch())
     /// Batches handed to the log and not yet durable, by their numbers.
@@ -123,6 +127,7 @@ package final class ShardLoop: @unchecked Sendable {
     func dismantle() {
         ticks = nil
         _ = mailbox.takeAll()
+        handOvers = OrderedMap()
         callers = SlotTable()
         watches = WatchTable()
         turns = LoopTurns(loop)
@@ -209,7 +214,7 @@ package final class ShardLoop: @unchecked Sendable {
         backingStore?.tick(clock.now())
         upkeep?.watchMemory(clock.now())
         watchShortage()
-        reportProgress(now)
+        if hasShards { reportProgress(now) }
         upkeep?.watchHealth(now)
         upkeep?.scrubber.tick(now)
         if now >= nextLook { lookAround(now) }
@@ -229,6 +234,7 @@ package final class ShardLoop: @unchecked Sendable {
         upkeep?.watchFailover(now)
         watchRepairs(now)
         bodyCache.releaseIfIdle(now: now)
+        noteSnapshotBytes()
         beginNextSnapshot()
         if isRefilling { watchRefilling() }
     }
@@ -252,8 +258,7 @@ package final class ShardLoop: @unchecked Sendable {
                 if case .memoryLimit = found { step(replica.shard, .snapshotWanted) }
             }
         }
-        // On a full disk everything goes that can.
-        if status.segments > (shortage == .space ? 1 : context.maxSegments) {
+        if status.segments > maxSegments {
             for pin in status.pins { step(pin.shard, .snapshotWanted) }
         }
     }
@@ -274,6 +279,9 @@ package final class ShardLoop: @unchecked Sendable {
             scheduleTurn()
         case .events(let shard, let events, let source): tellWatchers(events, of: shard, from: source)
         case .outbox(let node, let messages): context.links.send(messages, to: node)
+        case .requests(let node, let messages):
+            for message in messages { enqueue(message, to: node) }
+            scheduleTurn()
         case .peerConnected(let node, let version): peerConnected(node, version: version)
         case .peerDisconnected(let node): peerDisconnected(node)
         case .durable(let batch): batchIsDurable(batch)

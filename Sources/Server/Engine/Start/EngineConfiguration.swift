@@ -23,6 +23,8 @@ package struct EngineConfiguration: Sendable {
         /// The part of its lease on which the node counts. Clocks that NTP disciplines drift by less than one permille.
         package var countedLease: Interval
         package var renewalInterval = LeaseKeeper.interval
+        /// A replacement for `TransactionConfiguration.patience`.
+        package var patience: Int?
         package var journalSegmentBytes = JournalSettings.usualSegmentBytes
     }
 

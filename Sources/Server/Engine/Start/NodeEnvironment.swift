@@ -23,6 +23,8 @@ package struct NodeEnvironment {
     let metrics: SynclineMetrics
     let log: Logger
     package var audit = Logger.audit
+    /// The number of I/O threads, which are the last of the loops and have no shards.
+    package var ioThreads = 0
     package var process = ProcessCalls()
     /// What connects to Redis, if that is the cache's backing store.
     package var makeBackingStore: ((@escaping OnLoss) throws -> any BackingStore)?

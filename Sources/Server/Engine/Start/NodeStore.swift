@@ -66,7 +66,7 @@ struct NodeStore {
         writer = LogWriter(
             log: storage.log,
             queue: environment.workers.log,
-            hasOneLoop: environment.loops.count == 1,
+            hasOneLoop: environment.loops.count - environment.ioThreads == 1,
             metrics: metrics.wal,
             onFailure: onFailure
         )

@@ -1,30 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 package import NIOCore
 import Synchronization
+package import SynclineCacheCore
 package import SynclineLoopSupport
 package import SynclinePorts
 package import SynclinePrimitives
 
 /// The request ports of a node's event loops, offered to other threads.
-package struct AsyncRequests: Sendable {
+package final class AsyncRequests: Sendable {
     private let loops: [any EventLoop]
     private let port: @Sendable (any EventLoop) -> any RequestPort
     private let cache: @Sendable (any EventLoop) -> CachePorts
     private let timeout: Interval
     private let budget: RequestBudget
-    private let turn = Turn()
-    private let departures = Departures()
+    private let turn = Atomic(0)
+    /// What another loop asks in one pass, so that a loop of the node is woken once for all of it.
+    private let departures = Mutex<[Departure]>([])
     private let queues = QueueServices()
-
-    private final class Turn: Sendable {
-        let value = Atomic<Int>(0)
-    }
+    private let router: ConvoyRouter?
 
     /// `port` and `cache` give a loop's ports and are called on that loop; `loops` must not be empty.
+    /// - Parameter owner: The loop of each key, if the node has more than one.
     package init(
         loops: [any EventLoop],
         timeout: Interval = .milliseconds(5_000),
         budget: RequestBudget = RequestBudget(),
+        owner: (@Sendable (CacheKey) -> any EventLoop)? = nil,
         cache: @escaping @Sendable (any EventLoop) -> CachePorts,
         port: @escaping @Sendable (any EventLoop) -> any RequestPort
     ) {
@@ -34,35 +35,31 @@ package struct AsyncRequests: Sendable {
         self.budget = budget
         self.cache = cache
         self.port = port
+        router = owner.map { ConvoyRouter(owner: $0, ports: cache) }
     }
 
     func nextLoop() -> any EventLoop {
-        let number = turn.value.wrappingAdd(1, ordering: .relaxed).oldValue
+        let number = turn.wrappingAdd(1, ordering: .relaxed).oldValue
         return loops[Int(number.magnitude % UInt(loops.count))]
     }
 
     typealias Departure = @Sendable (any EventLoop) -> Void
 
-    /// A collection of what another loop asks in one pass, so that a loop of the node is woken once for all of it.
-    private final class Departures: Sendable {
-        let waiting = Mutex<[Departure]>([])
-    }
-
     /// Calls `body` on one of the loops: at once if the caller is on one, otherwise when `origin`, the caller's own
     /// loop, has looked at all its connections.
     func enter(from origin: (any EventLoop)?, _ body: @escaping Departure) {
-        if let loop = loops.first(where: \.inEventLoop) { return body(loop) }
+        if let loop = loops.first(where: { $0.inEventLoop }) { return body(loop) }
         guard let origin else {
             let loop = nextLoop()
             return loop.execute { body(loop) }
         }
-        let isFirst = departures.waiting.withLock { waiting in
+        let isFirst = departures.withLock { waiting in
             waiting.append(body)
             return waiting.count == 1
         }
         guard isFirst else { return }
-        origin.execute {
-            let bodies = departures.waiting.withLock { waiting in
+        origin.execute { [self] in
+            let bodies = departures.withLock { waiting in
                 defer { waiting = [] }
                 return waiting
             }
@@ -73,6 +70,8 @@ package struct AsyncRequests: Sendable {
 
     /// Call it on the loop.
     package func caller(_ accessContext: AccessContext, on loop: any EventLoop) -> Caller {
-        Caller(accessContext, port: port(loop), cache: cache(loop), queues: queues, timeout: timeout, budget: budget)
+        var ports = cache(loop)
+        ports.router = router
+        return Caller(accessContext, port: port(loop), cache: ports, queues: queues, timeout: timeout, budget: budget)
     }
 }

@@ -5,6 +5,7 @@ package import SynclineCacheCore
 import SynclineLoopSupport
 package import SynclinePorts
 import SynclinePrimitives
+package import SynclineScriptCore
 
 /// The part of a `Caller` that leads to the cache.
 package final class CacheCaller {
@@ -48,6 +49,12 @@ package final class CacheCaller {
         }
         let (accessContext, name, permissions) = (accessContext, name(), request.permissions(of: accessContext.login))
         do { try accessContext.require(permissions, for: name) } catch { return completion(.failed(error)) }
+        if let host {
+            // One that lacks a grant is refused and audited in its own turn.
+            host.followers = host.followers.prefix {
+                CacheRequest.transaction($0).permissions(of: accessContext.login).allSatisfy(accessContext.login.may)
+            }
+        }
         let isShown = { (key: CacheKey) in accessContext.login.may(.cache(.read, key)) }
         service.perform(request, showing: isShown, scripts: host, keepsValues: keepsValues, isUse: isUse) { result in
             accessContext.record(name, permissions, ServiceResult.cache(result).problem)
@@ -64,6 +71,29 @@ package final class CacheCaller {
     ) -> Bool {
         if !isChecked { service.write(key, operation, options, completion) }
         return !isChecked
+    }
+
+    /// Begins a SET without a condition. Returns false, and does nothing, if `perform` has to refuse it.
+    package func set(
+        _ key: CacheKey,
+        to value: [UInt8],
+        expiry: ExpiryChange,
+        completion: @escaping (CacheWriteResult) -> Void
+    ) -> Bool {
+        if isChecked {
+            let login = accessContext.login
+            let isAllowed = key.bytes.withUnsafeBytes {
+                login.may(.write, key: CacheKey.name(of: $0), in: key.database.number)
+            }
+            guard isAllowed, !login.ended.isFired else { return false }
+        }
+        service.write(
+            key,
+            .set(value: value, expiry: expiry, condition: .always, wantsOld: false),
+            CacheWriteOptions(),
+            completion
+        )
+        return true
     }
 
     /// The node's figures, or nil unless the caller may read them.
@@ -95,6 +125,15 @@ package final class CacheCaller {
             guard database.needsMark(key) else { return port.setHit(key, value, mode) }
             return database.withMark(key) { port.setHit($0, value, mode) }
         }
+
+        package var sharesLines: Bool { port.sharesLines }
+
+        package func discount(_ count: Int) { port.discount(hits: count) }
+
+        package func stamp(of key: UnsafeRawBufferPointer) -> HitStamp? {
+            guard database.needsMark(key) else { return port.stamp(ofHit: key, at: now) }
+            return CacheKey(key, in: database).bytes.withUnsafeBytes { port.stamp(ofHit: $0, at: now) }
+        }
     }
 
     /// They serve the commands that have arrived together, and they are nil once the login has ended.
@@ -106,6 +145,18 @@ package final class CacheCaller {
             now: port.hitTime(),
             database: database
         )
+    }
+
+    /// Runs a script at once if it only reads, and finds all its keys in the node's lines. Otherwise nothing is done.
+    package func runOnLines(_ call: ScriptCall, by host: ScriptHost) -> (reply: ScriptReply, calls: Int)? {
+
+        let login = accessContext.login
+        guard !isChecked || !login.ended.isFired && login.may(.someKey(login, in: call.database)) else { return nil }
+        guard let program = host.store.reader(for: call), service.budget.hasRoom(for: RequestBudget.unit) else {
+            return nil
+        }
+        var run = LineRun(port: port, host: host)
+        return run.run(program, call)
     }
 
     package func count(hits: Int) {

@@ -123,6 +123,8 @@ package enum CacheResult: Sendable, Equatable {
     case written(CacheAnswer, version: CacheVersion)
     case writes([CacheWritten])
     indirect case transacted(CacheTransacted)
+    /// The results of a transaction and of as many of `ScriptHost.followers` as have shared its commit.
+    case convoyed([CacheResult])
     /// A check of this key does not hold, and nothing was done.
     case checkFailed(CacheKey)
     indirect case scripted(ScriptReply)
@@ -130,8 +132,8 @@ package enum CacheResult: Sendable, Equatable {
     case keys([CacheKey])
     case count(UInt64)
     case removedAll
-    case line(LineReport)
-    case statistics(CacheStatistics)
+    indirect case line(LineReport)
+    indirect case statistics(CacheStatistics)
     case flushed(Int)
     case evicted(Bool)
     indirect case resealed(ResealPage)

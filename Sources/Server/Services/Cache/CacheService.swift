@@ -19,6 +19,7 @@ package final class CacheService {
 
     let port: any CachePort
     let encryption: EncryptingCachePort?
+    let router: ConvoyRouter?
     let timeout: Interval
     let loop: any EventLoop
     let budget: RequestBudget
@@ -27,6 +28,7 @@ package final class CacheService {
     init(_ cache: CachePorts, timeout: Interval, loop: any EventLoop, budget: RequestBudget) {
         (self.port, self.timeout, self.loop, self.budget) = (cache.port, timeout, loop, budget)
         encryption = cache.encryption
+        router = cache.router
     }
 
     /// `completion` is called exactly once, possibly before this returns. Lists have only the keys that are shown.

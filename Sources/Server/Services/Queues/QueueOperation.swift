@@ -53,7 +53,7 @@ package typealias QueueSettingsChange = @Sendable (inout QueueSettings) -> Void
 /// What became of a `QueueOperation`.
 package enum QueueResult: Sendable {
     case declared(created: Bool)
-    case updated(QueueSettings)
+    indirect case updated(QueueSettings)
     case deleted(messages: UInt64)
     /// There is one for each message, in their order.
     case published([PublishedMessage])
@@ -63,7 +63,7 @@ package enum QueueResult: Sendable {
     /// There is one for each receipt, in their order.
     case settled([SettleOutcome])
     case messages([PeekedMessage])
-    case message(PeekedMessage?)
+    indirect case message(PeekedMessage?)
     case cancelled(CancelOutcome)
     case purged(messages: UInt64)
     case pausedOrResumed

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import NIOCore
 import SynclineAccessCore
 package import SynclineCacheCore
+import SynclineLoopSupport
 package import SynclineScriptCore
 
 /// A call of EVAL or one of its kin.
@@ -35,17 +37,30 @@ package final class ScriptHost {
     package let accessContext: AccessContext
     /// Whether the connection needs a version for each of its changes, which the members of a convoy do not get.
     package var needsVersions = false
+    /// The transactions that wait behind the present one on its connection. The first of them may share its commit,
+    /// and nothing is done of the others.
+    package var followers: [RequestTransaction] = []
     let start: Start
 
-    package typealias Start = (ScriptProgram, ScriptCall, ScriptHost) -> any ScriptRun
+    package typealias Start = @Sendable (ScriptProgram, ScriptCall, ScriptHost) -> any ScriptRun
 
     package init(_ store: ScriptStore, loop: ScriptLoop, accessContext: AccessContext, start: @escaping Start) {
         (self.store, self.loop, self.accessContext, self.start) = (store, loop, accessContext, start)
     }
 
-    func mayUse(_ key: CacheKey) -> Bool {
-        key.name.withUnsafeBytes { [login = accessContext.login, database = key.database.number] in
-            login.may(.read, key: $0, in: database) || login.may(.write, key: $0, in: database)
+    /// Returns a function that makes the same host on the loop that calls it.
+    func forOtherLoop(budget: RequestBudget) -> @Sendable (any EventLoop) -> ScriptHost {
+        { [store, accessContext, start, followers] loop in
+            let host = ScriptHost(store, loop: store.loop(loop, budget), accessContext: accessContext, start: start)
+            host.followers = followers
+            return host
         }
+    }
+
+    func mayUse(_ key: CacheKey) -> Bool {
+        accessContext.login.mayDoAll
+            || key.name.withUnsafeBytes { [login = accessContext.login, database = key.database.number] in
+                login.may(.read, key: $0, in: database) || login.may(.write, key: $0, in: database)
+            }
     }
 }

@@ -11,6 +11,7 @@ package import SynclineTelemetry
 package final class ScriptStore: Sendable {
     static let maxScripts = 1_000
     static let maxBytes = 64 << 20
+    private static let maxReaderBytes = 256
     /// The bytes of text after which a slice compiles no further script.
     package static let bytesPerSlice = 16 << 10
 
@@ -71,6 +72,8 @@ package final class ScriptStore: Sendable {
     /// A long run ends when this has changed.
     let kills = Atomic<Int>(0)
     private let table = Mutex(Table())
+    /// The programs whose last run was short and wrote nothing. A wrong entry costs a part of one run.
+    private let readers = Mutex<Set<ObjectIdentifier>>([])
     private let loops = Mutex<[ObjectIdentifier: NIOLoopBound<ScriptLoop>]>([:])
 
     package init(peers: (any ScriptPeers)? = nil, metrics: ScriptMetrics = ScriptMetrics()) {
@@ -124,8 +127,11 @@ package final class ScriptStore: Sendable {
         return found
     }
 
-    private func program(_ request: CacheRequest, textBytes: inout Int) -> Lookup? {
-        guard case .script(let call) = request else { return nil }
+    func program(_ request: CacheRequest, textBytes: inout Int) -> Lookup? {
+        if case .script(let call) = request { program(of: call, textBytes: &textBytes) } else { nil }
+    }
+
+    private func program(of call: ScriptCall, textBytes: inout Int) -> Lookup {
         let program: ScriptProgram
         do {
             switch call.body {
@@ -144,6 +150,27 @@ package final class ScriptStore: Sendable {
             return .failure(Refusal(line: "ERR Can not execute a script with write flag using *_ro command."))
         }
         return .success(program)
+    }
+
+    /// Returns the call's program if that is expected only to read.
+    func reader(for call: ScriptCall) -> ScriptProgram? {
+        guard readers.withLock({ !$0.isEmpty }) else { return nil }
+        // A writer's text is hashed again for its own run.
+        if case .source(let source) = call.body, source.count > Self.maxReaderBytes { return nil }
+        var textBytes = 0
+        guard case .success(let found) = program(of: call, textBytes: &textBytes) else { return nil }
+        return readers.withLock { $0.contains(ObjectIdentifier(found)) } ? found : nil
+    }
+
+    func note(_ program: ScriptProgram, onlyReads: Bool) {
+        readers.withLock { readers in
+            if readers.count > Self.maxScripts { readers = [] }
+            if onlyReads {
+                readers.insert(ObjectIdentifier(program))
+            } else {
+                readers.remove(ObjectIdentifier(program))
+            }
+        }
     }
 
     /// Returns the script's digest, and tells the other nodes of a script that is new.

@@ -20,11 +20,17 @@ package struct TransactionOverlay {
         var isShown = false
         /// Whether a request has done more than to look at the key.
         var isUsed = false
+        /// Whether the convoy's running member has used the key.
+        var isTouched = false
         /// The operations for the key's home, or nil unless the key is forwarded.
         var forwarded: [CacheOperation]?
         /// The home's result, known once the transaction has committed. Each answer is taken from it when its request
         /// is performed.
         var outcome: (answers: ArraySlice<CacheAnswer>, version: CacheVersion)?
+
+        /// Whether the key is a part of the commit, and its bytes if so.
+        var isNeeded: Bool { isSeen || draft.isChanged }
+        var neededBytes: Int { isNeeded ? (base?.value?.count ?? 0) + weight(draft) : 0 }
 
         /// The line's operations in the `CacheTransaction`.
         var operations: [CacheOperation] {
@@ -46,12 +52,21 @@ package struct TransactionOverlay {
     private var places = KeyIndex()
     /// The drafts as they were at the savepoint.
     private var saved: [Int: KeyDraft]?
+    /// The lines that the convoy's running member has used, as they were before.
+    private var journal: [(place: Int, before: Line)]?
+    /// The keys and the bytes that the earlier members need.
+    private var earlier = (keys: 0, bytes: 0)
+    /// Whether any request has written.
+    private(set) var hasBeenWritten = false
     private let encryption: EncryptingCachePort?
 
     init(encryption: EncryptingCachePort?) { self.encryption = encryption }
 
     var keys: [CacheKey] { places.keys }
-    var usedKeys: [CacheKey] { lines.filter(\.isUsed).map(\.key) }
+    var usedKeys: [CacheKey] { ownLines.compactMap { $0.isUsed ? $0.key : nil } }
+
+    /// The lines of the transaction, without those that only other members of its convoy have used.
+    var ownLines: [Line] { journal?.map { lines[$0.place] } ?? lines }
 
     // MARK: What is known
 
@@ -61,14 +76,32 @@ package struct TransactionOverlay {
         return place
     }
 
-    mutating func learn(_ keys: [CacheKey], _ reads: [LineData]) {
-        for (key, read) in zip(keys, reads) {
-            let place = place(key)
-            bytes += read.value?.count ?? 0
-            lines[place].base = read
-            lines[place].draft = KeyDraft(value: read.value, version: read.version, remaining: read.remaining)
-            if sweep?.isRemoved(key) == true { lines[place].draft = KeyDraft() }
+    private mutating func touch(_ key: CacheKey) -> Int {
+        let place = place(key)
+        if journal != nil, !lines[place].isTouched {
+            let before = lines[place]
+            journal?.append((place, before))
+            lines[place].isTouched = true
         }
+        return place
+    }
+
+    func knows(_ key: CacheKey) -> Bool {
+        places[key].map { lines[$0].base != nil || lines[$0].draft.isChanged } ?? false
+    }
+
+    mutating func learn(_ keys: [CacheKey], _ reads: [LineData]) {
+        for (key, read) in zip(keys, reads) { learn(key, read) }
+    }
+
+    mutating func learn(_ key: CacheKey, _ read: LineData) {
+        let place = place(key)
+        bytes += read.value?.count ?? 0
+        lines[place].base = read
+        lines[place].draft = KeyDraft(value: read.value, version: read.version, remaining: read.remaining)
+        if sweep?.isRemoved(key) == true { lines[place].draft = KeyDraft() }
+        // A rollback must not bring back the draft from before the key was known.
+        if saved?.isEmpty == false { saved?[place] = nil }
     }
 
     mutating func forward(_ keys: [CacheKey]) {
@@ -78,15 +111,16 @@ package struct TransactionOverlay {
 
     /// Returns the keys that must be learned before the request can be performed.
     package func missing(for request: CacheRequest) -> [CacheKey] {
-        request.consultedKeys.filter { [isRemoval = sweep != nil && request.isRemoval] key in
+        if case .read(let key) = request { return knows(key) ? [] : [key] }
+        return request.consultedKeys.filter { [isRemoval = sweep != nil && request.isRemoval] key in
             if isRemoval, sweep?.isListed(key) == true { return false }
-            return places[key].map { lines[$0].base == nil && !lines[$0].draft.isChanged } ?? true
+            return !knows(key)
         }.distinct
     }
 
     /// A key that an earlier member of a convoy has changed is no longer as it was watched.
     mutating func meets(_ check: CacheCheck, isFirst: Bool) -> Bool {
-        let place = place(check.key)
+        let place = touch(check.key)
         guard !lines[place].draft.isChanged else { return false }
         lines[place].isSeen = true
         return lines[place].base.map { check.holds(of: $0, isFirst: isFirst) } ?? false
@@ -132,25 +166,38 @@ package struct TransactionOverlay {
 
     // MARK: Convoys
 
-    /// The part of `bytes` that belongs to keys that the members have used so far.
-    var usedBytes: Int {
-        lines.reduce(bytes) { $1.isSeen || $1.draft.isChanged ? $0 : $0 - ($1.base?.value?.count ?? 0) }
-    }
+    mutating func beginMember() { journal = [] }
 
-    func changes(where isMeant: (CacheKey) -> Bool) -> Bool { lines.contains { $0.draft.isChanged && isMeant($0.key) } }
-
-    /// The next member is told only of the keys that are returned to it.
-    mutating func forgetShown() {
-        for place in lines.indices where lines[place].isShown || lines[place].isUsed {
-            lines[place].isShown = false
-            lines[place].isUsed = false
+    /// The keys and the bytes that the members so far need.
+    var needed: (keys: Int, bytes: Int) {
+        (journal ?? []).reduce(into: earlier) { sum, entry in
+            if lines[entry.place].isNeeded, !entry.before.isNeeded { sum.keys += 1 }
+            sum.bytes += lines[entry.place].neededBytes - entry.before.neededBytes
         }
     }
 
     /// Whether a key that the earlier members have created is gone again, which would hide it from those who watch it.
-    func undoesCreation(of earlier: TransactionOverlay) -> Bool {
-        zip(lines, earlier.lines).contains {
-            $0.draft.current.value == nil && $1.draft.current.value != nil && $1.base?.value == nil
+    var undoesCreation: Bool {
+        (journal ?? []).contains {
+            lines[$0.place].draft.current.value == nil && $0.before.draft.current.value != nil
+                && $0.before.base?.value == nil
+        }
+    }
+
+    /// Keeps what the member has done. The next one is told only of the keys that are returned to it.
+    mutating func keepMember() {
+        earlier = needed
+        for (place, _) in journal.take() ?? [] {
+            lines[place].isShown = false
+            lines[place].isUsed = false
+            lines[place].isTouched = false
+        }
+    }
+
+    mutating func undoMember() {
+        for (place, before) in journal.take() ?? [] {
+            bytes += Self.weight(before.draft) - Self.weight(lines[place].draft)
+            lines[place] = before
         }
     }
 
@@ -207,12 +254,12 @@ package struct TransactionOverlay {
     }
 
     private mutating func show(_ key: CacheKey) -> CacheRead {
-        let place = place(key)
+        let place = touch(key)
         lines[place].isShown = true
         return look(at: place)
     }
 
-    private mutating func look(_ key: CacheKey) -> CacheRead { look(at: place(key)) }
+    private mutating func look(_ key: CacheKey) -> CacheRead { look(at: touch(key)) }
 
     private mutating func look(at place: Int) -> CacheRead {
         if isUse { lines[place].isUsed = true }
@@ -235,7 +282,8 @@ package struct TransactionOverlay {
         if sweep?.isListed(key) == true, operation == .delete, !places.contains(key), let answer = sweep?.remove(key) {
             return CacheWritten(answer, .zero)
         }
-        let place = place(key)
+        let place = touch(key)
+        hasBeenWritten = true
         if isUse { lines[place].isUsed = true }
         guard lines[place].forwarded == nil else { return forward(operation, place) }
         let before = lines[place].draft
@@ -260,7 +308,7 @@ package struct TransactionOverlay {
 
     // MARK: Committing
 
-    var hasWrites: Bool { lines.contains { !$0.operations.isEmpty } }
+    var hasWrites: Bool { hasBeenWritten && lines.contains { !$0.operations.isEmpty } }
 
     var steps: [TransactionStep] {
         lines.compactMap { line in
@@ -283,10 +331,10 @@ package struct TransactionOverlay {
     func summary(_ requests: [CacheRequest], _ results: [CacheResult], calls: Int) -> CacheTransacted {
         var summary = CacheTransacted(requests: requests, results: results, unchanged: unchanged, calls: calls)
         if lines.first?.outcome != nil { summary.versions.reserveCapacity(lines.count) }
-        for line in lines {
+        for line in ownLines {
             if let outcome = line.outcome { summary.versions[line.key] = outcome.version }
             guard line.isShown else { continue }
-            let isWritten = line.outcome != nil || !line.operations.isEmpty
+            let isWritten = line.outcome != nil || hasBeenWritten && !line.operations.isEmpty
             summary.shown.append(.init(key: line.key, version: isWritten ? nil : line.base?.version))
         }
         return summary

@@ -11,6 +11,8 @@ struct TransactionPlan {
     private(set) var forwarded: [CacheKey] = []
     /// All the keys that the transaction names.
     private(set) var named: [CacheKey] = []
+    /// The number of values that the homes return.
+    private(set) var returnedValues = 0
 
     init() {}
 
@@ -21,21 +23,25 @@ struct TransactionPlan {
             return
         }
         named = consulted.isEmpty ? written.keys : (consulted + written.keys).distinct
-        guard survey.homesCanAnswer(readsOnlyValues: transaction.readsOnlyValues) else {
+        guard let values = survey.returnedValues(readsOnlyValues: transaction.readsOnlyValues),
+            values <= Self.forwardedValues
+        else {
             (read, forwarded) = (consulted, [])
             return
         }
         forwarded = written.keys
+        returnedValues = values
         read = (transaction.checks.map(\.key) + consulted.filter { !written.contains($0) }).distinct
     }
 
     /// Lets the node work out all values, of which the homes then get only the last.
     mutating func stopForwarding() { (read, forwarded) = (named, []) }
 
-    /// Whether a convoy may carry the transaction out, for which it reads all keys and writes them whole.
-    ///
-    /// What the homes can answer meets no conflict, so it gains only on counters, which are short. A single operation
-    /// shares a log entry anyway, and a key that needs no log has none to share.
+    /// Whether the homes can answer all of it, so that nothing has to be read.
+    var isForwarded: Bool { read.isEmpty && !forwarded.isEmpty }
+
+    /// Whether a convoy may carry the transaction out. What the homes can answer meets no conflict, so it gains only if
+    /// its keys have a log entry to share.
     func suitsConvoy(_ requests: [CacheRequest], isLogged: (CacheKey) -> Bool) -> Bool {
         guard requests.count <= ConvoyLimits.memberRequests, named.count <= ConvoyLimits.memberKeys else {
             return false
@@ -45,10 +51,7 @@ struct TransactionPlan {
                 if case .script(let call) = $0 { !call.isReadOnly } else { !$0.writtenKeys.isEmpty }
             }
         }
-        return requests.count > 1
-            && forwarded.allSatisfy { key in
-                requests.contains { if case .write(key, .add, _) = $0 { true } else { false } } && isLogged(key)
-            }
+        return forwarded.allSatisfy(isLogged)
     }
 
     /// The keys of a transaction, gathered request by request so that a long one can pause.
@@ -110,14 +113,15 @@ struct TransactionPlan {
             encryption?.needsValue(of: key, for: operation) != true
         }
 
-        fileprivate func homesCanAnswer(readsOnlyValues: Bool) -> Bool {
-            guard mayForward else { return false }
+        /// Returns nil if the homes cannot answer.
+        fileprivate func returnedValues(readsOnlyValues: Bool) -> Int? {
+            guard mayForward else { return nil }
             var values = values
             for (key, count) in zip(consulted.keys, reads) where count > 0 && written.contains(key) {
-                guard readsOnlyValues, homeCanCarryOut(.get, on: key) else { return false }
+                guard readsOnlyValues, homeCanCarryOut(.get, on: key) else { return nil }
                 if CacheOperation.get.returnsValue { values += count }
             }
-            return values <= TransactionPlan.forwardedValues
+            return values
         }
     }
 }

@@ -27,31 +27,24 @@ final class TransactionRun {
     }
 
     let service: CacheService
-    private let transaction: RequestTransaction
-    private var plan = TransactionPlan()
-    private let host: ScriptHost?
-    private let isUse: Bool
+    let body: TransactionBody
     private let completion: (CacheResult) -> Void
     private var deadline: NIODeadline
-    /// The scripts, in the order of the requests, with nil for a request that is no script.
-    private var programs: [ScriptStore.Lookup?] = []
     private var programBytes = 0
     private var phase = Phase.beginning
     /// Answers that come at once must not nest.
     private var isDriving = false
     private var attempts = 0
-    private var calls = 0
-    /// The work done since the last pause.
-    private var work = 0
-    /// The number of times that the node's scripts had been killed when this one first paused.
-    private var kills: Int?
     private var reservation = Reservation()
     /// The loop's convoys, or nil once the transaction has to run alone.
     private var convoys: Convoys?
-    /// The keys that a convoy has to hold for it, and the one at which it was last overtaken.
-    private var wanted: [CacheKey] = []
+    /// The transactions of its connection that travel behind it in a convoy.
+    private(set) var followers: [TransactionBody] = []
+    /// The keys that its last attempt in a convoy has used, and those that it could not peek at.
+    var usedInConvoy: [CacheKey] = []
+    var unpeeked: [CacheKey] = []
+    /// The key at which it was last overtaken.
     private var lost: CacheKey?
-    private var hasMetChecks = false
     /// The number of times that a script has listed keys, and whether it has then begun anew with a `KeySweep`.
     private var listings = 0
     private var isSweeping = false
@@ -59,11 +52,9 @@ final class TransactionRun {
     // The state of one attempt.
     private var overlay: TransactionOverlay
     private var hold: TransactionHold?
-    private var runner: (any ScriptRun)?
-    private var results: [CacheResult] = []
-    private var resultBytes = 0
     /// All that was read is known to have been so at one moment.
     private var isOneMoment = true
+    private var hasPeeked = false
 
     init(
         _ transaction: RequestTransaction,
@@ -72,39 +63,54 @@ final class TransactionRun {
         isUse: Bool,
         completion: @escaping (CacheResult) -> Void
     ) {
-        (self.transaction, self.service, self.host, self.completion) = (transaction, service, host, completion)
-        self.isUse = isUse
+        body = TransactionBody(transaction, host: host, isUse: isUse)
+        self.service = service
+        self.completion = completion
         overlay = TransactionOverlay(encryption: service.encryption)
         deadline = service.loop.now + .nanoseconds(Int64(clamping: service.timeout.nanoseconds))
     }
 
     deinit { if reservation.bytes > 0 { host?.store.runningBytes.subtract(reservation.bytes, ordering: .relaxed) } }
 
-    func begin() { survey(from: 0, TransactionPlan.Survey(transaction.checks, encryption: service.encryption)) }
+    /// - Parameter mayMove: Whether it goes on at another loop if that has the convoys of its keys.
+    func begin(mayMove: Bool = true) {
+        survey(
+            from: 0,
+            TransactionPlan.Survey(body.transaction.checks, encryption: service.encryption),
+            mayMove: mayMove
+        )
+    }
 
-    private func survey(from first: Int, _ earlier: TransactionPlan.Survey) {
-        var found = earlier
-        let last = min(first + LoopTurns.items, transaction.requests.count)
-        for request in transaction.requests[first..<last] { found.add(request) { host?.mayUse($0) == true } }
-        guard last == transaction.requests.count || found.isTooLarge else {
-            return service.turns.take { [found] in self.survey(from: last, found) }
+    private var host: ScriptHost? { body.host }
+
+    private func survey(from first: Int, _ found: consuming TransactionPlan.Survey, mayMove: Bool = false) {
+        let requests = body.transaction.requests
+        let last = min(first + LoopTurns.items, requests.count)
+        for place in first..<last { found.add(requests[place]) { host?.mayUse($0) == true } }
+        guard last == requests.count || found.isTooLarge else {
+            return service.turns.take { [found = copy found] in self.survey(from: last, found) }
         }
-        plan = TransactionPlan(found, transaction)
-        guard plan.named.count <= TransactionLimits.keys else { return end(.failed(.tooLargeTransaction)) }
-        if let host, !host.needsVersions, plan.suitsConvoy(transaction.requests, isLogged: service.port.isLogged) {
+        body.plan = TransactionPlan(found, body.transaction)
+        guard body.plan.named.count <= TransactionLimits.keys else { return end(.failed(.tooLargeTransaction)) }
+        if let host, !host.needsVersions, body.plan.suitsConvoy(requests, isLogged: { service.port.isLogged($0) }) {
+            if mayMove, let router = service.router, case let loop = router.loop(for: body.plan.named),
+                loop !== service.loop
+            {
+                return router.run(body, by: host, on: loop, from: service, completion: completion)
+            }
             convoys = host.loop.convoys
         }
-        wanted = plan.named
         if first > 0 { service.turns.take { self.findPrograms() } } else { findPrograms() }
     }
 
     /// - Parameter counted: The programs whose memory is in `programBytes`.
     private func findPrograms(counted: Set<String> = []) {
         guard let host else { return go(.beginning) }
-        host.store.programs(for: transaction.requests[programs.count...], on: service.loop) { [self] found in
-            if programs.isEmpty { programs = found } else { programs += found }
-            guard programs.count < transaction.requests.count else {
-                if programs.allSatisfy({ (try? $0?.get())?.isReadOnly == true }) { convoys = nil }
+        host.store.programs(for: body.transaction.requests[body.programs.count...], on: service.loop) { [self] found in
+            if body.programs.isEmpty { body.programs = found } else { body.programs += found }
+            guard body.programs.count < body.transaction.requests.count else {
+                if body.programs.allSatisfy({ (try? $0?.get())?.isReadOnly == true }) { convoys = nil }
+                if convoys != nil { followers = body.followers(service) }
                 return go(.beginning)
             }
             var counted = counted
@@ -135,16 +141,15 @@ final class TransactionRun {
         }
         attempts += 1
         let used = overlay.keys
-        if attempts > 1, programs.contains(where: { $0 != nil }) { host?.store.metrics.conflicts.increment() }
-        endScript()
-        (overlay, results, resultBytes) = (TransactionOverlay(encryption: service.encryption), [], 0)
-        results.reserveCapacity(transaction.requests.count)
+        body.restart()
+        if !used.isEmpty || isSweeping { overlay = TransactionOverlay(encryption: service.encryption) }
+        hasPeeked = false
         if isSweeping { overlay.sweep = KeySweep() }
         if joinConvoy(having: used) { return }
-        overlay.forward(plan.forwarded)
+        overlay.forward(body.plan.forwarded)
         isOneMoment = attempts < ConvoyTable.heldAttempt
-        guard attempts > 1 else { return read(plan.read, then: check) }
-        let keys = Array((plan.named + used).distinct.prefix(TransactionLimits.keys))
+        guard attempts > 1 else { return read(body.plan.read, then: check) }
+        let keys = Array((body.plan.named + used).distinct.prefix(TransactionLimits.keys))
         service.port.hold(keys, isClusterWide: !isOneMoment, timeout: stepTime) {
             self.learn(keys, $0, then: self.check)
         }
@@ -169,60 +174,22 @@ final class TransactionRun {
         }
     }
 
-    private func check() { if let failed = failedCheck() { end(failed) } else { go(.performing) } }
-
-    private func failedCheck() -> CacheResult? {
-        for check in transaction.checks where !overlay.meets(check, isFirst: !hasMetChecks) {
-            return .checkFailed(check.key)
-        }
-        hasMetChecks = true
-        return nil
-    }
+    private func check() { if let failed = body.failedCheck(on: &overlay) { end(failed) } else { go(.performing) } }
 
     // MARK: Performing
 
-    private var heldBytes: Int { overlay.bytes + resultBytes + (overlay.sweep?.bytes ?? 0) }
+    private var heldBytes: Int { overlay.bytes + body.resultBytes + (overlay.sweep?.bytes ?? 0) }
 
     private func perform() {
-        guard overlay.lines.count <= TransactionLimits.keys else { return end(.failed(.tooLargeTransaction)) }
-        guard heldBytes <= Self.maxBytes else { return end(.failed(.tooManyValues)) }
-        guard results.count < transaction.requests.count else { return commit() }
-        work += overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep
-        if work >= ScriptLimits.stepsPerSlice, let host { return pause(host) }
-        switch (step(), runner, host) {
-        case (.needs(let keys)?, _, let host?): fetch(keys, host)
-        case (.asks(let request)?, let runner?, let host?): ask(request, for: runner, host)
-        default: go(.performing)
+        while true {
+            guard overlay.lines.count <= TransactionLimits.keys else { return end(.failed(.tooLargeTransaction)) }
+            guard heldBytes <= Self.maxBytes else { return end(.failed(.tooManyValues)) }
+            guard !body.isDone else { return commit() }
+            if body.work >= ScriptLimits.stepsPerSlice, let host { return pause(host) }
+            guard let wait = body.step(on: &overlay), let host else { continue }
+            if case .needs(let keys) = wait { return fetch(keys, host) }
+            if case .asks(let request) = wait, let runner = body.runner { return ask(request, for: runner, host) }
         }
-    }
-
-    /// Takes the next step of the requests. Returns what a script waits for, if anything.
-    private func step() -> ScriptProgress? {
-        let request = transaction.requests[results.count]
-        if let runner {
-            switch runner.advance(on: &overlay) {
-            case .ended(let reply): add(.scripted(reply))
-            case .worked(let steps): work += steps
-            case let wait: return wait
-            }
-        } else if case .script(let call) = request, let host, let program = programs[results.count] {
-            switch program {
-            case .failure(let mistake): add(.scripted(.error(mistake.line)))
-            case .success(let program):
-                overlay.save()
-                runner = host.start(program, call, host)
-            }
-        } else {
-            add(overlay.perform(request, isUse: !transaction.looks.contains(results.count)))
-        }
-        return nil
-    }
-
-    private func add(_ result: CacheResult) {
-        endScript()
-        results.append(result)
-        resultBytes += result.weight
-        work += ScriptProgress.stepsPerCall / 10
     }
 
     private func fetch(_ keys: [CacheKey], _ host: ScriptHost) {
@@ -230,6 +197,21 @@ final class TransactionRun {
         guard overlay.lines.count + keys.count <= TransactionLimits.keys else {
             return end(.failed(.tooLargeTransaction))
         }
+        // A script that only reads is better off with lines, which make its next calls hits.
+        guard hold != nil || overlay.hasBeenWritten, keys.count <= ConvoyLimits.keys,
+            keys.allSatisfy(service.port.suitsPeek)
+        else { return readFurther(keys) }
+        service.port.peek(keys, maxBytes: ConvoyLimits.bytes, timeout: stepTime) { [self] found in
+            let values = found.compactMap { $0 }
+            guard values.count == keys.count else { return readFurther(keys) }
+            overlay.learn(keys, values)
+            isOneMoment = false
+            hasPeeked = true
+            go(.performing)
+        }
+    }
+
+    private func readFurther(_ keys: [CacheKey]) {
         // Whoever holds these keys may be waiting for ours. The next attempt holds them all, in their order.
         release()
         isOneMoment = overlay.lines.isEmpty
@@ -248,7 +230,7 @@ final class TransactionRun {
             request = .scan(scan)
         }
         service.perform(request, showing: isShown) { result in
-            self.work += ScriptLimits.stepsPerSlice
+            self.body.work += ScriptLimits.stepsPerSlice
             runner.answer(self.overlay.amend(result, to: request, showing: mayRead))
             self.go(.performing)
         }
@@ -258,14 +240,14 @@ final class TransactionRun {
     private func mayWait(_ host: ScriptHost) -> Bool {
         guard service.loop.now < deadline else {
             let limit = "\(service.timeout.nanoseconds / 1_000_000) ms (request-timeout-ms)"
-            if runner != nil { host.store.metrics.failures.increment() }
-            let what = runner == nil ? "transaction" : "script"
+            if body.runner != nil { host.store.metrics.failures.increment() }
+            let what = body.runner == nil ? "transaction" : "script"
             end(.failed(Problem(.invalid, "the \(what) ran for more than \(limit); nothing was done")))
             return false
         }
         let before = reservation.bytes
         do {
-            try reservation.grow(to: heldBytes + programBytes + (runner?.usedMemory ?? 0), from: service.budget)
+            try reservation.grow(to: heldBytes + programBytes + (body.runner?.usedMemory ?? 0), from: service.budget)
         } catch {
             end(.failed(Problem(error)))
             return false
@@ -276,31 +258,18 @@ final class TransactionRun {
 
     private func pause(_ host: ScriptHost) {
         guard mayWait(host) else { return }
-        (work, convoys) = (0, nil)
-        if runner != nil, kills == nil {
-            kills = host.store.kills.load(ordering: .relaxed)
-            host.store.longRuns.wrappingAdd(1, ordering: .relaxed)
-        }
+        convoys = nil
+        body.pause()
         service.turns.take { [self] in
-            if let runner, kills != host.store.kills.load(ordering: .relaxed) {
-                add(.scripted(runner.abort("ERR Script killed by user with SCRIPT KILL...", on: &overlay)))
-                return go(.performing)
-            }
+            if body.endIfKilled(on: &overlay) { return go(.performing) }
             // A script that has seen keys of different moments may be in a loop that it would never enter otherwise.
-            guard !isOneMoment, hold == nil else { return go(.performing) }
+            guard !isOneMoment, hold == nil || hasPeeked else { return go(.performing) }
             commit(overlay.steps.map { TransactionStep($0.key, if: $0.condition) }.filter { $0.condition != .always }) {
                 _ in
                 self.isOneMoment = true
                 self.go(.performing)
             }
         }
-    }
-
-    private func endScript() {
-        calls += runner?.calls ?? 0
-        runner = nil
-        if kills != nil { host?.store.longRuns.wrappingSubtract(1, ordering: .relaxed) }
-        kills = nil
     }
 
     // MARK: Committing
@@ -311,42 +280,46 @@ final class TransactionRun {
         guard !isSweeping || steps.allSatisfy({ !$0.isWrite || $0.operations == [.delete] }) else {
             return end(.failed(.tooLargeTransaction))
         }
-        var written = convoys != nil && steps.count <= ConvoyLimits.memberKeys ? steps.filter(\.isWrite).map(\.key) : []
+        var written =
+            convoys != nil && steps.count <= ConvoyLimits.memberKeys
+            ? steps.compactMap { $0.isWrite ? $0.key : nil } : []
         // Only those who would wait for Redis themselves may wait behind a commit that does.
         if written.contains(where: service.port.waitsForRedis) { written = written.filter(service.port.waitsForRedis) }
-        lost = convoys?.table.occupy(written, until: Instant(deadline))
-        guard lost == nil else { return go(.beginning) }
-        commit(steps, occupying: written) { [self] outcomes in
+        if let busy = convoys?.table.occupy(written, until: Instant(deadline)) { return lose(at: busy) }
+        commit(steps, occupying: written.first) { [self] outcomes in
             overlay.take(outcomes, of: steps)
-            if plan.forwarded.isEmpty { succeed() } else { replay(from: 0) }
+            if body.plan.forwarded.isEmpty { succeed() } else { replay(from: 0) }
         }
     }
 
-    /// Performs the requests again, now with the answers of the homes.
     private func replay(from first: Int) {
-        let end = min(first + LoopTurns.items, results.count)
-        for place in first..<end { results[place] = overlay.perform(transaction.requests[place], isUse: false) }
-        if end == results.count { service.finish(end, succeed) } else { service.turns.take { self.replay(from: end) } }
+        let end = min(first + LoopTurns.items, body.results.count)
+        body.replay(first..<end, on: &overlay)
+        if end == body.results.count {
+            service.finish(end, succeed)
+        } else {
+            service.turns.take { self.replay(from: end) }
+        }
     }
 
     private func commit(
         _ steps: [TransactionStep],
-        occupying keys: [CacheKey] = [],
+        occupying key: CacheKey? = nil,
         then next: @escaping ([StepOutcome]) -> Void
     ) {
         guard !steps.isEmpty else { return next([]) }
         let hold = hold
         self.hold = nil
         service.port.commit(CacheTransaction(steps), through: hold, CacheWriteOptions(timeout: stepTime)) { result in
-            for key in keys { self.convoys?.depart(key, self.service) }
+            if let key { self.convoys?.depart(key, self.service) }
             switch result {
             case .committed(let outcomes): next(outcomes)
-            case .conflict(let key): self.tryAgain(after: key)
+            case .conflict(let key): self.lose(at: key)
             case .refused(.needsUpgrade) where !steps.contains(where: \.isWrite): self.go(.beginning)
             // A home copies the whole value for each APPEND, and bounds that work.
             case .refused(.tooLarge)
-            where !self.plan.forwarded.isEmpty && CacheTransaction(steps).validate(shardCount: 1) == nil:
-                self.plan.stopForwarding()
+            where !self.body.plan.forwarded.isEmpty && CacheTransaction(steps).validate(shardCount: 1) == nil:
+                self.body.plan.stopForwarding()
                 self.go(.beginning)
             case .refused(let refusal): self.end(.failed(Problem(refusal)))
             case .failed(.unknown(let reason)): self.end(.failed(.unknownTransaction(reason)))
@@ -362,18 +335,24 @@ final class TransactionRun {
     }
 
     private func succeed() {
-        let done = CacheResult.transacted(overlay.summary(transaction.requests, results, calls: calls))
+        let done = body.summary(of: overlay)
+        convoys?.noteEnd(of: body, on: overlay)
+        if !overlay.hasBeenWritten, !body.hasPaused, heldBytes <= RequestBudget.unit,
+            overlay.lines.count <= ConvoyLimits.memberKeys, let script = body.script
+        {
+            host?.store.note(script, onlyReads: true)
+        }
         guard let sweep = overlay.sweep else { return end(done) }
         release()
         service.remove(sweep, isBegun: overlay.hasWrites) { self.end($0.map { .failed($0) } ?? done) }
     }
 
     func end(_ result: CacheResult) {
-        if isUse { service.port.noteUses(of: overlay.usedKeys) }
-        endScript()
+        if body.isUse { service.port.noteUses(of: overlay.usedKeys) }
+        body.endScript()
         release()
         guard listings > 0, !isSweeping, case .failed(let problem) = result, problem.kind == .tooLarge,
-            transaction.requests.count == 1, transaction.checks.isEmpty
+            body.transaction.requests.count == 1, body.transaction.checks.isEmpty
         else { return completion(result) }
         (isSweeping, attempts, convoys) = (true, 0, nil)
         deadline = service.loop.now + .nanoseconds(Int64(clamping: service.timeout.nanoseconds))
@@ -385,59 +364,55 @@ final class TransactionRun {
     /// Returns whether a convoy makes this attempt.
     private func joinConvoy(having used: [CacheKey]) -> Bool {
         // Beside older nodes no home holds keys, and what the homes can answer need not lose for ever.
-        if attempts > ConvoyTable.heldAttempt, !plan.forwarded.isEmpty { convoys = nil }
+        if attempts > ConvoyTable.heldAttempt, !body.plan.forwarded.isEmpty { convoys = nil }
         guard let convoys else { return false }
-        if !used.isEmpty { wanted = (wanted + used).distinct }
-        let admission = convoys.admit(self, lost: lost) {
-            ConvoyTicket(
-                member: $0,
-                keys: wanted,
-                deadline: Instant(deadline),
-                timeout: service.timeout,
-                attempt: attempts
-            )
-        }
+        let admission = convoys.admit(self, ticket(having: used, convoys), lost: lost)
         if admission == .outside { self.convoys = nil }
         if case .departs(let key) = admission { convoys.depart(key, service) }
         return admission != .outside && admission != .uncontended
     }
 
-    /// Performs the requests behind those of the earlier members, and returns the answer to give after the commit. A
-    /// member that cannot do so at once and within the bounds changes nothing there, and goes on without the convoy.
-    func run(in convoy: inout Convoy, on shared: inout TransactionOverlay) -> CacheResult? {
-        (overlay, work) = (shared, 0)
-        let failed = failedCheck()
-        var fate = convoy.dismissal(for: load)
-        while failed == nil, fate == nil, results.count < transaction.requests.count {
-            let (running, wait) = (runner, step())
-            work += (running?.takeUsedSteps() ?? 0) + overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep
-            if case .needs(let keys) = wait { (wanted, fate) = ((wanted + keys).distinct, .again) }
-            fate = fate ?? (wait == nil ? convoy.dismissal(for: load) : .alone)
+    private func ticket(having used: [CacheKey], _ convoys: Convoys) -> ConvoyTicket {
+        var keys = convoys.expectedKeys(of: body)
+        let hasGuesses = attempts == 1 && keys.count > body.plan.named.count
+        if attempts > 1 || !followers.isEmpty {
+            keys = (keys + used + usedInConvoy + unpeeked + followers.flatMap(convoys.expectedKeys)).distinct
         }
-        endScript()
-        if fate == nil, overlay.undoesCreation(of: shared) { fate = .again }
-        if fate == nil, overlay.changes(where: service.port.waitsForRedis), !service.port.waitsForRedis(convoy.key) {
-            fate = .alone
+        var ticket = ConvoyTicket(
+            member: convoys.nextMember(),
+            keys: keys,
+            deadline: Instant(deadline),
+            timeout: service.timeout,
+            attempt: attempts
+        )
+        ticket.size = 1 + followers.count
+        ticket.hasGuesses = hasGuesses
+        ticket.hasChecks = !body.transaction.checks.isEmpty
+        ticket.needsValues = !body.plan.isForwarded || followers.contains { !$0.plan.isForwarded }
+        // Only an overlay knows the size of the values before it is too late to refuse them.
+        if followers.reduce(body.plan.returnedValues, { $0 + $1.plan.returnedValues }) > TransactionPlan.forwardedValues
+        {
+            ticket.needsValues = true
         }
-        convoy.count(load, hasLeft: fate != nil)
-        var own = exchange(&overlay, with: TransactionOverlay(encryption: service.encryption))
-        guard fate == nil else {
-            if fate == .again { tryAgain(after: convoy.key) } else { goAlone() }
-            return nil
-        }
-        let answer = failed ?? .transacted(own.summary(transaction.requests, results, calls: calls))
-        if isUse { service.port.noteUses(of: own.usedKeys) }
-        own.forgetShown()
-        shared = own
-        return answer
+        // An old peek would not show that a watched key has come and gone.
+        ticket.heldKeys = body.transaction.checks.map { $0.key } + unpeeked
+        for key in keys where !service.port.suitsPeek(key) { ticket.heldKeys.append(key) }
+        return ticket
     }
 
-    private var load: Convoy.Load {
-        Convoy.Load(steps: work, resultBytes: resultBytes, valueBytes: overlay.usedBytes, keys: overlay.lines.count)
+    private func lose(at key: CacheKey) {
+        convoys?.noteLoss(of: body, at: key, service)
+        tryAgain(after: key)
     }
 
-    func tryAgain(after key: CacheKey) {
+    /// - Parameter counts: Whether the last attempt was in vain, and has not merely found no room.
+    func tryAgain(after key: CacheKey, counts: Bool = true) {
         lost = key
+        if !counts {
+            attempts -= 1
+        } else if body.programs.contains(where: { $0 != nil }) {
+            host?.store.metrics.conflicts.increment()
+        }
         // Attempts that fail at once must not follow each other without a pause.
         if isDriving, attempts > ConvoyTable.heldAttempt { return service.turns.take { self.go(.beginning) } }
         go(.beginning)
@@ -446,7 +421,9 @@ final class TransactionRun {
     /// The attempt that the convoy was to make does not count.
     func goAlone() {
         guard service.loop.now < deadline else { return end(.failed(.lateTransaction)) }
-        (convoys, attempts, work) = (nil, attempts - 1, 0)
+        convoys = nil
+        attempts -= 1
+        body.work = 0
         go(.beginning)
     }
 

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import Synchronization
+import SynclineCacheCore
+
+/// Takes the transactions of all loops to the loop of their key, so that a node has one convoy for it. Any thread may
+/// use it.
+final class ConvoyRouter: Sendable {
+    private let owner: @Sendable (CacheKey) -> any EventLoop
+    private let ports: @Sendable (any EventLoop) -> CachePorts
+    private let hotKeys = Mutex(ContendedKeys())
+
+    init(
+        owner: @escaping @Sendable (CacheKey) -> any EventLoop,
+        ports: @escaping @Sendable (any EventLoop) -> CachePorts
+    ) {
+        self.owner = owner
+        self.ports = ports
+    }
+
+    /// From now on the key decides, even for transactions that name another first.
+    func noteHot(_ key: CacheKey) { hotKeys.withLock { $0.noteConflict(key) } }
+
+    func loop(for keys: [CacheKey]) -> any EventLoop {
+        let hot = keys.count > 1 ? hotKeys.withLock { keys.filter($0.contains).min() } : nil
+        return owner(hot ?? keys.first ?? CacheKey([]))
+    }
+
+    /// Runs the transaction on another loop, and calls `completion` on the service's own.
+    func run(
+        _ body: TransactionBody,
+        by host: ScriptHost,
+        on loop: any EventLoop,
+        from service: CacheService,
+        completion: @escaping (CacheResult) -> Void
+    ) {
+        let caller = NIOLoopBound(completion, eventLoop: service.loop)
+        let makeHost = host.forOtherLoop(budget: service.budget)
+        loop.execute {
+            [
+                self, transaction = body.transaction, isUse = body.isUse, timeout = service.timeout,
+                budget = service.budget
+            ] in
+            var cache = ports(loop)
+            cache.router = self
+            let service = CacheService(cache, timeout: timeout, loop: loop, budget: budget)
+            let run = TransactionRun(transaction, service, host: makeHost(loop), isUse: isUse) { result in
+                caller.eventLoop.execute { caller.value(result) }
+            }
+            run.begin(mayMove: false)
+        }
+    }
+}

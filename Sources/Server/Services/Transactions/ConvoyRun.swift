@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import SynclineCacheCore
+import SynclineLoopSupport
+import SynclinePorts
+import SynclinePrimitives
+
+/// One convoy, from its departure to its answers: it holds and peeks at the keys, runs the members and commits.
+final class ConvoyRun {
+    /// A transaction and its followers.
+    private final class Party {
+        let run: TransactionRun
+        /// Those that have yet to run, and those that have run.
+        var waiting: ArraySlice<TransactionBody>
+        var members: [Member] = []
+
+        init(_ run: TransactionRun) {
+            self.run = run
+            waiting = [run.body] + run.followers[...]
+        }
+    }
+
+    private struct Member {
+        let body: TransactionBody
+        let keys: [CacheKey]
+        /// The function that makes the answer from the outcomes of the convoy's steps.
+        let answer: ([StepOutcome]) -> CacheResult
+    }
+
+    private var convoy: Convoy
+    private let convoys: Convoys
+    private let service: CacheService
+    private var hold: TransactionHold?
+    private var overlay: TransactionOverlay
+    private var forwarded = JoinedSteps()
+
+    /// A party for each ticket, and the place of the one that runs.
+    private var parties: [Party] = []
+    private var current = 0
+    private var isWithinMember = false
+    /// Those who have left. They go on when this convoy takes nobody in any more.
+    private var leavers: [(run: TransactionRun, fate: ConvoyFate)] = []
+
+    /// What becomes of a member that needs a key which a peek has not brought.
+    private var unpeeked = LookupTable<CacheKey, ConvoyFate>()
+    private var peekRoom = ConvoyLimits.bytes
+    private var reservation = Reservation()
+    /// The moment from which the convoy waits for nothing further.
+    private var closesAt = Instant.zero
+    private var isPeeking = false
+    /// Peeks that are answered at once must not nest.
+    private var isAdvancing = false
+
+    init(_ convoy: Convoy, of convoys: Convoys, _ service: CacheService) {
+        self.convoy = convoy
+        self.convoys = convoys
+        self.service = service
+        overlay = TransactionOverlay(encryption: service.encryption)
+    }
+
+    private var now: Instant { Instant(service.loop.now) }
+
+    func begin() {
+        guard !convoy.isLate else { return disband() }
+        // Nobody has to wait for a key that the members may only read.
+        claim(convoy.keys.filter(convoys.table.isCrowded))
+        guard !convoy.held.keys.isEmpty else { return open(with: []) }
+        service.port.hold(convoy.held.keys, isClusterWide: convoy.isClusterWide, timeout: convoy.holdTime(now: now)) {
+            guard case .found(let values, let hold) = $0 else { return self.disband() }
+            self.hold = hold
+            self.open(with: values)
+        }
+    }
+
+    /// Only those who would wait for Redis themselves may wait behind a commit that does.
+    private func claim(_ keys: [CacheKey]) {
+        let waits = service.port.waitsForRedis(convoy.key)
+        convoys.table.claim(keys.filter { service.port.waitsForRedis($0) == waits }, for: convoy.key)
+    }
+
+    private func disband() {
+        for run in convoy.tickets.compactMap(convoys.take) {
+            convoys.forgetLosses(of: run.body)
+            run.goAlone()
+        }
+        convoys.depart(convoy.key, service)
+    }
+
+    private func open(with values: [LineData]) {
+        closesAt = now + convoy.patience / 2
+        convoys.table.held(&convoy, values, now: now)
+        overlay.learn(convoy.held.keys, values)
+        advance()
+    }
+
+    // MARK: Members
+
+    private func advance() {
+        guard !exchange(&isAdvancing, with: true) else { return }
+        defer { isAdvancing = false }
+        while !isPeeking {
+            guard current < parties.count else {
+                if takeNewcomers() { continue }
+                return commit()
+            }
+            guard let body = parties[current].waiting.first else {
+                current += 1
+                continue
+            }
+            if convoy.needsValues { perform(body) } else { forward(body) }
+        }
+    }
+
+    /// Returns false if there are none.
+    private func takeNewcomers() -> Bool {
+        if now < closesAt { convoys.table.refill(&convoy, now: now) }
+        guard parties.count < convoy.tickets.count else { return false }
+        parties += convoy.tickets[parties.count...].compactMap(convoys.take).map(Party.init)
+        if convoy.needsValues { peek(convoy.keys.filter { !overlay.knows($0) && unpeeked[$0] == nil }) }
+        return true
+    }
+
+    /// Performs the requests behind those of the earlier members, until they end or need a peek.
+    private func perform(_ body: TransactionBody) {
+        var failed: CacheResult?
+        if !exchange(&isWithinMember, with: true) {
+            body.restart()
+            body.work = 0
+            overlay.beginMember()
+            failed = body.failedCheck(on: &overlay)
+        }
+        while failed == nil, !body.isDone {
+            if let fate = convoy.dismissal(for: load(of: body)) { return dismiss(body, fate) }
+            let running = body.runner
+            let wait = body.step(on: &overlay, knowsKeys: false)
+            body.work += running?.takeUsedSteps() ?? 0
+            if case .needs(let keys) = wait { return supply(keys, to: body) }
+            guard wait == nil else { return dismiss(body, .alone) }
+        }
+        if let fate = convoy.dismissal(for: load(of: body, needing: overlay.needed)) { return dismiss(body, fate) }
+        guard !overlay.undoesCreation else { return dismiss(body, .later) }
+        let lines = overlay.ownLines
+        guard !lines.contains(where: { $0.draft.isChanged && delaysOthers($0.key) }) else {
+            return dismiss(body, .alone)
+        }
+        let answer = failed ?? body.summary(of: overlay)
+        convoys.noteEnd(of: body, on: overlay)
+        keep(Member(body: body, keys: lines.map { $0.key }) { _ in answer }, using: overlay.usedKeys)
+        overlay.keepMember()
+    }
+
+    /// Puts the operations behind those of the earlier members.
+    private func forward(_ body: TransactionBody) {
+        var own = TransactionOverlay(encryption: service.encryption)
+        own.forward(body.plan.forwarded)
+        body.restart()
+        body.work = 0
+        while !body.isDone { _ = body.step(on: &own) }
+        let steps = own.steps
+        let needed = (keys: convoy.keys.count, bytes: steps.reduce(forwarded.bytes) { $0 + $1.bytes })
+        if let fate = convoy.dismissal(for: load(of: body, needing: needed)) { return dismiss(body, fate) }
+        guard !forwarded.mayUndoCreation(steps) else { return dismiss(body, .later) }
+        guard !steps.contains(where: { delaysOthers($0.key) }) else { return dismiss(body, .alone) }
+        let share = forwarded.append(steps, takesFirstAnswers: convoys.table.leavesOut(.firstAnswersForAll))
+        let member = Member(body: body, keys: []) { outcomes in
+            own.take(share.outcomes(of: outcomes), of: steps)
+            body.replay(body.results.indices, on: &own)
+            return body.summary(of: own)
+        }
+        keep(member, using: own.usedKeys)
+    }
+
+    private func delaysOthers(_ written: CacheKey) -> Bool {
+        service.port.waitsForRedis(written) && !service.port.waitsForRedis(convoy.key)
+    }
+
+    /// The values count only at a member's end. Until then its steps bound them.
+    private func load(of body: TransactionBody, needing needed: (keys: Int, bytes: Int) = (0, 0)) -> Convoy.Load {
+        Convoy.Load(steps: body.work, resultBytes: body.resultBytes, valueBytes: needed.bytes, keys: needed.keys)
+    }
+
+    private func keep(_ member: Member, using keys: @autoclosure () -> [CacheKey]) {
+        if member.body.isUse { service.port.noteUses(of: keys()) }
+        convoy.count(load(of: member.body), hasLeft: false)
+        parties[current].members.append(member)
+        parties[current].waiting.removeFirst()
+        isWithinMember = false
+    }
+
+    /// The member leaves without a trace, and so do its followers. A follower gets its own turn on its connection.
+    private func dismiss(_ body: TransactionBody, _ fate: ConvoyFate) {
+        let party = parties[current]
+        convoy.count(load(of: body), hasLeft: true)
+        body.restart()
+        overlay.undoMember()
+        isWithinMember = false
+        if party.members.isEmpty { leavers.append((party.run, fate)) }
+        let overtakes = !party.members.isEmpty && convoys.table.leavesOut(.followersOvertake)
+        party.waiting = overtakes ? party.waiting.dropFirst() : []
+    }
+
+    // MARK: Peeks
+
+    private func supply(_ keys: [CacheKey], to body: TransactionBody) {
+        let fates = keys.compactMap { unpeeked[$0] }
+        guard keys.count <= ConvoyLimits.keys, !fates.contains(.alone) else { return dismiss(body, .alone) }
+        guard fates.isEmpty else {
+            if parties[current].members.isEmpty { parties[current].run.unpeeked += keys }
+            return dismiss(body, .again)
+        }
+        // The lines of those who have left count too, since each was work.
+        let hasRoom = overlay.lines.count + keys.count <= 2 * ConvoyLimits.keys
+        if hasRoom, now < closesAt { peek(keys) } else { dismiss(body, convoy.overflow) }
+    }
+
+    private func peek(_ keys: [CacheKey]) {
+        guard !keys.isEmpty else { return }
+        let end = now + convoy.patience
+        isPeeking = true
+        service.port.peek(keys, maxBytes: peekRoom, timeout: convoy.patience) { [self] found in
+            for (key, data) in zip(keys, found) {
+                guard let data else {
+                    // A shard that does not answer would hold up the next convoy too.
+                    unpeeked[key] = now < end ? .again : .alone
+                    continue
+                }
+                overlay.learn(key, data)
+                peekRoom = max(0, peekRoom - (data.value?.count ?? 0))
+                convoy.needsConfirmation = true
+            }
+            if (try? reservation.grow(to: overlay.bytes, from: service.budget)) == nil { closesAt = .zero }
+            isPeeking = false
+            advance()
+        }
+    }
+
+    // MARK: The commit
+
+    private func commit() {
+        parties.removeAll { $0.members.isEmpty }
+        var transaction = CacheTransaction(convoy.needsValues ? overlay.steps : forwarded.steps)
+        let steps = transaction.steps
+        let written = steps.compactMap { $0.isWrite ? $0.key : nil }
+        claim(written)
+        convoy.written = written
+        for (run, fate) in leavers {
+            if fate == .alone { run.goAlone() } else { run.tryAgain(after: convoy.key, counts: fate == .again) }
+        }
+        guard !steps.isEmpty, !written.isEmpty || convoy.needsConfirmation || !convoy.needsValues else {
+            if let hold { service.port.release(hold) }
+            return end(.committed([], []))
+        }
+        if !convoy.isCommon(steps.map { $0.key }) { transaction.patience = convoy.patience }
+        #if PLANTED_BUGS
+            if convoys.table.leavesOut(.answeredBeforeCommit), convoy.needsValues { answer { $0.answer([]) } }
+            for place in steps.indices
+            where convoys.table.leavesOut(.peekIsNoCondition) && !convoy.held.contains(steps[place].key) {
+                transaction.steps[place].condition = .always
+            }
+        #endif
+        service.port.commit(transaction, through: hold, CacheWriteOptions(timeout: convoy.commitTime(now: now))) {
+            [self] in
+            switch $0 {
+            case .committed(let outcomes): end(.committed(steps, outcomes), outcomes: outcomes)
+            case .conflict(let key): end(.conflict(key, isLogged: service.port.isLogged(key)))
+            case .failed(.unknown(let reason)), .failed(.partly(let reason)): end(.unknown, reason: reason)
+            case .refused, .failed: end(.refused)
+            }
+        }
+    }
+
+    private func end(_ ending: ConvoyTable.Ending, outcomes: [StepOutcome] = [], reason: String = "") {
+        let fate = convoys.table.end(convoy, ending)
+        // Those who try again belong in the next convoy. A client's next request must not find the key busy in vain.
+        if fate == .again, case .conflict(let key, _) = ending {
+            for party in parties {
+                for member in party.members where member.keys.contains(key) {
+                    convoys.noteLoss(of: member.body, at: key, service)
+                }
+                party.run.usedInConvoy = party.members.flatMap(\.keys)
+                party.run.tryAgain(after: convoy.key)
+            }
+        }
+        convoys.depart(convoy.key, service)
+        switch fate {
+        case .answered: answer { $0.answer(outcomes) }
+        case .unknown: answer { _ in .failed(.unknownTransaction(reason)) }
+        case .alone: for party in parties { party.run.goAlone() }
+        case .again, .later: break
+        }
+    }
+
+    private func answer(_ result: (Member) -> CacheResult) {
+        for party in exchange(&parties, with: []) {
+            party.run.end(party.members.count == 1 ? result(party.members[0]) : .convoyed(party.members.map(result)))
+        }
+    }
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+import Synchronization
+import SynclineCacheCore
+import SynclineLoopSupport
+import SynclinePorts
+import SynclineScriptCore
+import SynclineTelemetry
+
+/// The requests of one transaction, and how far an attempt has performed them. It waits for nothing by itself.
+final class TransactionBody {
+    let transaction: RequestTransaction
+    let host: ScriptHost?
+    let isUse: Bool
+    var plan = TransactionPlan()
+    /// The scripts, in the order of the requests, with nil for a request that is no script.
+    var programs: [ScriptStore.Lookup?] = []
+    /// The work done since the last pause.
+    var work = 0
+
+    private(set) var runner: (any ScriptRun)?
+    private(set) var results: [CacheResult] = []
+    private(set) var resultBytes = 0
+    private var calls = 0
+    private var hasMetChecks = false
+    /// The number of times that the node's scripts had been killed when the running one first paused.
+    private var kills: Int?
+    private(set) var hasPaused = false
+
+    init(_ transaction: RequestTransaction, host: ScriptHost?, isUse: Bool) {
+        self.transaction = transaction
+        self.host = host
+        self.isUse = isUse
+    }
+
+    var isDone: Bool { results.count == transaction.requests.count }
+
+    /// Its script, if it is nothing else.
+    var script: ScriptProgram? { programs.count == 1 ? try? programs[0]?.get() : nil }
+
+    /// Returns those of the host's followers that can share a convoy with this transaction as they are.
+    func followers(_ service: CacheService) -> [TransactionBody] {
+        guard let host, !host.followers.isEmpty else { return [] }
+        // A commit of several keys is always logged, and waits for Redis if one of them does.
+        let isOrdinary = { (key: CacheKey) in service.port.isLogged(key) && !service.port.waitsForRedis(key) }
+        let takesOtherKeys = plan.named.allSatisfy(isOrdinary)
+        var found: [TransactionBody] = []
+        var keys = KeyIndex(plan.named)
+        var textBytes = 0
+        for transaction in host.followers.prefix(ConvoyLimits.members - 1) {
+            let next = TransactionBody(transaction, host: host, isUse: isUse)
+            var survey = TransactionPlan.Survey(transaction.checks, encryption: service.encryption)
+            for request in transaction.requests { survey.add(request, mayUse: host.mayUse) }
+            next.plan = TransactionPlan(survey, transaction)
+            for key in next.plan.named { keys.insert(key) }
+            guard next.plan.suitsConvoy(transaction.requests, isLogged: service.port.isLogged),
+                next.plan.named == plan.named || takesOtherKeys && next.plan.named.allSatisfy(isOrdinary),
+                keys.keys.count <= ConvoyLimits.keys / 2
+            else { break }
+            for request in transaction.requests {
+                guard textBytes < ScriptStore.bytesPerSlice else { return found }
+                next.programs.append(host.store.program(request, textBytes: &textBytes))
+                // In its own turn the other nodes are asked for the script.
+                if case .failure?? = next.programs.last { return found }
+            }
+            found.append(next)
+        }
+        return found
+    }
+
+    // MARK: An attempt
+
+    func restart() {
+        endScript()
+        results = []
+        results.reserveCapacity(transaction.requests.count)
+        resultBytes = 0
+    }
+
+    func failedCheck(on overlay: inout TransactionOverlay) -> CacheResult? {
+        for check in transaction.checks where !overlay.meets(check, isFirst: !hasMetChecks) {
+            return .checkFailed(check.key)
+        }
+        hasMetChecks = true
+        return nil
+    }
+
+    /// Takes the next step of the requests. Returns what it waits for, if anything.
+    /// - Parameter knowsKeys: Whether the overlay is prepared for all keys that the requests name.
+    func step(on overlay: inout TransactionOverlay, knowsKeys: Bool = true) -> ScriptProgress? {
+        defer { work += overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep }
+        if let runner {
+            switch runner.advance(on: &overlay) {
+            case .ended(let reply): add(.scripted(reply))
+            case .worked(let steps): work += steps
+            case let wait: return wait
+            }
+            return nil
+        }
+        let request = transaction.requests[results.count]
+        if case .script(let call) = request, let host, let program = programs[results.count] {
+            switch program {
+            case .failure(let mistake): add(.scripted(.error(mistake.line)))
+            case .success(let program):
+                overlay.save()
+                runner = host.start(program, call, host)
+            }
+            return nil
+        }
+        if !knowsKeys, case let missing = overlay.missing(for: request), !missing.isEmpty { return .needs(missing) }
+        add(overlay.perform(request, isUse: !transaction.looks.contains(results.count)))
+        return nil
+    }
+
+    /// Performs the requests again, now with the answers of the homes.
+    func replay(_ places: Range<Int>, on overlay: inout TransactionOverlay) {
+        for place in places { results[place] = overlay.perform(transaction.requests[place], isUse: false) }
+    }
+
+    func summary(of overlay: TransactionOverlay) -> CacheResult {
+        .transacted(overlay.summary(transaction.requests, results, calls: calls))
+    }
+
+    private func add(_ result: CacheResult) {
+        endScript()
+        resultBytes += result.weight
+        results.append(result)
+        work += ScriptProgress.stepsPerCall / 10
+    }
+
+    // MARK: Long scripts
+
+    /// From now on `SCRIPT KILL` ends the running script.
+    func pause() {
+        hasPaused = true
+        work = 0
+        guard runner != nil, kills == nil else { return }
+        kills = host?.store.kills.load(ordering: .relaxed)
+        host?.store.longRuns.wrappingAdd(1, ordering: .relaxed)
+    }
+
+    /// Returns false if the script was not killed during its pause.
+    func endIfKilled(on overlay: inout TransactionOverlay) -> Bool {
+        guard let runner, kills != host?.store.kills.load(ordering: .relaxed) else { return false }
+        add(.scripted(runner.abort("ERR Script killed by user with SCRIPT KILL...", on: &overlay)))
+        return true
+    }
+
+    func endScript() {
+        guard let ended = runner.take() else { return }
+        calls += ended.calls
+        if kills.take() != nil { host?.store.longRuns.wrappingSubtract(1, ordering: .relaxed) }
+    }
+}

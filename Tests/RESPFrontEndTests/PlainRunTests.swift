@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineAccessCore
+import SynclineCacheCore
+import Testing
+
+@testable import SynclineFrontEndSupport
+@testable import SynclinePorts
+@testable import SynclineRESPFrontEnd
+@testable import SynclineServices
+
+@Suite("Runs of SETs and hits")
+struct PlainRunTests {
+    @Test("each command has its own outcome, and is answered as soon as those before it are")
+    func outcomes() throws {
+        let talk = try CacheTalk()
+        try talk.say("SET h 7")
+        talk.cache.hasHits = true
+        talk.cache.holds = true
+        talk.cache.refusals[CacheKey("b")] = .outOfMemory
+        #expect(try talk.say("SET a 1|GET h|SET b 2|GET none|SET c 3|GET c") == "")
+        #expect(talk.cache.held.map(\.text) == ["write a", "write b", "write c"] && talk.cache.hits == 2)
+        talk.cache.complete()
+        #expect(try talk.heard() == "+OK/$1/7/")
+        talk.cache.complete(1)
+        #expect(try talk.heard() == "" && talk.cache.held.map(\.text) == ["write b", "read c"])
+        talk.cache.completeAll()
+        let rest = try talk.heard()
+        #expect(rest.hasPrefix("-OOM") && rest.hasSuffix("/$-1/+OK/$1/3/"))
+    }
+
+    @Test(
+        "an expiry is read as the parser reads it",
+        arguments: ["9", "999999999999", "9999999999999999", "0", "-1", "09", "+9", "9x", "\"\""]
+    )
+    func expiries(number: String) throws {
+        let commands = "SET a 1 ex \(number)|SET b 1 PX \(number)|seTEX c \(number) v|PTTL a|PTTL b|PTTL c|GET c"
+        #expect(try "+OK/" + CacheTalk().say(commands) == CacheTalk().say("CLIENT NO-TOUCH ON|" + commands))
+    }
+
+    @Test("a caller with a token gets no hit and no write beyond its grants")
+    func grants() throws {
+        let talk = try CacheWorld(principals: Principal("ada", ["read,write cache:a*"])).talk(as: "ada")
+        talk.cache.hasHits = true
+        talk.cache.holds = true
+        try talk.say("SET a 1|SET b 1 EX 9|SET a2 1|GET b")
+        talk.cache.completeAll()
+        let heard = try talk.heard() + talk.say("MGET a b")
+        #expect(heard.split(separator: "/").map { $0.prefix(3) } == ["+OK", "-NO", "+OK", "-NO", "-NO"])
+        #expect(talk.cache.calls == ["write a", "write a2"])
+    }
+
+    @Test("MGET is answered from the lines, unless one changes meanwhile")
+    func mget() throws {
+        let talk = try CacheTalk()
+        let cache = talk.cache
+        cache.hasHits = true
+        cache.store(CacheKey("a"), [49])
+        #expect(try talk.say("MGET a b") == "*2/$1/1/$-1/" && cache.calls.isEmpty)
+        cache.beforeStamp = { [unowned cache] in cache.store(CacheKey("b"), [50]) }
+        #expect(try talk.say("MGET a b") == "*2/$1/1/$1/2/" && cache.calls == ["snapshot a b"])
+    }
+
+    @Test("a script that has only read runs on the lines, until one changes meanwhile or it writes")
+    func scripts() throws {
+        let talk = try CacheTalk()
+        let cache = talk.cache
+        let script = "if ARGV[1] == 'w' then redis.call('incr', 'a') end return redis.call('mget', KEYS[1], 'b')"
+        func run(_ argument: String) throws -> (answer: String, calls: Int) {
+            cache.calls = []
+            return (try talk.say(words: "EVAL", script, "1", "a", argument), cache.calls.count)
+        }
+        cache.hasHits = true
+        #expect(try run("r").calls > 0 && run("r") == ("*2/$-1/$-1/", 0))
+        cache.beforeStamp = { [unowned cache] in cache.store(CacheKey("a"), [50]) }
+        #expect(try run("r").answer == "*2/$1/2/$-1/")
+        cache.beforeStamp = {}
+        #expect(try run("w").answer == "*2/$1/3/$-1/" && cache.entries[CacheKey("a")]?.value == [51])
+        #expect(try run("r").calls > 0)
+    }
+
+    @Test("what every answer is copied as stays small")
+    func sizes() {
+        #expect(MemoryLayout<CacheResult>.size <= 48)
+        #expect(MemoryLayout<ServiceResult>.size <= 96)
+        #expect(MemoryLayout<SlotReply>.size <= 104)
+    }
+}
