@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """These are the loads, which every server gets in the same shape."""
 
+import itertools
 import random
 from dataclasses import dataclass
 
@@ -8,6 +9,10 @@ BODY = b"x" * 100
 READ_KEYS = 2000
 # These are so many that the writes in flight seldom meet at a key.
 WRITTEN_KEYS = 100_000
+# The summed chances of the keys that are read, by Zipf's law.
+SKEW = list(itertools.accumulate(rank ** -0.99 for rank in range(1, READ_KEYS + 1)))
+READS_PER_WRITE = 9
+MGET_KEYS = 10
 PREFETCH = 32
 LEASE_SECONDS = 3600
 # The script reads before it writes, as a rate limiter does.
@@ -37,14 +42,23 @@ class Load:
         """A transaction is sent as one request, and each of its commands has a reply."""
         return 4 if self.kind == "multi" else 1
 
+    @property
+    def reads(self) -> bool:
+        """Such a load needs its keys to be there."""
+        return self.kind in ("get", "mget", "mixed", "http")
+
     def queue_names(self, prefix: str) -> list[str]:
         """Returns the queues to which each client publishes in turn."""
         return [prefix] if self.queues == 1 else [f"{prefix}-{number}" for number in range(self.queues)]
 
     def keys(self, client: int) -> list[str]:
         """Returns the keys that a client reads or writes. They are random, but the same for every server."""
-        keys, count = (READ_KEYS, READ_KEYS // 4) if self.kind == "get" else (WRITTEN_KEYS, WRITTEN_KEYS // 50)
-        return [f"{self.kind}:{number}" for number in random.Random(client).sample(range(keys), count)]
+        chance = random.Random(client)
+        if self.kind == "mixed":
+            return [f"get:{number}" for number in chance.choices(range(READ_KEYS), cum_weights=SKEW, k=READ_KEYS)]
+        if self.reads:
+            return [f"get:{number}" for number in chance.sample(range(READ_KEYS), READ_KEYS // 4)]
+        return [f"{self.kind}:{number}" for number in chance.sample(range(WRITTEN_KEYS), WRITTEN_KEYS // 50)]
 
     def lock_name(self, prefix: str, client: int) -> str:
         """Returns the lock that a client takes."""
@@ -67,4 +81,10 @@ LOADS = [
     Load("hot-counter", "hot-keys", "incr", "INCR of one key, 50 connections", 50),
     Load("hot-script", "hot-keys", "script", "Script that reads and writes one key, 50 connections", 50),
     Load("hot-multi", "hot-keys", "multi", "MULTI with INCR and EXPIRE of one key, 50 connections", 50),
+    Load("mget", "applications", "mget", "MGET of ten cached keys, 50 connections", 50),
+    Load("http-get", "applications", "http", "Cached GET by HTTP, 50 connections", 50),
+    Load("mixed", "applications", "mixed", "Nine GETs to one SET of skewed keys, 50 connections", 50),
+    Load("set-token", "applications", "token", "SET EX with a token, 50 connections with 16 in flight", 50, depth=16),
+    Load("scripts-pipelined", "applications", "scripts", "Scripts on many keys, 1 connection with 128 in flight", 1,
+         depth=128),
 ]

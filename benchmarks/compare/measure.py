@@ -76,10 +76,11 @@ class Generator:
     def measure(self, server: Server, load: Load, name: str) -> Sample:
         """Puts a load on a server, with locks, queues or a hot key of this name."""
         connections, count = server.prepare(load, name), min(GENERATORS, load.clients)
+        protocol = "http" if load.kind == "http" else server.protocol
         before = server.processor_seconds()
         try:
             with ThreadPoolExecutor(count) as pool:
-                parts = list(pool.map(lambda at: self.run(server.protocol, load, connections[at::count]), range(count)))
+                parts = list(pool.map(lambda at: self.run(protocol, load, connections[at::count]), range(count)))
             used = server.processor_seconds() - before
         finally:
             for connection in connections:

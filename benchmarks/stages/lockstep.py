@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from ..compare.servers.base import BenchError, compile_c, processor_clock
-from ..compare.servers.resp import RESPConnection, Syncline, check_leaders
+from ..compare.servers.resp import GuardedSyncline, RESPConnection, Syncline, check_leaders
 from .callgrind import CALLGRIND, DETERMINISTIC, without_debug_information
 
 Value = TypeVar("Value")
@@ -66,16 +66,16 @@ class Lockstep(Syncline):
         with file.open("r+b") as opened:
             self.shared = Shared.from_buffer(mmap.mmap(opened.fileno(), 0))
         program = without_debug_information(Path(self.program), self.folder)
-        http_ports = self.spawn_nodes(
+        self.http_ports = self.spawn_nodes(
             [*CALLGRIND, "--instr-atstart=no", "--callgrind-out-file=profile-%p", program, "node",
              "--wal-segment-bytes", "8MiB"], LD_PRELOAD=library, LOCKSTEP_FILE=file, **DETERMINISTIC)
         for node in range(self.nodes):
             self.pause(node)
-        self.retry(lambda: check_leaders(Client(self, http_ports[0])))
+        self.retry(lambda: check_leaders(Client(self, self.http_ports[0])))
         for _ in range(START_TICKS):
             self.tick()
         for port in self.ports:
-            self.retry(lambda: Client(self, port).call("DBSIZE"))
+            self.retry(lambda: self.check_shards(Client(self, port)))
 
     def pause(self, node: int) -> None:
         """Stops a node when it has nothing more to do."""
@@ -122,6 +122,10 @@ class Lockstep(Syncline):
         yield [self.folder / f"profile-{process.pid}.{self.shared.phase // 2 + 1}" for process in self.processes]
         self.shared.phase += 1
         self.settle()
+
+
+class GuardedLockstep(Lockstep, GuardedSyncline):
+    """These nodes also require tokens."""
 
 
 class Client(RESPConnection):

@@ -33,7 +33,7 @@ typedef struct {
 
 // A reader handles the first frame of the input and returns its length, or 0 if it is incomplete.
 typedef size_t Reader(Connection *connection, const char *input, size_t length);
-Reader read_resp, read_grpc, read_nats, read_amqp;
+Reader read_resp, read_http, read_grpc, read_nats, read_amqp;
 
 // Gives the frames of a gRPC request the id of the connection's next stream.
 void number_stream(const Connection *connection, char *frames, size_t length);

@@ -136,6 +136,7 @@ static void print_result(double busy) {
 
 static Reader *reader_of(const char *protocol) {
     if (strcmp(protocol, "resp") == 0) return read_resp;
+    if (strcmp(protocol, "http") == 0) return read_http;
     if (strcmp(protocol, "grpc") == 0) return read_grpc;
     if (strcmp(protocol, "nats") == 0) return read_nats;
     if (strcmp(protocol, "amqp") == 0) return read_amqp;

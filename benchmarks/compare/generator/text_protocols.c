@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// These readers understand as much of RESP and of NATS' protocol as the loads need.
+// These readers understand as much of RESP, HTTP and NATS' protocol as the loads need.
 #include "generator.h"
 
 static void append_text(Connection *connection, const char *text) { append(connection, text, strlen(text)); }
@@ -46,6 +46,17 @@ size_t read_resp(Connection *connection, const char *input, size_t length) {
     } else if (connection->request_count > 0) {
         count_answer(connection);
     }
+    return frame;
+}
+
+size_t read_http(Connection *connection, const char *input, size_t length) {
+    const char *body = after("\r\n\r\n", input, length);
+    if (!body) return 0;
+    const char *size = after("Content-Length: ", input, body - input);
+    if (!size || strncmp(input, "HTTP/1.1 200", 12) != 0) refused(input, length);
+    size_t frame = body - input + atol(size);
+    if (frame > length) return 0;
+    count_answer(connection);
     return frame;
 }
 

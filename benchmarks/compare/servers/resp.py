@@ -4,15 +4,19 @@
 import functools
 import hashlib
 import json
+import secrets
 from abc import abstractmethod
 from pathlib import Path
 from typing import Any
 
-from ..loads import BODY, LEASE_SECONDS, PREFETCH, READ_KEYS, SCRIPT, Load
+from ..loads import BODY, LEASE_SECONDS, MGET_KEYS, PREFETCH, READ_KEYS, READS_PER_WRITE, SCRIPT, Load
 from .base import HOST, BenchError, Connection, Server, compile_c, free_ports
 
 BATCH = 200
 SCRIPT_DIGEST = hashlib.sha1(SCRIPT.encode()).hexdigest()
+ADMIN_TOKEN = secrets.token_hex(20)
+USER = "application"
+USER_TOKEN = secrets.token_hex(20)
 
 
 def encode(*words: object) -> bytes:
@@ -21,10 +25,36 @@ def encode(*words: object) -> bytes:
     return b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
 
 
+def http_get(path: str, *fields: str) -> bytes:
+    """Returns the bytes of an HTTP request."""
+    return "\r\n".join([f"GET {path} HTTP/1.1", f"Host: {HOST}", *fields, "", ""]).encode()
+
+
+def http_body(http: Connection) -> bytes:
+    """Returns the body of the next answer."""
+    headers = dict(line.lower().partition(b": ")[::2] for line in iter(http.read_line, b""))
+    return http.read(int(headers[b"content-length"]))
+
+
+def cache_request(kind: str, key: str, place: int) -> bytes:
+    """Returns the request at this place of a client's list."""
+    if kind == "http":
+        return http_get(f"/v1/cache/{key}")
+    if kind == "token":
+        return encode("SET", key, BODY, "EX", LEASE_SECONDS)
+    if kind == "scripts":
+        return encode("EVALSHA", SCRIPT_DIGEST, 1, key)
+    is_write = kind == "set" or kind == "mixed" and place % (READS_PER_WRITE + 1) == 0
+    return encode("SET", key, BODY) if is_write else encode("GET", key)
+
+
 @functools.cache
 def cache_requests(load: Load, client: int) -> list[bytes]:
-    """Returns a command for each of one client's keys."""
-    return [encode("SET", key, BODY) if load.kind == "set" else encode("GET", key) for key in load.keys(client)]
+    """Returns the requests for one client's keys."""
+    keys = load.keys(client)
+    if load.kind == "mget":
+        return [encode("MGET", *keys[start:start + MGET_KEYS]) for start in range(0, len(keys), MGET_KEYS)]
+    return [cache_request(load.kind, key, place) for place, key in enumerate(keys, start=client)]
 
 
 def hot_request(load: Load, key: str) -> bytes:
@@ -38,9 +68,8 @@ def hot_request(load: Load, key: str) -> bytes:
 
 def check_leaders(http: Connection) -> None:
     """Fails until each shard has its preferred leader, so that two clusters divide their work in the same way."""
-    http.socket.sendall(f"GET /v1/cluster/shards HTTP/1.1\r\nHost: {HOST}\r\n\r\n".encode())
-    headers = dict(line.lower().partition(b": ")[::2] for line in iter(http.read_line, b""))
-    shards = json.loads(http.read(int(headers[b"content-length"]))).get("shards")
+    http.socket.sendall(http_get("/v1/cluster/shards", f"Authorization: Bearer {ADMIN_TOKEN}"))
+    shards = json.loads(http_body(http)).get("shards")
     if not shards or any([shard["leader"]] != shard["holders"][:1] for shard in shards):
         raise BenchError("Some shards do not have their preferred leaders.")
 
@@ -65,6 +94,15 @@ class RESPConnection(Connection):
             return [self.answer() for _ in range(int(rest) * (2 if kind == b"%" else 1))]
         return rest
 
+    def log_in(self, *credentials: str) -> "RESPConnection":
+        """Returns the connection itself."""
+        self.call("AUTH", *credentials)
+        return self
+
+    def create_user(self) -> None:
+        """Makes Syncline's principal for the load with a token."""
+        self.log_in(ADMIN_TOKEN).call("TOKEN.CREATE", USER, "GRANT", "read,write cache:token:*", "SECRET", USER_TOKEN)
+
 
 class RESPServer(Server):
     """These servers get the very same bytes for the cache."""
@@ -72,16 +110,24 @@ class RESPServer(Server):
     protocol = "resp"
     is_filled = False
 
+    def connect(self, load: Load) -> list[RESPConnection]:
+        """Opens the connections of a load."""
+        connections = [RESPConnection(port) for port in self.spread(load)]
+        return [each.log_in(USER, USER_TOKEN) for each in connections] if load.kind == "token" else connections
+
     def prepare(self, load: Load, name: str) -> list[RESPConnection]:
         """Gives each connection its commands."""
-        connections = [RESPConnection(port) for port in self.spread(load)]
-        if load.kind == "get" and not self.is_filled:
+        connections = self.connect(load)
+        if load.reads and not self.is_filled:
             self.fill()
-        if load.kind == "script":
+        if load.kind == "mixed":
+            # Its writes take the keys out of the nodes' memory.
+            self.is_filled = False
+        if load.kind in ("script", "scripts"):
             for connection in connections[:self.nodes]:
                 connection.call("SCRIPT", "LOAD", SCRIPT)
         for index, connection in enumerate(connections):
-            if load.bench == "cache":
+            if load.bench in ("cache", "applications"):
                 connection.requests = cache_requests(load, index)
             elif load.bench == "hot-keys":
                 connection.requests = [hot_request(load, name)]
@@ -115,7 +161,10 @@ class Syncline(RESPServer):
     """This is the server under test."""
 
     name = "Syncline"
-    kinds = {"lock", "contend", "publish", "scatter", "deliver", "get", "set", "incr", "script", "multi"}
+    kinds = {"lock", "contend", "publish", "scatter", "deliver", "get", "set", "incr", "script", "multi", "mget",
+             "http", "mixed", "token", "scripts"}
+    # The nodes that require tokens, which run only during the load that has one.
+    guarded: "Syncline | None" = None
     setup = ("Three nodes run with the default settings, and a majority syncs each change before it is answered. "
              "All locks are in one Raft group, and so is each queue, but keys are spread over all shards. "
              "Each node answers reads from its own memory. Deliveries are logged, and each ack is answered.")
@@ -123,11 +172,46 @@ class Syncline(RESPServer):
     def start(self) -> None:
         """Starts three nodes."""
         self.read_version()
-        http_ports = self.spawn_nodes([self.program, "node"])
-        self.retry(lambda: check_leaders(Connection(http_ports[0])))
+        self.http_ports = self.spawn_nodes([self.program, "node"])
+        self.retry(lambda: check_leaders(Connection(self.http_ports[0])))
         for port in self.ports:
-            # The count needs an answer from the leader of every shard.
-            self.retry(lambda: RESPConnection(port).call("DBSIZE"))
+            self.retry(lambda: self.check_shards(RESPConnection(port)))
+
+    @staticmethod
+    def check_shards(connection: RESPConnection) -> None:
+        """Counts the keys, which needs an answer from the leader of every shard."""
+        connection.call("DBSIZE")
+
+    def connect(self, load: Load) -> list[RESPConnection]:
+        """Leads a load by HTTP, or with a token, to the ports for it."""
+        if load.kind == "http":
+            return [RESPConnection(self.http_ports[self.ports.index(port)]) for port in self.spread(load)]
+        if load.kind != "token":
+            return super().connect(load)
+        self.guarded = GuardedSyncline(self.program, self.folder / f"guarded-{self.first_node}")
+        self.guarded.start()
+        RESPConnection(self.guarded.ports[0]).create_user()
+        return RESPServer.connect(self.guarded, load)
+
+    def process_ids(self) -> list[int]:
+        """Returns the nodes that take the load."""
+        return self.guarded.process_ids() if self.guarded else super().process_ids()
+
+    def stop_guarded(self) -> None:
+        """Kills the nodes that require tokens."""
+        if self.guarded:
+            self.guarded.stop()
+        self.guarded = None
+
+    def clean_up(self, load: Load, name: str) -> int | None:
+        """Also ends the nodes that the load has needed."""
+        self.stop_guarded()
+        return super().clean_up(load, name)
+
+    def stop(self) -> None:
+        """Kills all nodes."""
+        self.stop_guarded()
+        super().stop()
 
     def spawn_nodes(self, command: list[object], **variables: object) -> list[int]:
         """Runs the command for each node, and returns the HTTP ports."""
@@ -159,6 +243,22 @@ class Syncline(RESPServer):
         return int(RESPConnection(self.ports[0]).call("QUEUE.DELETE", name))
 
 
+class GuardedSyncline(Syncline):
+    """These nodes require tokens."""
+
+    def spawn_nodes(self, command: list[object], **variables: object) -> list[int]:
+        """Gives the nodes an admin token."""
+        file = self.folder / "admin-token"
+        file.touch(mode=0o600)
+        file.write_text(ADMIN_TOKEN)
+        return super().spawn_nodes(command, SYNCLINE_ADMIN_TOKEN_FILE=file, **variables)
+
+    @staticmethod
+    def check_shards(connection: RESPConnection) -> None:
+        """Logs in first."""
+        Syncline.check_shards(connection.log_in(ADMIN_TOKEN))
+
+
 class OldSyncline(Syncline):
     """Another program of Syncline shows what a change has gained."""
 
@@ -170,8 +270,8 @@ class Floor(Syncline):
     """The floor gets Syncline's commands, and shows what the machine allows."""
 
     name = "Floor"
-    # Nobody would wait for a lock.
-    kinds = Syncline.kinds - {"contend"}
+    # Nobody would wait for a lock, and it knows neither MGET, HTTP nor tokens.
+    kinds = Syncline.kinds - {"contend", "mget", "http", "token"}
     keeps_data = False
     weaker = "keeps nothing"
     setup = ("Three processes in C forward the bytes of Syncline's commands to one leader, replicate them, and answer "
@@ -196,7 +296,7 @@ class Redis(RESPServer):
 
     name = "Redis"
     command = "redis-server"
-    kinds = {"lock", "publish", "scatter", "get", "set", "incr", "script", "multi"}
+    kinds = {"lock", "publish", "scatter", "get", "set", "incr", "script", "multi", "mget", "mixed", "token", "scripts"}
     nodes = 1
     weaker = "one node"
     setup = ("One node runs with appendfsync always, so it syncs each change but replicates nothing. "
@@ -209,7 +309,8 @@ class Redis(RESPServer):
         self.read_version()
         self.spawn(self.program, "--bind", HOST, "--port", self.ports[0], "--save", "", "--appendonly", "yes",
                    "--appendfsync", "always")
-        self.retry(lambda: RESPConnection(self.ports[0]).call("PING"))
+        rights = ("on", f">{USER_TOKEN}", "~token:*", "+@all")
+        self.retry(lambda: RESPConnection(self.ports[0]).call("ACL", "SETUSER", USER, *rights))
 
     def requests(self, load: Load, name: str, connection: RESPConnection, index: int) -> list[bytes]:
         """Loads the script for locks."""
