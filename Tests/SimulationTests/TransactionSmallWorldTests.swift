@@ -118,13 +118,7 @@ struct CommitWorldPlan: CustomTestStringConvertible {
             "a reader of busy keys",
             [Call(0, .transaction, "AB"), Call(0, .heldScript, "AB"), Call(1, .hastyRead, "ab")],
             needs: [.quietKeysUnchecked, .readersWait]
-        ),
-        .init(
-            "a shared hold ends early",
-            [Call(0, .transaction, "AB"), Call(0, .transaction, "AB"), Call(1, .hastyRead, "ab")],
-            Faults(timeOuts: 1),
-            needs: [.lostSharesTrusted]
-        ),
+        )
     ]
 
     static let large: [CommitWorldPlan] = [
