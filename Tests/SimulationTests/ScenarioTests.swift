@@ -209,10 +209,10 @@ struct ScenarioTests {
     }
 
     @Test(
-        "peeks, followers, shared holds and I/O threads keep the one order",
+        "peeks, riders, shared holds and I/O threads keep the one order",
         .slow,
         arguments: [
-            ("job-queues", [Probe.convoyFollowed, .homePeeked]), ("readers", [.shareConfirmed]),
+            ("job-queues", [Probe.convoyRidden, .homePeeked]), ("readers", [.shareConfirmed]),
             ("io-threads", [.cacheWritten, .waitGranted]),
         ]
     )

@@ -27,7 +27,7 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     /// What a peek has read is no condition of the commit.
     case peekIsNoCondition
     /// A connection's later transactions stay in a convoy that an earlier one has left.
-    case followersOvertake
+    case ridersOvertake
     /// Each member whose operations were forwarded gets the answers of the first.
     case firstAnswersForAll
 

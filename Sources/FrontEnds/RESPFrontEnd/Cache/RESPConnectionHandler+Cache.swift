@@ -69,17 +69,17 @@ extension RESPConnectionHandler {
         tracker?.beginOwnWrites(request, slot: slot)
         let host = id == .exec || id.isAboutScripts ? scriptHost : nil
         if let host {
-            if let result = followers.takeResult(of: slot) {
+            if let result = riders.takeResult(of: slot) {
                 if case .transacted(let done) = result { gate.meter?.spend(operations: done.calls) }
                 cache?.count(hits: 1)
                 return completion(result)
             }
-            if mayLead, replies.hasWaiting { host.followers = offerFollowers() }
+            if mayLead, replies.hasWaiting { host.riders = offerRiders() }
         }
         cache?.perform(request, as: table[id].name, scripts: host, keepsValues: keepsValues, isUse: isUse(id)) {
             outcome in
-            host?.followers = []
-            let result = host == nil ? outcome : self.followers.settle(outcome)
+            host?.riders = []
+            let result = host == nil ? outcome : self.riders.settle(outcome)
             if case .transacted(let done) = result { self.gate.meter?.spend(operations: done.calls) }
             self.tracker?.endOwnWrites(request, result)
             self.tracker?.confirmReads(request, result, slot: slot, askedAt: askedAt)

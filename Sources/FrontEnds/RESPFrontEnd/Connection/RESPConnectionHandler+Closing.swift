@@ -9,7 +9,7 @@ extension RESPConnectionHandler {
         guard !isClosing else { return }
         closing.begin(lingering: line != nil)
         // What was queued but not started was never begun and stays so, unless it follows in a convoy.
-        replies.removeWaiting(from: followers.end)
+        replies.removeWaiting(from: riders.end)
         if let line { append(.quit, input.lastActivity, .answered(.fatal(line))) }
         cancelWaiting()
         advance()

@@ -139,9 +139,9 @@ extension RESPConnectionHandler {
             guard !replies.hasStarted else { return false }
             let number = replies.start(nil).number
             caller.perform(request, as: table[slot.id].name) { self.answer(number, .result($0, form)) }
-        case .queued(let queued, _, _) where followers.isUnderWay(after: queued.slot): return false
-        // Its transaction was checked as a follower, and is done.
-        case .queued(let queued, _, _) where followers.hasResult(after: queued.slot): replies.pass(.status("QUEUED"))
+        case .queued(let queued, _, _) where riders.isUnderWay(after: queued.slot): return false
+        // Its transaction was checked as a rider, and is done.
+        case .queued(let queued, _, _) where riders.hasResult(after: queued.slot): replies.pass(.status("QUEUED"))
         case .queued(let queued, let command, let request): replies.pass(check(slot.id, command, request, of: queued))
         case .exec(let queued):
             guard !replies.hasStarted, hasRoomForAnswers else { return false }

@@ -72,7 +72,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var watched = WatchedKeys()
     /// What the present login lends to its scripts, once it has run any.
     var host: ScriptHost?
-    var followers = Followers()
+    var riders = Riders()
 
     // MARK: Pushes
 

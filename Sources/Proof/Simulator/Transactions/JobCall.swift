@@ -61,7 +61,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     }
 
     /// Returns the calls that wait behind this one on its connection.
-    func drawFollowers() -> [(call: JobCall, transaction: RequestTransaction)] {
+    func drawRiders() -> [(call: JobCall, transaction: RequestTransaction)] {
         guard transactions.swarm.hasJobQueues, job.kind == .script || job.kind == .transaction else { return [] }
         return (0..<transactions.draw([0, 0, 1, 3])).map { _ in
             let kind = transactions.draw([job.kind, job.kind, job.kind, .script, .transaction])

@@ -45,15 +45,15 @@ extension Simulation {
         let call = JobCall(job, transactions, hasOldNodes: swarm.growth?.origin == .oldProgram)
         let shared = process.scripts.loop(connection.port.loop, budget)
         options.plant(in: shared)
-        let followers = call.drawFollowers()
-        let calls = [call] + followers.map(\.call)
+        let riders = call.drawRiders()
+        let calls = [call] + riders.map(\.call)
         let host = ScriptHost(process.scripts, loop: shared, accessContext: connection.caller.accessContext) {
             [options] _, script, host in
             // The script may have moved to another loop.
             options.plant(in: host.loop)
             return calls.first { [$0.number] == SerialOrder.list(script.arguments[0]) } ?? call
         }
-        host.followers = followers.map(\.transaction)
+        host.riders = riders.map(\.transaction)
         // A convoy's members share one write, in which the log shows each of them only if all append.
         host.needsVersions = !transactions.swarm.hasConvoys
         let answered = process.whileAlive { [unowned self] (result: CacheResult) in
@@ -73,9 +73,9 @@ extension Simulation {
         connection.caller.cache.perform(request, as: "EXEC", scripts: host, completion: answered)
     }
 
-    /// Followers without a result must have done nothing, and the others must not be seen by those before them.
+    /// Riders without a result must have done nothing, and the others must not be seen by those before them.
     private func note(_ results: [CacheResult], of calls: [JobCall], _ transactions: SimTransactions) {
-        if results.count > 1 { probes.hit(.convoyFollowed) }
+        if results.count > 1 { probes.hit(.convoyRidden) }
         for (place, call) in calls.enumerated() {
             let outcome = place < results.count ? call.outcome(of: results[place]) : .notDone
             transactions.order.end(call.number, outcome)

@@ -190,7 +190,7 @@ package struct PlantedBug: Sendable {
             others: [.commitOrder, .exactlyOnce]
         ),
         PlantedBug(
-            name: "followers-overtake",
+            name: "riders-overtake",
             scenario: "job-queues",
             checker: .commitAtomicity,
             seeds: 20,

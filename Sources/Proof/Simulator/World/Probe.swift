@@ -27,7 +27,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case cacheSetsShared, storeEvicted
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
-    case commitNeedsUpgrade, redisFetched, convoyShared, convoyFollowed, homePeeked, scriptOnLines, shareConfirmed
+    case commitNeedsUpgrade, redisFetched, convoyShared, convoyRidden, homePeeked, scriptOnLines, shareConfirmed
     case principalChanged, principalsRead
 
     case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung

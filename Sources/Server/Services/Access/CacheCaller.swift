@@ -51,7 +51,7 @@ package final class CacheCaller {
         do { try accessContext.require(permissions, for: name) } catch { return completion(.failed(error)) }
         if let host {
             // One that lacks a grant is refused and audited in its own turn.
-            host.followers = host.followers.prefix {
+            host.riders = host.riders.prefix {
                 CacheRequest.transaction($0).permissions(of: accessContext.login).allSatisfy(accessContext.login.may)
             }
         }

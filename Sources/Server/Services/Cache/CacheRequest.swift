@@ -123,7 +123,7 @@ package enum CacheResult: Sendable, Equatable {
     case written(CacheAnswer, version: CacheVersion)
     case writes([CacheWritten])
     indirect case transacted(CacheTransacted)
-    /// The results of a transaction and of as many of `ScriptHost.followers` as have shared its commit.
+    /// The results of a transaction and of as many of `ScriptHost.riders` as have shared its commit.
     case convoyed([CacheResult])
     /// A check of this key does not hold, and nothing was done.
     case checkFailed(CacheKey)

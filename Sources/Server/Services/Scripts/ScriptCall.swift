@@ -39,7 +39,7 @@ package final class ScriptHost {
     package var needsVersions = false
     /// The transactions that wait behind the present one on its connection. The first of them may share its commit,
     /// and nothing is done of the others.
-    package var followers: [RequestTransaction] = []
+    package var riders: [RequestTransaction] = []
     let start: Start
 
     package typealias Start = @Sendable (ScriptProgram, ScriptCall, ScriptHost) -> any ScriptRun
@@ -50,9 +50,9 @@ package final class ScriptHost {
 
     /// Returns a function that makes the same host on the loop that calls it.
     func forOtherLoop(budget: RequestBudget) -> @Sendable (any EventLoop) -> ScriptHost {
-        { [store, accessContext, start, followers] loop in
+        { [store, accessContext, start, riders] loop in
             let host = ScriptHost(store, loop: store.loop(loop, budget), accessContext: accessContext, start: start)
-            host.followers = followers
+            host.riders = riders
             return host
         }
     }

@@ -7,7 +7,7 @@ import SynclinePrimitives
 
 /// One convoy, from its departure to its answers: it holds and peeks at the keys, runs the members and commits.
 final class ConvoyRun {
-    /// A transaction and its followers.
+    /// A transaction and its riders.
     private final class Party {
         let run: TransactionRun
         /// Those that have yet to run, and those that have run.
@@ -16,7 +16,7 @@ final class ConvoyRun {
 
         init(_ run: TransactionRun) {
             self.run = run
-            waiting = [run.body] + run.followers[...]
+            waiting = [run.body] + run.riders[...]
         }
     }
 
@@ -187,7 +187,7 @@ final class ConvoyRun {
         isWithinMember = false
     }
 
-    /// The member leaves without a trace, and so do its followers. A follower gets its own turn on its connection.
+    /// The member leaves without a trace, and so do its riders. A rider gets its own turn on its connection.
     private func dismiss(_ body: TransactionBody, _ fate: ConvoyFate) {
         let party = parties[current]
         convoy.count(load(of: body), hasLeft: true)
@@ -195,7 +195,7 @@ final class ConvoyRun {
         overlay.undoMember()
         isWithinMember = false
         if party.members.isEmpty { leavers.append((party.run, fate)) }
-        let overtakes = !party.members.isEmpty && convoys.table.leavesOut(.followersOvertake)
+        let overtakes = !party.members.isEmpty && convoys.table.leavesOut(.ridersOvertake)
         party.waiting = overtakes ? party.waiting.dropFirst() : []
     }
 

@@ -37,16 +37,16 @@ final class TransactionBody {
     /// Its script, if it is nothing else.
     var script: ScriptProgram? { programs.count == 1 ? try? programs[0]?.get() : nil }
 
-    /// Returns those of the host's followers that can share a convoy with this transaction as they are.
-    func followers(_ service: CacheService) -> [TransactionBody] {
-        guard let host, !host.followers.isEmpty else { return [] }
+    /// Returns those of the host's riders that can share a convoy with this transaction as they are.
+    func riders(_ service: CacheService) -> [TransactionBody] {
+        guard let host, !host.riders.isEmpty else { return [] }
         // A commit of several keys is always logged, and waits for Redis if one of them does.
         let isOrdinary = { (key: CacheKey) in service.port.isLogged(key) && !service.port.waitsForRedis(key) }
         let takesOtherKeys = plan.named.allSatisfy(isOrdinary)
         var found: [TransactionBody] = []
         var keys = KeyIndex(plan.named)
         var textBytes = 0
-        for transaction in host.followers.prefix(ConvoyLimits.members - 1) {
+        for transaction in host.riders.prefix(ConvoyLimits.members - 1) {
             let next = TransactionBody(transaction, host: host, isUse: isUse)
             var survey = TransactionPlan.Survey(transaction.checks, encryption: service.encryption)
             for request in transaction.requests { survey.add(request, mayUse: host.mayUse) }

@@ -39,7 +39,7 @@ final class TransactionRun {
     /// The loop's convoys, or nil once the transaction has to run alone.
     private var convoys: Convoys?
     /// The transactions of its connection that travel behind it in a convoy.
-    private(set) var followers: [TransactionBody] = []
+    private(set) var riders: [TransactionBody] = []
     /// The keys that its last attempt in a convoy has used, and those that it could not peek at.
     var usedInConvoy: [CacheKey] = []
     var unpeeked: [CacheKey] = []
@@ -110,7 +110,7 @@ final class TransactionRun {
             if body.programs.isEmpty { body.programs = found } else { body.programs += found }
             guard body.programs.count < body.transaction.requests.count else {
                 if body.programs.allSatisfy({ (try? $0?.get())?.isReadOnly == true }) { convoys = nil }
-                if convoys != nil { followers = body.followers(service) }
+                if convoys != nil { riders = body.riders(service) }
                 return go(.beginning)
             }
             var counted = counted
@@ -375,8 +375,8 @@ final class TransactionRun {
     private func ticket(having used: [CacheKey], _ convoys: Convoys) -> ConvoyTicket {
         var keys = convoys.expectedKeys(of: body)
         let hasGuesses = attempts == 1 && keys.count > body.plan.named.count
-        if attempts > 1 || !followers.isEmpty {
-            keys = (keys + used + usedInConvoy + unpeeked + followers.flatMap(convoys.expectedKeys)).distinct
+        if attempts > 1 || !riders.isEmpty {
+            keys = (keys + used + usedInConvoy + unpeeked + riders.flatMap(convoys.expectedKeys)).distinct
         }
         var ticket = ConvoyTicket(
             member: convoys.nextMember(),
@@ -385,13 +385,12 @@ final class TransactionRun {
             timeout: service.timeout,
             attempt: attempts
         )
-        ticket.size = 1 + followers.count
+        ticket.size = 1 + riders.count
         ticket.hasGuesses = hasGuesses
         ticket.hasChecks = !body.transaction.checks.isEmpty
-        ticket.needsValues = !body.plan.isForwarded || followers.contains { !$0.plan.isForwarded }
+        ticket.needsValues = !body.plan.isForwarded || riders.contains { !$0.plan.isForwarded }
         // Only an overlay knows the size of the values before it is too late to refuse them.
-        if followers.reduce(body.plan.returnedValues, { $0 + $1.plan.returnedValues }) > TransactionPlan.forwardedValues
-        {
+        if riders.reduce(body.plan.returnedValues, { $0 + $1.plan.returnedValues }) > TransactionPlan.forwardedValues {
             ticket.needsValues = true
         }
         // An old peek would not show that a watched key has come and gone.

@@ -11,7 +11,7 @@ import Testing
 @testable import SynclineServices
 
 @Suite("A connection's pipelined scripts and transactions")
-struct FollowerTests {
+struct RiderTests {
     /// The script uses a key that it does not declare, so only the connection can keep the order.
     private static func append(_ text: String, then rest: String = "") -> String {
         "EVAL local\tn=redis.call('append','log',ARGV[1]);\(rest)return(n) 1 \(text) \(text)"

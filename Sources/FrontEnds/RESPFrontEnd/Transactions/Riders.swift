@@ -5,7 +5,7 @@ import SynclineServices
 
 /// The scripts and transactions that wait behind a connection's running one, and are offered to its convoy. They stay
 /// in the queue. One that has shared the commit finds its result here in its turn, and any other then starts as usual.
-struct Followers {
+struct Riders {
     private static let maxWindow = ConvoyLimits.members - 1
 
     /// The most to offer. It follows what the convoys take, so that a pipeline is not prepared again for each command.
@@ -21,7 +21,7 @@ struct Followers {
         end = slot + 1
     }
 
-    /// Keeps the followers' results, and returns that of the transaction before them.
+    /// Keeps the riders' results, and returns that of the transaction before them.
     mutating func settle(_ outcome: CacheResult) -> CacheResult {
         guard !offered.isEmpty else { return outcome }
         let all = if case .convoyed(let all) = outcome { all } else { [outcome] }
@@ -45,7 +45,7 @@ struct Followers {
 
 extension RESPConnectionHandler {
     /// Returns the transactions that follow at once. A connection that keeps copies has to follow each by itself.
-    func offerFollowers() -> [RequestTransaction] {
+    func offerRiders() -> [RequestTransaction] {
         guard tracker == nil, !lacksDatabase else { return [] }
         var found: [RequestTransaction] = []
         var bytes = 0
@@ -61,8 +61,8 @@ extension RESPConnectionHandler {
                 found.append(transaction)
             default: return found
             }
-            followers.offer(number)
-            if found.count == followers.window { break }
+            riders.offer(number)
+            if found.count == riders.window { break }
         }
         return found
     }
