@@ -140,4 +140,25 @@ struct TransferTests {
         }
         #expect(cluster.readyLeader === others[1] && others[1].raft!.term == Term(2))
     }
+
+    @Test(
+        "A leader behind a slow link leaves its backlog, unless it is only drained or its vote is needed",
+        arguments: [(Reluctance.unable, 3, true), (.slow, 3, true), (.asked, 3, false), (.unable, 2, false)]
+    )
+    func backlog(cause: Reluctance, living: Int, leaves: Bool) {
+        let cluster = TestCluster {
+            $0.maxInflightAppends = 1
+            $0.maxBatchBytes = 1
+        }
+        #expect(cluster.run { cluster.converged })
+        let old = cluster.leader!
+        if living == 2 { cluster.crash(cluster.nodes.first { $0 !== old }!) }
+        cluster.faults.fastest = .milliseconds(20)
+        cluster.faults.slowest = .milliseconds(20)
+        for _ in 0..<1_000 { cluster.propose(old) }
+        cluster.step(old, .reluctance(cause))
+        cluster.run(milliseconds: 10_000)
+        #expect(cluster.readyLeader.map { $0 !== old } == leaves && (old.raft!.term > Term(1)) == leaves)
+        #expect(cluster.committed < LogIndex(1_000) && cluster.violations.isEmpty)
+    }
 }

@@ -9,7 +9,10 @@ struct Handover: Sendable {
         var deadline: Instant
         /// The commit index when the deadline was set.
         var commit: LogIndex
+        let began: Instant
         var asked = false
+        /// Whether only the target is fed, so that it can win without the whole log.
+        var leavesBacklog = false
     }
 
     /// The pause between two automatic attempts; doubled after each that did not last.
@@ -42,9 +45,13 @@ struct Handover: Sendable {
         preferredFitSince = nil
     }
 
-    mutating func start(_ target: NodeID, deadline: Instant, commit: LogIndex) {
-        transfer = Transfer(target: target, deadline: deadline, commit: commit)
+    mutating func start(_ target: NodeID, began: Instant, deadline: Instant, commit: LogIndex) {
+        transfer = Transfer(target: target, deadline: deadline, commit: commit, began: began)
     }
+
+    mutating func leaveBacklog() { transfer?.leavesBacklog = true }
+
+    func withholdsEntries(from node: NodeID) -> Bool { transfer?.leavesBacklog == true && transfer?.target != node }
 
     mutating func asked() {
         transfer?.asked = true
@@ -89,9 +96,19 @@ extension Raft {
 
     /// The target has to store the rest of the log and then its vote. An entry that was proposed meanwhile would cost
     /// it the election.
-    mutating func startTransfer(to target: Progress, _ now: Instant, _ effects: inout RaftEffects) {
+    mutating func startTransfer(
+        to target: Progress,
+        began: Instant? = nil,
+        _ now: Instant,
+        _ effects: inout RaftEffects
+    ) {
         let allowance = min(target.latency * 4, RaftConfiguration.longestAllowance)
-        handover.start(target.id, deadline: now + configuration.electionMax + allowance, commit: commitIndex)
+        handover.start(
+            target.id,
+            began: began ?? now,
+            deadline: now + configuration.electionMax + allowance,
+            commit: commitIndex
+        )
         continueTransfer(&effects)
     }
 
@@ -103,7 +120,17 @@ extension Raft {
         guard !transfer.asked, transfer.commit < commitIndex, commitIndex < log.lastIndex,
             let position = followerPosition(transfer.target), followers[position].match > transfer.commit
         else { return }
-        startTransfer(to: followers[position], now, &effects)
+        startTransfer(to: followers[position], began: transfer.began, now, &effects)
+        guard reluctance > .asked, now.since(transfer.began) >= RaftConfiguration.longestAllowance,
+            areQuorum(where: { now.since($0.lastHeard) < configuration.electionMax })
+        else { return }
+        // A slow link may need minutes for the backlog. Those who still want their entries send them to the successor.
+        handover.leaveBacklog()
+    }
+
+    /// Whether such followers can elect a leader without this one's vote.
+    private func areQuorum(where isCounted: (Progress) -> Bool) -> Bool {
+        quorum.result { node in followers.contains { $0.id == node && $0.connected && isCounted($0) } } == .won
     }
 
     /// Returns the node that this leader has asked to take over, if the message shows that a newer term has begun.
@@ -129,10 +156,12 @@ extension Raft {
         return now.since(since) >= configuration.electionMax * 3
     }
 
-    /// Asks the target to stand for election once it has the whole log.
+    /// Asks the target to stand for election once it has the whole log, or enough of it to win.
     mutating func continueTransfer(_ effects: inout RaftEffects) {
         guard let transfer = handover.transfer, !transfer.asked, let position = followerPosition(transfer.target),
-            followers[position].match == log.lastIndex
+            case let match = followers[position].match,
+            match == log.lastIndex
+                || transfer.leavesBacklog && areQuorum(where: { $0.id == transfer.target || $0.next.previous <= match })
         else { return }
         handover.asked()
         effects.sendNow.append(Envelope(to: followers[position].replica, message: .timeoutNow(term: term)))
