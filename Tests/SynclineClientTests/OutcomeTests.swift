@@ -69,6 +69,23 @@ struct OutcomeTests {
         await server.stop()
     }
 
+    @Test("a repeat that the deadline cuts short keeps the refusal before it, with an unknown outcome")
+    func cutShort() async throws {
+        let refused = Mutex<Set<String>>([])
+        let server = try await LoopbackServer.start { words, _ in
+            refused.withLock { $0.insert(words[0]).inserted } ? .error("BUSY too much to do") : .silence
+        }
+        let limits = configuration {
+            $0.requestTimeout = .seconds(5)
+            $0.attemptTimeout = .seconds(60)
+        }
+        let client = client(server.port, limits)
+        let error = await #expect(throws: SynclineError.self) { try await session(client).release("a") }
+        #expect(error?.code == .busy && error?.outcome == .unknown)
+        await client.close()
+        await server.stop()
+    }
+
     @Test("a wait whose node went away while it waited: that nobody can be reached does not say that nothing was done")
     func unreachableAfterSending() async throws {
         let started = Mutex<LoopbackServer?>(nil)

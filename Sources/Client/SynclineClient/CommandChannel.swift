@@ -113,7 +113,9 @@ actor CommandChannel {
                 if isFinal || (isUnknown && repeatable == .no) {
                     results[index] = .failure(failure.after(unknownSending: isUnknown, doubtful: doubtful))
                 } else {
-                    lastError = failure
+                    // An attempt that the deadline has cut short says less than the node's refusal before it.
+                    let isCutShort = failure.code == .timeout && ContinuousClock.now >= deadline
+                    if !isCutShort || lastError?.isTransient != true { lastError = failure }
                     configuration.logger?.debug(
                         "a request is sent again",
                         metadata: ["command": "\(commands[index].verb)", "code": "\(failure.code.rawValue)"]
