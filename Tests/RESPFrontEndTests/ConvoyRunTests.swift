@@ -311,4 +311,19 @@ struct ConvoyRunTests {
         try talks[1].say(words: "EVAL", increment, "2", "b", "config")
         #expect(first.cache.held.map(\.text) == ["turn a", "snapshot b config"])
     }
+
+    @Test("a script forgets the key at which it has lost when that cannot be held")
+    func lostKeyDown() throws {
+        let first = try occupy(CacheTalk())
+        let cache = first.cache
+        let script = "EVAL return(redis.call('incr',ARGV[1])) 0 "
+        let talks = try [CacheTalk(first.world), CacheTalk(first.world)]
+        try talks[0].say(script + "a")
+        cache.complete(1)
+        cache.holdFailure = .unavailable(reason: "no leader")
+        for _ in 0..<2 { cache.complete() }
+        try first.say(limiter)
+        try talks[1].say(script + "b")
+        #expect(cache.calls.last == "snapshot b")
+    }
 }

@@ -78,6 +78,25 @@ struct PlainRunTests {
         #expect(try run("r").calls > 0)
     }
 
+    @Test("a caller without a grant of the cache has no script compiled")
+    func scriptWithoutGrant() throws {
+        let world = try CacheWorld(principals: Principal("ada", ["read cache:a"]), Principal("bob", ["read queue:q"]))
+        #expect(try world.talk(as: "ada").say("EVAL return(1) 0") == ":1/")
+        #expect(try world.talk(as: "bob").say("EVAL return(2) 0").hasPrefix("-NOPERM"))
+        #expect(world.services.scripts.count == 1)
+    }
+
+    @Test("SETs that are answered at once keep their order around a command that waits")
+    func answeredAtOnce() throws {
+        let talk = try CacheTalk()
+        talk.cache.holds = true
+        try talk.say("INCR n")
+        talk.cache.holds = false
+        #expect(try talk.say("SET a 1|SET b 2|GET a|SET a 3") == "")
+        talk.cache.completeAll()
+        #expect(try talk.heard() == ":1/+OK/+OK/$1/1/+OK/" && talk.cache.calls.count == 5)
+    }
+
     @Test("what every answer is copied as stays small")
     func sizes() {
         #expect(MemoryLayout<CacheResult>.size <= 48)

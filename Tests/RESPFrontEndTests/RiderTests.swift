@@ -89,4 +89,21 @@ struct RiderTests {
         talk.cache.completeAll()
         #expect(try talk.heard() == "*1/:1/+OK/+QUEUED/*1/:2/" && !talk.isOpen)
     }
+
+    @Test("those that share a commit are not told that they were refused when the login ends meanwhile")
+    func revoked() throws {
+        let talk = try CacheWorld(principals: Principal("ada", ["read,write cache:a"])).talk(as: "ada")
+        talk.cache.holds = true
+        try talk.say("MULTI|INCR a|EXEC|MULTI|INCR a|EXEC")
+        talk.world.services.authenticator.knowing([])
+        talk.cache.completeAll()
+        #expect(try talk.heard().hasPrefix("*1/:1/+OK/+QUEUED/*1/:2/"))
+    }
+
+    @Test("those that return more values than a home may are read at the node", arguments: [2, 12])
+    func returnedValues(count: Int) throws {
+        let talk = try CacheTalk()
+        _ = try pipeline(Array(repeating: "MULTI|INCR a|GET a|EXEC", count: count), on: talk)
+        #expect(talk.cache.calls == (count == 2 ? ["commit a"] : ["turn a", "commit a"]))
+    }
 }

@@ -170,6 +170,19 @@ struct QueueServiceTests {
         #expect(bench.port.waiterCount == 0 && bench.port.cancelled == 3)
     }
 
+    @Test("a repeated attempt that asks for fewer messages gets no more")
+    func smallerRepeat() {
+        let bench = QueueBench()
+        bench.declare("q", lanes: 4)
+        for body in ["a", "b", "c", "d"] { bench.publish("q", body) }
+        var receive = Receive(queue: "q", count: 4)
+        receive.terms = ReceiveTerms()
+        receive.terms?.attempt = "one"
+        #expect(bench.perform(.receive(receive))?.bodies.count == 4)
+        receive.count = 1
+        #expect(bench.perform(.receive(receive))?.bodies.count == 1)
+    }
+
     @Test("what another lane delivers too late goes back at once and costs no attempt")
     func late() throws {
         let bench = QueueBench()

@@ -129,3 +129,9 @@ def test_io_threads_serve_hits_locks_and_queues_by_resp_and_http(cluster):
     assert "body" in str(client.must("QUEUE.RECEIVE", "threaded"))
     same(metric(node, "io_threads"), 2)
     assert metric(node, "io_thread_processor_seconds_total") > 0 < metric(node, "loop_processor_seconds_total")
+
+
+def test_an_io_thread_answers_a_hit_before_it_closes_the_http_connection(cluster):
+    same(cluster[1].resp()("SET", "closing", "here"), "OK")
+    for _ in range(20):
+        same(cluster[1].http("GET", "/v1/cache/closing", headers={"Connection": "close"}).text, "here")

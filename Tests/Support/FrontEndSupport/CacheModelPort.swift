@@ -63,6 +63,7 @@ final class CacheModelPort: CachePort {
     var hasOldNodes = false
     var commitRefusal: TransactionRefusal?
     var commitFailure: CacheFailure?
+    var holdFailure: CacheFailure?
     /// Other clients do this just before each commit.
     var beforeCommit: () -> Void = {}
     private(set) var commits: [CacheTransaction] = []
@@ -223,6 +224,7 @@ final class CacheModelPort: CachePort {
         timeout: Interval?,
         completion: @escaping (ConsistentReadResult) -> Void
     ) {
+        if let holdFailure { return deliver("hold") { completion(.failed(holdFailure)) } }
         let hold = TransactionHold(number: UInt64(calls.count))
         openHolds.insert(hold)
         let values = keys.map(data)
