@@ -214,6 +214,7 @@ struct ScenarioTests {
         arguments: [
             ("job-queues", [Probe.convoyRidden, .homePeeked]), ("readers", [.shareConfirmed]),
             ("io-threads", [.cacheWritten, .waitGranted]),
+            ("application", [.lockTaken, .orderReceived]),
         ]
     )
     func shortCuts(_ name: String, _ expected: [Probe]) throws {

@@ -10,6 +10,10 @@ package struct JoinedSteps: Sendable {
     package struct Share: Sendable {
         fileprivate let ranges: [(step: Int, operations: Range<Int>)]
 
+        #if PLANTED_BUGS
+            package var movedToFront: Share { Share(ranges: ranges.map { ($0.step, 0..<$0.operations.count) }) }
+        #endif
+
         /// Returns the transaction's own outcomes, given those of the joined steps.
         package func outcomes(of all: [StepOutcome]) -> [StepOutcome] {
             ranges.map { StepOutcome(Array(all[$0.step].answers[$0.operations]), all[$0.step].version) }
@@ -26,12 +30,11 @@ package struct JoinedSteps: Sendable {
         }
     }
 
-    /// - Parameter takesFirstAnswers: The planted bug `firstAnswersForAll`.
-    package mutating func append(_ later: [TransactionStep], takesFirstAnswers: Bool = false) -> Share {
+    package mutating func append(_ later: [TransactionStep]) -> Share {
         let ranges = later.map { step in
             let place = places.insert(step.key)
             if place == steps.count { steps.append(TransactionStep(step.key)) }
-            let first = takesFirstAnswers ? 0 : steps[place].operations.count
+            let first = steps[place].operations.count
             steps[place].operations += step.operations
             bytes += step.bytes
             return (step: place, operations: first..<first + step.operations.count)

@@ -28,8 +28,6 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     case peekIsNoCondition
     /// A connection's later transactions stay in a convoy that an earlier one has left.
     case ridersOvertake
-    /// Each member whose operations were forwarded gets the answers of the first.
-    case firstAnswersForAll
 
     // The home.
     /// A prepare is answered before the other holders have released their lines.

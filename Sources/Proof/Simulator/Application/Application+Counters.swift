@@ -58,6 +58,31 @@ extension Application {
         }
     }
 
+    /// Sends a run of SETs with an expiry, as the front end does. The last must stand, and keep its expiry.
+    func pipeline(_ job: Job) {
+        let key = CacheKey("run\(jobs)")
+        var open = 3
+        var isStored = true
+        let read = { [unowned self] in
+            perform(.read(key), in: job) { [unowned self] in
+                guard isStored, case .read(let read) = $0 else { return }
+                world.violations.expect(
+                    read.value == [3] && read.remaining != nil,
+                    .cacheHistory,
+                    "a run of SETs has left \(read)"
+                )
+            }
+        }
+        for number: UInt8 in 1...3 {
+            let answered = job.process.whileAlive { (result: CacheWriteResult) in
+                if case .answered(.done, _) = result {} else { isStored = false }
+                open -= 1
+                if open == 0 { read() }
+            }
+            _ = job.caller.cache.set(key, to: [number], expiry: .after(3_600_000), completion: answered)
+        }
+    }
+
     func readAndTrack(_ job: Job) {
         let place = Int(random.below(UInt64(counters.count)))
         let counter = counters[place]

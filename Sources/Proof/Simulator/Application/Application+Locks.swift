@@ -24,7 +24,15 @@ extension Application {
             AcquireItem(name: locks.name, mode: .exclusive),
             wait: random.chance(1, in: 2) ? .none : .milliseconds(600)
         )
+        let asked = world.now
         let answered = job.process.whileAlive { [unowned self] (result: ServiceResult) in
+            if world.swarm.isApplicationStrict, case .lock(.lock(.refused(.sessionEnded))) = result {
+                world.violations.expect(
+                    world.now.since(asked) >= .milliseconds(session.ttlMilliseconds),
+                    .sessionRules,
+                    "LOCK.TAKE of \(asked) says that its session has expired"
+                )
+            }
             guard case .taken(let token, let id) = result else { return job.end(result) }
             world.probes.hit(.lockTaken)
             world.violations.expect(token > before, .tokenOrder, "LOCK.TAKE gives the token \(token) after \(before)")

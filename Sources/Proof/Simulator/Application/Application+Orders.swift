@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
 import SynclineQueueCore
+import SynclineReplica
 import SynclineServices
 
 struct OrderLedger {
@@ -13,9 +14,13 @@ struct OrderLedger {
         var ackedAt: WorldTime?
     }
 
+    static let lanes = 3
+
     let queue: Name
     var isDeclared = false
     var all: [Order] = []
+    /// The numbers of receives that have begun, and that have ended.
+    var receives = (begun: 0, ended: 0)
 
     var whatIsMissing: String? {
         all.firstIndex { $0.isConfirmed && !$0.isReceived }.map { "order \($0) was confirmed and never delivered" }
@@ -30,7 +35,7 @@ extension Application {
 
     private func declareQueue(_ job: Job) {
         var settings = QueueSettings()
-        settings.lanes = 3
+        settings.lanes = UInt64(OrderLedger.lanes)
         settings.leaseMilliseconds = 1_000
         settings.maxAttempts = 0
         perform(.declare(orders.queue, settings), in: job) { [unowned self] in
@@ -57,8 +62,15 @@ extension Application {
         guard orders.isDeclared else { return declareQueue(job) }
         let asked = world.now
         let wait = world.phase == .chaos ? random.below(2) * 300 : 0
+        let mustFind = isCalm && orders.receives.begun == orders.receives.ended && hasFreeOrder
+        orders.receives.begun += 1
+        let number = orders.receives.begun
         perform(.receive(Receive(queue: orders.queue, count: 8, waitMilliseconds: wait)), in: job) {
             [unowned self] result in
+            orders.receives.ended += 1
+            if mustFind, isCalm, number == orders.receives.begun, case .received(let messages) = result {
+                world.violations.expect(!messages.isEmpty, .queueReach, "the only receive has missed a ready order")
+            }
             guard case .received(let messages) = result, !messages.isEmpty else { return job.end(.queue(result)) }
             let numbers = messages.flatMap { SerialOrder.list($0.content.body) }
             for number in numbers { checkDelivery(of: number, askedAt: asked) }
@@ -68,6 +80,18 @@ extension Application {
                     for case (let number, .done) in zip(numbers, outcomes) { orders.all[number].ackedAt = world.now }
                 }
                 job.end(.queue($0))
+            }
+        }
+    }
+
+    private var hasFreeOrder: Bool {
+        let lanes = LaneMap(queue: orders.queue, lanes: OrderLedger.lanes)
+        return world.checkers.witnesses.contains { witness in
+            (0..<lanes.lanes).contains { lane in
+                guard case .queue(let view?) = witness.state.queues.query(.queue(lanes.name(of: lane)), stamp: 0) else {
+                    return false
+                }
+                return view.depth.ready > 0 && view.depth.inFlight == 0
             }
         }
     }

@@ -26,6 +26,9 @@ final class Application {
     private(set) var jobs = 0
     private var lives = 0
 
+    /// Whether no request has an excuse.
+    var isCalm: Bool { world.swarm.isApplicationStrict && world.swarm.faults.isEmpty && world.serviceCheck == nil }
+
     init(in world: Simulation, seed: UInt64) {
         self.world = world
         random = SeededRandom(seed: seed)
@@ -48,6 +51,7 @@ final class Application {
     func act() {
         world.after(random.interval(from: .milliseconds(20), to: .milliseconds(200))) { [unowned self] in act() }
         guard let process = world.nodes[Int(random.below(UInt64(world.nodes.count)))].process else { return }
+        if isCalm { world.checkLogLength(of: process) }
         request(at: process) { _ in }
     }
 
@@ -61,6 +65,7 @@ final class Application {
             case 0: takeLock(job)
             case 1: publishOrder(job)
             case 2: receiveOrders(job)
+            case 3 where world.swarm.isApplicationStrict: pipeline(job)
             case 3: increment(job)
             case 4: readAndTrack(job)
             default: listCounters(job)

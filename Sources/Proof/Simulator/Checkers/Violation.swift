@@ -10,6 +10,7 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case monotonicity = "monotonicity"
     case durableVote = "durable-vote"
     case durability = "durability"
+    case logLength = "log-length"
     case lockExclusion = "lock-exclusion"
     case tokenOrder = "token-order"
     case sessionRules = "session-rules"

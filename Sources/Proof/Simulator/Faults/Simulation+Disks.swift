@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineEngine
 import SynclinePlacementCore
 import SynclinePrimitives
+import SynclineRaftCore
+import SynclineReplica
 import SynclineSimFiles
+import SynclineTelemetry
 import SynclineWire
 
 /// Disks that lose what they had synced.
@@ -112,5 +116,16 @@ extension Simulation {
             }
         }
         return true
+    }
+
+    /// The log stays about as short as the snapshots, or as eight segments. It grows on while a snapshot is written.
+    func checkLogLength(of process: SimProcess) {
+        let stateBytes = process.node.replicas.reduce(0) { $0 + ($1?.replica.raft.snapshotStateBytes ?? 0) }
+        let segments = Int(process.engine?.context.metrics.wal.segments.value ?? 0)
+        violations.expect(
+            segments <= 2 * max(8, stateBytes / swarm.segmentBytes),
+            .logLength,
+            "node \(process.node.index) keeps \(segments) segments for a state of \(stateBytes) bytes"
+        )
     }
 }

@@ -198,7 +198,9 @@ final class SimProcess: @unchecked Sendable {
                     budget: context.budget,
                     owner: context.keyOwner,
                     cache: { CachePorts(plain: context.cachePort(on: $0)) },
-                    port: { context.port(on: $0) }
+                    port: { [isLate = world.swarm.isApplicationStrict] in
+                        isLate ? LateOpenings(context.port(on: $0)) as any RequestPort : context.port(on: $0)
+                    }
                 )
             services[timeout] = requests
             body(

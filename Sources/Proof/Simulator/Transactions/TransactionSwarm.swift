@@ -22,7 +22,7 @@ struct TransactionSwarm: Sendable {
     var evicts = false
     /// Scripts run in convoys. No key may be mortal or volatile then.
     var hasConvoys = false
-    /// Scripts declare few of their keys, and transactions have followers.
+    /// Scripts declare few of their keys, and transactions have riders.
     var hasJobQueues = false
     /// The number of collects that differ after which a reader holds its keys, if it is not the usual one.
     var collects: Int?

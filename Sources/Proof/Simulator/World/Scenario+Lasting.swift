@@ -47,6 +47,20 @@ extension Scenario {
             swarm.lastingFaults = [.narrowLinks]
             swarm.settling = .milliseconds(12_000)
         },
+        steady("application", "pipelines, LOCK.TAKE, lanes and the log's length, in calm or with new leaders") {
+            swarm,
+            random in
+            swarm.faults = random.chance(1, in: 2) ? [] : [.loss, .connectionReset, .transferLeadership, .killLeader]
+            swarm.calmMax = .milliseconds(300)
+            swarm.hasApplication = true
+            swarm.isApplicationStrict = true
+            swarm.ioThreads = Int(random.below(3))
+            swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
+            swarm.snapshotLogBytes = Swarm().snapshotLogBytes
+            // Each new segment takes several syncs, so slow disks could not keep up with such short ones.
+            swarm.segmentBytes = 8 << 10
+            swarm.lastingFaults = [.drain]
+        },
         steady("dead-waits", "nodes die while receives with long leases wait at them") { swarm, _ in
             (swarm.faults, swarm.checksDeadWaits) = ([.kill], true)
             (swarm.calmMin, swarm.calmMax) = (.milliseconds(3_000), .milliseconds(7_000))

@@ -183,7 +183,7 @@ package final class Simulation {
         } else if swarm.copiesDisks {
             Identities(self).run()
         } else {
-            runCluster()
+            options.withServiceBug(runCluster)
         }
         return SimulationResult(
             seed: options.seed,

@@ -23,6 +23,14 @@ extension SimulationOptions {
         #endif
     }
 
+    func withServiceBug(_ run: () -> Void) {
+        #if PLANTED_BUGS
+            PlantedServiceBug.planted.withValue(bug(), operation: run)
+        #else
+            run()
+        #endif
+    }
+
     func plant(in scripts: ScriptLoop) {
         #if PLANTED_BUGS
             scripts.convoyTable.plantedTransactionBug = bug()

@@ -44,6 +44,8 @@ package struct Swarm: Sendable {
     package var hasRedis = false
     /// Whether an `Application` runs, with which the run also checks that the cluster serves while trouble lasts.
     var hasApplication = false
+    /// Whether the application pipelines, and expects what only steady clocks and ordinary limits allow.
+    var isApplicationStrict = false
     /// Whether `SQSUsers` use the queues. `SQSRules` then take the place of the model of native queues.
     var hasSQSUsers = false
     /// The faults that stay during that check, and the time that they get to show before it counts.

@@ -18,6 +18,9 @@ extension ShardLoop {
 
     private func sendHandOvers() {
         for (index, batch) in exchange(&handOvers, with: OrderedMap()) {
+            #if PLANTED_BUGS
+                let batch = context.configuration.plantedBug == .handOversReversed ? batch.reversed() : batch
+            #endif
             context.loops[index].post(.perform { loop in for work in batch { work(loop) } })
         }
     }

@@ -19,6 +19,11 @@ extension ShardLoop {
     /// or the disk's writes for a stored byte would grow with the store. On a full disk everything goes that can.
     var maxSegments: Int {
         guard shortage == nil else { return shortage == .space ? 1 : Self.leastSegments }
+        #if PLANTED_BUGS
+            if context.configuration.plantedBug == .logBoundInBytes {
+                return max(Self.leastSegments, context.snapshotBytes.load(ordering: .relaxed))
+            }
+        #endif
         return max(
             Self.leastSegments,
             context.snapshotBytes.load(ordering: .relaxed) / context.configuration.log.segmentBytes

@@ -38,5 +38,9 @@ package protocol EngineObserver: AnyObject {
         case slowCommitsIgnored
         /// A node that has not answered a leader gets a new lease at once.
         case noProbation
+        /// The calls that an I/O thread has gathered leave in reverse.
+        case handOversReversed
+        /// The log may have a segment for each byte of the snapshots.
+        case logBoundInBytes
     }
 #endif

@@ -87,6 +87,9 @@ package final class CacheCaller {
             }
             guard isAllowed, !login.ended.isFired else { return false }
         }
+        #if PLANTED_BUGS
+            let expiry = PlantedServiceBug.current == .setLosesExpiry ? .never : expiry
+        #endif
         service.write(
             key,
             .set(value: value, expiry: expiry, condition: .always, wantsOld: false),

@@ -35,6 +35,10 @@ struct LineRun {
             switch runner.advance(on: &overlay) {
             case .ended(let reply) where !overlay.hasBeenWritten && reply.weight <= RequestBudget.unit:
                 return (reply, runner.calls)
+            #if PLANTED_BUGS
+                case .ended(let reply) where PlantedServiceBug.current == .lineScriptWrites:
+                    return (reply, runner.calls)
+            #endif
             case .worked(let steps):
                 work += steps + runner.takeUsedSteps() + overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep
             case .needs(let keys): guard learn(keys) else { return nil }

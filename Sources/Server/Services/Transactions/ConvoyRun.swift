@@ -161,8 +161,11 @@ final class ConvoyRun {
         if let fate = convoy.dismissal(for: load(of: body, needing: needed)) { return dismiss(body, fate) }
         guard !forwarded.mayUndoCreation(steps) else { return dismiss(body, .later) }
         guard !steps.contains(where: { delaysOthers($0.key) }) else { return dismiss(body, .alone) }
-        let share = forwarded.append(steps, takesFirstAnswers: convoys.table.leavesOut(.firstAnswersForAll))
+        let share = forwarded.append(steps)
         let member = Member(body: body, keys: []) { outcomes in
+            #if PLANTED_BUGS
+                let share = PlantedServiceBug.current == .firstAnswersForAll ? share.movedToFront : share
+            #endif
             own.take(share.outcomes(of: outcomes), of: steps)
             body.replay(body.results.indices, on: &own)
             return body.summary(of: own)
