@@ -327,7 +327,8 @@ struct ScenarioTests {
             "tokens", "membership", "growth", "hundred", "rolling-upgrade", "founding", "commits", "commits-calm",
             "commits-lag", "commits-redis", "commits-moving", "commits-upgrade", "copied-disks", "forgotten-log",
             "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones", "convoys",
-            "cache-eviction", "commits-eviction", "dead-letters", "sqs", "io-threads", "job-queues", "readers",
+            "cache-eviction", "commits-eviction", "dead-letters", "sqs", "io-threads", "application", "job-queues",
+            "readers",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }
