@@ -240,7 +240,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "log-not-scrubbed", scenario: "trouble", checker: .liveness, seeds: 200, knownSeed: 18),
         PlantedBug(name: "step-back-forgotten", scenario: "trouble", checker: .clusterTime, seeds: 200),
         PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200),
-        PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 166),
+        PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 241),
         PlantedBug(
             name: "requests-behind-catch-up",
             scenario: "trouble",
