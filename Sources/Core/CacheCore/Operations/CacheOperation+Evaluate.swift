@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
 
 // What each operation does to what stands under its key: the one place where that is said. The replies and effects are
 // those of Redis 7 for values that are strings.
@@ -149,15 +150,10 @@ private struct Standing {
     }
 
     func addDecimal(_ addend: [UInt8]) -> CacheChange {
-        guard let left = value.map(DecimalNumber.parse) ?? .finite(.zero), let right = DecimalNumber.parse(addend)
-        else { return CacheChange(.refused(.notFloat)) }
-        guard case .finite(let first) = left, case .finite(let second) = right else {
-            return CacheChange(.refused(.notFinite))
-        }
-        let sum = first + second
-        guard !sum.isTooLarge else { return CacheChange(.refused(.notFinite)) }
-        let text = sum.text
-        return CacheChange(.number(text), .store(text, expiresAt: expiresAt))
+        do {
+            let text = try DecimalNumber.add(addend, to: value)
+            return CacheChange(.number(text), .store(text, expiresAt: expiresAt))
+        } catch { return CacheChange(.refused(error == .notNumber ? .notFloat : .notFinite)) }
     }
 
     // MARK: Parts of values

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
 
 extension CacheOperation {
     /// False when neither the answer nor the effect depends on what stands under the key, so that nobody need fetch
@@ -18,7 +19,7 @@ extension CacheOperation {
             return Self.isTooLong(value) || condition.isTooLong ? .tooLong : nil
         case .remove(let condition, _): return condition.isTooLong ? .tooLong : nil
         case .expire, .add: return nil
-        case .addDecimal(let addend): return DecimalNumber.parse(addend) == nil ? .notFloat : nil
+        case .addDecimal(let addend): return DecimalNumber.isNumber(addend) ? nil : .notFloat
         case .append(let suffix): return Self.isTooLong(suffix) ? .tooLong : nil
         case .setRange(let offset, let bytes):
             guard !bytes.isEmpty else { return nil }

@@ -2,6 +2,7 @@
 import SynclineCacheCore
 import SynclineFormats
 import SynclinePorts
+import SynclinePrimitives
 import SynclineRESP
 import SynclineServices
 

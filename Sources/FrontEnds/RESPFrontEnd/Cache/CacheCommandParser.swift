@@ -2,6 +2,7 @@
 import SynclineCacheCore
 import SynclineCatalogue
 import SynclinePorts
+import SynclinePrimitives
 import SynclineRESP
 import SynclineServices
 

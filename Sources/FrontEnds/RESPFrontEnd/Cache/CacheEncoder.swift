@@ -2,6 +2,7 @@
 import SynclineCacheCore
 import SynclineCatalogue
 import SynclinePorts
+import SynclinePrimitives
 import SynclineServices
 
 /// What the answer to a command of the cache looks like.

@@ -4,6 +4,7 @@ import Synchronization
 import SynclineCacheCore
 import SynclineCatalogue
 import SynclinePorts
+import SynclinePrimitives
 import SynclineRESP
 
 // `CLIENT TRACKING` and its kin, with Redis' replies.

@@ -7,6 +7,7 @@ import SynclineCatalogue
 import SynclineFormats
 import SynclineLoopSupport
 import SynclinePorts
+import SynclinePrimitives
 import SynclineRESP
 import SynclineServices
 

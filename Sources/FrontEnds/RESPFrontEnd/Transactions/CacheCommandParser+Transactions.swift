@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclineCatalogue
+import SynclinePrimitives
 import SynclineRESP
 import SynclineServices
 

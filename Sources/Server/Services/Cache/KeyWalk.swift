@@ -2,6 +2,7 @@
 import SynclineCacheCore
 import SynclineLoopSupport
 import SynclinePorts
+import SynclinePrimitives
 
 /// A full walk over all keys for `KEYS`, a page in each turn. Those that come twice are named once.
 final class KeyWalk {

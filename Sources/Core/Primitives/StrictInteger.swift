@@ -4,7 +4,7 @@
 /// spaces, no leading zero and no minus zero.
 package enum StrictInteger {
     /// Characters of the longest number.
-    static let textLimit = 20
+    package static let textLimit = 20
 
     /// Nil for another spelling and for what does not fit.
     package static func parse(_ text: [UInt8]) -> Int64? {

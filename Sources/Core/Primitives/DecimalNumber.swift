@@ -6,7 +6,7 @@
 /// Redis adds in 64 bits of mantissa (on x86) and prints 17 fractional digits. Up to about 64 that shows the exact sum,
 /// rounded, which is what this computes everywhere; further up Redis begins to show its rounding error in the last
 /// digits, and this does not.
-struct DecimalNumber {
+package struct DecimalNumber {
     enum Parsed {
         case finite(DecimalNumber)
         case infinite
@@ -23,7 +23,7 @@ struct DecimalNumber {
     /// What is printed behind the point.
     private static let fractionDigits = 17
     /// Bytes of the longest `text`: sign, 4,933 digits, point, fraction.
-    static let textLimit = 4_935 + fractionDigits
+    package static let textLimit = 4_935 + fractionDigits
 
     init(isNegative: Bool, digits: [UInt8], exponent: Int) {
         let first = digits.firstIndex { $0 != 0 } ?? digits.count
@@ -202,5 +202,20 @@ extension DecimalNumber {
 
     private static func digit(_ character: UInt8) -> UInt8? {
         character >= UInt8(ascii: "0") && character <= UInt8(ascii: "9") ? character - UInt8(ascii: "0") : nil
+    }
+}
+
+extension DecimalNumber {
+    package enum Failure: Error { case notNumber, notFinite }
+
+    package static func isNumber(_ text: [UInt8]) -> Bool { parse(text) != nil }
+
+    /// Returns the text of the sum. A missing number counts as zero.
+    package static func add(_ addend: [UInt8], to text: [UInt8]?) throws(Failure) -> [UInt8] {
+        guard let left = text.map(parse) ?? .finite(.zero), let right = parse(addend) else { throw .notNumber }
+        guard case .finite(let first) = left, case .finite(let second) = right, case let sum = first + second,
+            !sum.isTooLarge
+        else { throw .notFinite }
+        return sum.text
     }
 }
