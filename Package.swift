@@ -132,6 +132,7 @@ let inner: [Target] = [
     module("Sources/Core/RaftCore", ["Primitives"], server + planted),
     module("Sources/Core/LockCore", ["Primitives"], server + planted),
     module("Sources/Core/QueueCore", ["Primitives"], server + planted),
+    module("Sources/Core/CollectionCore", ["Primitives"]),
     module("Sources/Core/CacheCore", ["Primitives"], server + removable),
     module("Sources/Core/AccessCore", ["Primitives"]),
     module("Sources/Core/ScriptCore", []),
@@ -144,6 +145,7 @@ let inner: [Target] = [
         ["Primitives", "RaftCore", "PlacementCore", "Wire", "CChecksum"],
         server + planted
     ),
+    module("Sources/FrontEnds/CollectionCommands", ["Primitives", "CollectionCore", "ScriptCore"]),
     module("Sources/Proof/SimFiles", ["Primitives", "Storage"]),
 
     cModule("Tests/Support/CSerialTests"),
@@ -153,6 +155,7 @@ let inner: [Target] = [
     tests("RaftCoreTests", ["RaftCore", "Primitives"], server + planted),
     tests("LockCoreTests", ["LockCore", "Primitives", "ScriptTesting"], light + planted, data: "Scripts"),
     tests("QueueCoreTests", ["QueueCore", "Primitives", "ScriptTesting"], light, data: "Scripts"),
+    tests("CollectionCoreTests", ["CollectionCore", "CollectionCommands", "Primitives", "ScriptCore"]),
     tests("CacheCoreTests", ["CacheCore", "Primitives", "ScriptTesting"], server + removable),
     tests("AccessCoreTests", ["AccessCore", "Primitives"]),
     tests("ScriptCoreTests", ["ScriptCore", "ScriptTesting"], data: "Scripts"),
@@ -242,7 +245,7 @@ let outer: [Target] = [
         "Sources/FrontEnds/RESPFrontEnd",
         cores + nio + [
             "ScriptCore", "RESP", "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "Ports", "Services",
-            "Catalogue", logging,
+            "Catalogue", "CollectionCommands", logging,
         ]
     ),
     module(
@@ -373,7 +376,7 @@ case "core": package.targets = inner
 case "planted":
     package.dependencies = simulatorPackages
     // These have no deep test, and the debug build runs all that they have.
-    let unused = ["CChecksum", "Primitives", "AccessCore", "Wire", "ScriptCore"].map { $0 + "Tests" }
+    let unused = ["CChecksum", "Primitives", "AccessCore", "Wire", "ScriptCore", "CollectionCore"].map { $0 + "Tests" }
     package.targets = inner.filter { !unused.contains($0.name) } + simulated
 default:
     package.dependencies = simulatorPackages + otherPackages

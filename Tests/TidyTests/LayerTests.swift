@@ -6,6 +6,7 @@ struct LayerTests {
     /// The lowest layer comes first. The modules of one layer do not know each other.
     private static let layers = [
         ["Primitives", "ScriptCore", "CChecksum", "CProcess", "CDashboard"],
+        ["CollectionCore"],
         ["RaftCore", "LockCore", "QueueCore", "CacheCore", "AccessCore", "PlacementCore"],
         ["Replica"],
         ["RESP", "Formats", "LoopSupport", "Secrets", "Wire"],
@@ -14,7 +15,7 @@ struct LayerTests {
         ["HTTPServer", "Transport", "BackingStore"],
         ["Settings"],
         ["Engine", "Services"],
-        ["Catalogue", "Simulator"],
+        ["Catalogue", "CollectionCommands", "Simulator"],
         ["RESPFrontEnd", "SQSFrontEnd", "HTTPFrontEnd"],
         ["Node", "SynclineClient"],
         ["CommandSupport"],
@@ -22,7 +23,7 @@ struct LayerTests {
         ["NodeCommands"],
         ["syncline", "syncline-sim"],
     ]
-    private static let pure = TidyTests.cores + ["ScriptCore", "Wire"]
+    private static let pure = TidyTests.cores + ["ScriptCore", "CollectionCommands", "Wire"]
     private static let foundationUsers = ["Secrets", "TLS", "Settings", "Engine", "Simulator"]
 
     private let sources = SourceTree.shared.swift.filter(\.isSource)

@@ -9,6 +9,7 @@ struct TidyTests {
 
     static let cores = [
         "Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "AccessCore", "PlacementCore", "Replica",
+        "CollectionCore",
     ]
     private static let executables = ["syncline", "syncline-sim"]
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCatalogue
+import SynclineCollectionCommands
 import SynclineFormats
 import SynclineRESP
 import SynclineServices
@@ -25,18 +26,8 @@ struct CommandDescription: Sendable {
         self.usage = usage
         self.flags = flags.split(separator: " ").map(String.init)
         name = String(usage.prefix { $0 != " " })
-        self.arity = arity ?? Self.arity(of: usage)
+        self.arity = arity ?? CollectionCommand.arity(of: usage)
         self.keys = keys ?? CommandKeys(syntax: usage.dropFirst(name.count + 1))
-    }
-
-    fileprivate static func arity(of usage: String) -> Int {
-        var depth = 0
-        let required = usage.split(separator: " ").count { word in
-            depth += word.count { $0 == "[" }
-            defer { depth -= word.count { $0 == "]" } }
-            return depth == 0
-        }
-        return usage.contains("[") ? -required : required
     }
 
     func does(_ summary: String, _ family: CommandFamily? = nil) -> Self {
@@ -101,7 +92,7 @@ struct CommandTable: Sendable {
             let name = words.prefix { $0 != " " }
             let forms = operations.map(RESPOperation.init)
             let syntax = forms.map(\.syntax).joined(separator: "|")
-            let least = forms.map { -abs(CommandDescription.arity(of: "\(name) \($0.syntax)")) }.max()
+            let least = forms.map { -abs(CollectionCommand.arity(of: "\(name) \($0.syntax)")) }.max()
             let usage = syntax.isEmpty ? "\(name)" : "\(name) \(syntax)"
             var row = CommandDescription(id, usage, flags, arity: forms.count > 1 ? least : nil)
             row.operations = forms

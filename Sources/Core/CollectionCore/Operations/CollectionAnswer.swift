@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package enum CollectionAnswer: Sendable, Equatable {
+    /// The lack of the key or the member, or a condition that did not hold.
+    case nothing
+    case done
+    case count(Int)
+    case counts([Int])
+    case values([[UInt8]?])
+    case members(Members)
+    case page(Members, next: UInt64)
+    case rank(Int, Score)
+    case id(StreamID)
+    case refused(CollectionRefusal)
+
+    package var bytes: Int {
+        switch self {
+        case .counts(let counts): 8 * counts.count
+        case .values(let values): values.reduce(0) { $0 + 1 + ($1?.count ?? 0) }
+        case .members(let members), .page(let members, _): members.bytes
+        case .nothing, .done, .count, .rank, .id, .refused: 0
+        }
+    }
+}
+
+/// Why an operation has changed nothing.
+package enum CollectionRefusal: UInt8, Error, Sendable, CaseIterable {
+    case wrongType = 1
+    case notInteger = 2
+    case notFloat = 3
+    case overflow = 4
+    case notFinite = 5
+    case scoreNotNumber = 6
+    case noKey = 7
+    case noIndex = 8
+    case idTooLow = 9
+    case idsExhausted = 10
+    case memberTooLong = 11
+    case collectionTooLarge = 12
+    case readTooLong = 13
+    case writeTooLong = 14
+    case sampleTooLarge = 15
+    /// An operation that no command makes.
+    case invalid = 16
+}
+
+/// Bounds that must be the same on every node.
+package struct CollectionLimits: Sendable {
+    /// The size up to which a scan has one page.
+    static let smallMembers = 256
+    static let smallBytes = 16 << 10
+    static let pageMembers = 10_000
+    static let pageBytes = 1 << 20
+    /// The most members that are drawn one by one.
+    package static let sampledMembers = 65_536
+
+    /// The length of a member's name and value together.
+    package var memberBytes = 8 << 20
+    package var collectionBytes = 512 << 20
+    package var readBytes = 64 << 20
+    /// The length of a write's answer, and of a result that is stored. The longest member fits.
+    package var writeBytes = 8 << 20 + 1 << 10
+
+    package init() {}
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+
+extension CollectionOperation {
+    /// Returns the answer, and the edits to apply in their order. Both depend on the arguments alone. An operation that
+    /// changes nothing has no edits.
+    /// - Parameter value: The key's collection, or nil if the key is absent.
+    package func evaluate(on value: CollectionValue?, limits: CollectionLimits = CollectionLimits()) -> (
+        answer: CollectionAnswer, edits: [CollectionEdit]
+    ) {
+        do throws(CollectionRefusal) {
+            guard isValid else { throw .invalid }
+            guard value?.type ?? type == type else { throw .wrongType }
+            var evaluation = Evaluation(value: value ?? CollectionValue(type), limits: limits)
+            let answer = try evaluation.answer(action)
+            guard answer.bytes <= (isWrite ? limits.writeBytes : limits.readBytes) else {
+                throw isWrite ? .writeTooLong : .readTooLong
+            }
+            guard evaluation.growth <= 0 || evaluation.value.bytes + evaluation.growth <= limits.collectionBytes else {
+                throw .collectionTooLarge
+            }
+            return (answer, evaluation.edits)
+        } catch { return (.refused(error), []) }
+    }
+}
+
+/// One operation's look at a collection, which stays unchanged.
+struct Evaluation {
+    /// The most bytes that an item has beyond its member.
+    private static let itemOverhead = 16
+
+    let value: CollectionValue
+    let limits: CollectionLimits
+    var edits: [CollectionEdit] = []
+    /// An upper bound on the bytes that the edits add.
+    var growth = 0
+
+    fileprivate mutating func answer(_ action: CollectionOperation.Action) throws(CollectionRefusal) -> CollectionAnswer
+    {
+        switch action {
+        case .count: .count(value.count)
+        case .read(let selection): members(at: ranks(of: selection), isReversed: selection.isReversed)
+        case .countSelected(let selection): .count(ranks(of: selection).count)
+        case .remove(let selection, let returnsMembers): remove(selection, returnsMembers: returnsMembers)
+        case .values(let names): try values(of: names)
+        case .lengths(let names): .counts(names.map { name in value.withValue(of: name) { $0.count } ?? -1 })
+        case .delete(let names): delete(names)
+        case .scan(let cursor, let count, let pattern): scan(from: cursor, count: count, pattern: pattern)
+        case .sample(let count, let sampling, let seed): try sample(count: count, by: sampling, seed: seed)
+        case .put(let members, let replaces): try put(members, replaces: replaces)
+        case .add(let addend, let name): try add(addend, to: name)
+        case .addDecimal(let addend, let name): try add(decimal: addend, to: name)
+        case .score(let members, let options): try score(members, options: options)
+        case .rank(let name, let isReversed): rank(of: name, isReversed: isReversed)
+        case .push(let elements, let atHead, let creates): try push(elements, atHead: atHead, creates: creates)
+        case .trim(let first, let last): trim(to: ranks(of: Selection(.ranks(first: first, last: last))))
+        case .replace(let position, let element): try replace(at: position, with: element)
+        case .insert(let element, let pivot, let isAfter): try insert(element, beside: pivot, isAfter: isAfter)
+        case .positions(let search): .counts(positions(of: search))
+        case .removeEqual(let search): removeEqual(search)
+        case .append(let fields, let id, let trim, let creates):
+            value.exists || creates ? try append(fields, as: id, trim: trim) : .nothing
+        case .shorten(let trim): .count(shorten(by: trim, after: nil))
+        case .lastID: .id(value.lastID)
+        }
+    }
+
+    /// Counts a member that an edit stores.
+    mutating func admit(bytes: Int, replacing old: Int? = nil) throws(CollectionRefusal) {
+        guard bytes <= limits.memberBytes else { throw .memberTooLong }
+        growth += old.map { bytes - $0 } ?? (bytes + Self.itemOverhead) * (value.type == .sortedSet ? 2 : 1)
+    }
+
+    // MARK: Ranges
+
+    func members(at ranks: Range<Int>, isReversed: Bool = false) -> CollectionAnswer {
+        value.exists
+            ? .members(Members(layout: value.type.layout, items: value.items[ranks], isReversed: isReversed)) : .nothing
+    }
+
+    mutating func remove(_ ranks: Range<Int>) { if !ranks.isEmpty { edits.append(.remove(ranks)) } }
+
+    private mutating func remove(_ selection: Selection, returnsMembers: Bool) -> CollectionAnswer {
+        let ranks = ranks(of: selection)
+        remove(ranks)
+        return returnsMembers ? members(at: ranks, isReversed: selection.isReversed) : .count(ranks.count)
+    }
+
+    private func ranks(of selection: Selection) -> Range<Int> {
+        guard value.count > 0, selection.offset >= 0 else { return 0..<0 }
+        let (start, end) = ends(of: selection)
+        let within = start..<max(start, end)
+        let offset = min(selection.offset, within.count)
+        let limit = selection.limit < 0 ? within.count : min(selection.limit, within.count)
+        return selection.isReversed ? within.dropLast(offset).suffix(limit) : within.dropFirst(offset).prefix(limit)
+    }
+
+    private func ends(of selection: Selection) -> (start: Int, end: Int) {
+        let count = value.count
+        func rank(of key: [UInt8]?, after prefix: [UInt8] = []) -> Int {
+            key.map { value.items.rank(of: prefix + $0) } ?? count
+        }
+        switch selection.bounds {
+        case .ranks(let first, let last):
+            let start = first < 0 ? max(0, count + first) : min(count, first)
+            let end = last < 0 ? max(0, count + last + 1) : min(count - 1, last) + 1
+            return selection.isReversed ? (count - end, count - start) : (start, end)
+        case .keys(let start, let end): return (rank(of: start), rank(of: end))
+        case .names(let start, let end):
+            let score = value.items.withItem(at: 0) { Score(bytes: $0).bytes }
+            return (rank(of: start, after: score), rank(of: end, after: score))
+        }
+    }
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The keys of one command, by their positions. Whoever provides them makes all its changes one step.
+package protocol CollectionKeys {
+    var count: Int { get }
+
+    mutating func perform(_ operation: CollectionOperation, at place: Int) -> CollectionAnswer
+
+    /// Replaces whatever the key has, and its expiry. An empty collection removes the key.
+    mutating func store(_ value: CollectionValue, at place: Int)
+}
+
+/// A command as operations on its keys. One that is refused has changed nothing.
+package enum CollectionProgram: Sendable, Equatable {
+    /// One operation for each key.
+    case each([CollectionOperation])
+    /// A removal from the first key that has members.
+    case popFirst(CollectionOperation)
+    /// A move from the first list to the second, which may be the same key.
+    case moveElement(fromHead: Bool, toHead: Bool)
+    /// A move from the first set to the second, which must be another key.
+    case moveMember([UInt8])
+    case combine(Combination)
+
+    /// Returns one answer, or for the first two cases one for each key that was used.
+    package func run(on keys: inout some CollectionKeys, limits: CollectionLimits = CollectionLimits())
+        throws(CollectionRefusal) -> [CollectionAnswer]
+    {
+        switch self {
+        case .each(let operations):
+            return try operations.indices.map { place throws(CollectionRefusal) in
+                try keys.ask(operations[place], at: place)
+            }
+        case .popFirst(let operation):
+            var answers: [CollectionAnswer] = []
+            for place in 0..<keys.count where answers.last ?? .nothing == .nothing {
+                answers.append(try keys.ask(operation, at: place))
+            }
+            return answers
+        case .moveElement(let fromHead, let toHead): return [try keys.moveElement(fromHead: fromHead, toHead: toHead)]
+        case .moveMember(let name): return [try keys.moveMember(name)]
+        case .combine(let combination): return [try combination.run(on: &keys, limits: limits)]
+        }
+    }
+}
+
+extension CollectionKeys {
+    @discardableResult
+    mutating func ask(_ operation: CollectionOperation, at place: Int) throws(CollectionRefusal) -> CollectionAnswer {
+        let answer = perform(operation, at: place)
+        if case .refused(let refusal) = answer { throw refusal }
+        return answer
+    }
+
+    /// The push comes first, since only that can be refused. A list that rotates thus also keeps its expiry.
+    fileprivate mutating func moveElement(fromHead: Bool, toHead: Bool) throws(CollectionRefusal) -> CollectionAnswer {
+        let end = Selection(isReversed: !fromHead, limit: 1)
+        guard case .members(let moved) = try ask(.init(.list, .read(end)), at: 0) else { return .nothing }
+        try ask(.init(.list, .push(moved.all.map(\.name), atHead: toHead, creates: true)), at: 1)
+        try ask(.init(.list, .remove(end, returnsMembers: false)), at: 0)
+        return .members(moved)
+    }
+
+    fileprivate mutating func moveMember(_ name: [UInt8]) throws(CollectionRefusal) -> CollectionAnswer {
+        guard try ask(.init(.set, .count), at: 0) != .count(0) else { return .count(0) }
+        try ask(.init(.set, .count), at: 1)
+        guard try ask(.init(.set, .lengths(of: [name])), at: 0) == .counts([0]) else { return .count(0) }
+        try ask(.init(.set, .put([Member(name: name)], replaces: false)), at: 1)
+        return try ask(.init(.set, .delete([name])), at: 0)
+    }
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A union, intersection or difference.
+package struct Combination: Sendable, Equatable {
+    package enum Kind: Sendable { case union, intersection, difference }
+
+    package enum Aggregate: Sendable { case sum, min, max }
+
+    package enum Goal: Sendable, Equatable {
+        case members
+        case count(limit: Int)
+        /// The replacement of the last key, which is no source.
+        case store
+    }
+
+    private struct Source {
+        let place: Int
+        let type: CollectionType
+        let count: Int
+    }
+
+    package let kind: Kind
+    /// The result's type. Sets can be sources of a sorted set, with the score 1.
+    package let type: CollectionType
+    package let goal: Goal
+    /// A factor for the scores of each source, or none.
+    package var weights: [Double] = []
+    package var aggregate = Aggregate.sum
+
+    package init(_ kind: Kind, type: CollectionType, goal: Goal) {
+        self.kind = kind
+        self.type = type
+        self.goal = goal
+    }
+
+    func run(on keys: inout some CollectionKeys, limits: CollectionLimits) throws(CollectionRefusal) -> CollectionAnswer
+    {
+        var sources: [Source] = []
+        for place in 0..<keys.count - (goal == .store ? 1 : 0) { sources.append(try source(at: place, of: &keys)) }
+        // An intersection then costs what its smallest source does, and scores add up in Redis' order.
+        if kind != .difference { sources.sort { ($0.count, $0.place) < ($1.count, $1.place) } }
+        var result = CollectionValue(type)
+        for source in kind == .union ? sources[...] : sources.prefix(1) {
+            guard case .members(let read) = try keys.ask(.init(source.type, .read(Selection())), at: source.place)
+            else { continue }
+            var members = read.all.map {
+                Member(name: $0.name, value: merge($0.value, of: source, into: result.value(of: $0.name)))
+            }
+            for other in sources.dropFirst() where kind != .union {
+                members = try filter(members, by: other, of: &keys)
+            }
+            if case .count(let limit) = goal, kind != .union { return .count(min(limit, members.count)) }
+            for member in members {
+                result.apply(.put(member))
+                guard result.bytes <= (goal == .store ? limits.writeBytes : limits.readBytes) else {
+                    throw goal == .store ? .writeTooLong : .readTooLong
+                }
+            }
+        }
+        switch goal {
+        case .members: return .members(Members(layout: type.layout, items: result.items))
+        case .count(let limit): return .count(min(limit, result.count))
+        case .store:
+            keys.store(result, at: keys.count - 1)
+            return .count(result.count)
+        }
+    }
+
+    private func source(at place: Int, of keys: inout some CollectionKeys) throws(CollectionRefusal) -> Source {
+        for type in [type, .set] {
+            if case .count(let count) = keys.perform(.init(type, .count), at: place) {
+                return Source(place: place, type: type, count: count)
+            }
+        }
+        throw .wrongType
+    }
+
+    private func filter(_ members: [Member], by source: Source, of keys: inout some CollectionKeys)
+        throws(CollectionRefusal) -> [Member]
+    {
+        guard
+            case .values(let values) = try keys.ask(
+                .init(source.type, .values(of: members.map(\.name))),
+                at: source.place
+            )
+        else { throw .invalid }
+        return zip(members, values).compactMap { member, value in
+            guard kind == .intersection else { return value == nil ? member : nil }
+            return value.map { Member(name: member.name, value: merge($0, of: source, into: member.value)) }
+        }
+    }
+
+    /// Returns the value that a member has after this source. What is not a number counts as zero, as in Redis.
+    private func merge(_ value: [UInt8], of source: Source, into earlier: @autoclosure () -> [UInt8]?) -> [UInt8] {
+        guard type == .sortedSet else { return [] }
+        var number = source.type == .set ? 1 : Score(bytes: value).number
+        if source.place < weights.count { number *= weights[source.place] }
+        if number.isNaN, kind == .union { number = 0 }
+        if let old = earlier().map({ Score(bytes: $0).number }) {
+            switch aggregate {
+            case .sum: number += old
+            case .min: number = .minimum(number, old)
+            case .max: number = .maximum(number, old)
+            }
+        }
+        return (Score(number) ?? .zero).bytes
+    }
+}

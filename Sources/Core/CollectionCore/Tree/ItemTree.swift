@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
+
+/// A sequence of byte strings in a counted B+ tree with value semantics. A copy costs O(1), and a change of a shared
+/// tree copies one path.
+package struct ItemTree: Sendable {
+    private(set) var root = TreeNode()
+    private let shape: TreeShape
+
+    init(shape: TreeShape = TreeShape()) { self.shape = shape }
+
+    init(_ items: some Sequence<[UInt8]>) {
+        self.init()
+        for item in items { insert(item, at: count) }
+    }
+
+    var count: Int { root.count }
+    var bytes: Int { root.bytes }
+
+    // MARK: Reading
+
+    func withItem<Result>(at rank: Int, _ body: (Bytes) -> Result) -> Result { root.withItem(at: rank, body) }
+
+    /// Returns how many items precede the key, in a tree that is sorted by bytes.
+    func rank(of key: [UInt8]) -> Int { key.withUnsafeBytes(root.rank(of:)) }
+
+    /// Shows `body` the rest of the item that begins with the key. The rank is the one that such an item has.
+    func find<Result>(_ key: [UInt8], _ body: (Bytes) -> Result) -> (rank: Int, found: Result?) {
+        let rank = rank(of: key)
+        guard rank < count else { return (rank, nil) }
+        return (rank, withItem(at: rank) { $0.starts(with: key) ? body(Bytes(rebasing: $0[key.count...])) : nil })
+    }
+
+    func visit(reversed: Bool = false, while body: (Bytes) -> Bool) {
+        _ = root.visitLeaves(reversed: reversed) { packed in
+            packed.withUnsafeBytes {
+                reversed ? PackedItems($0).reversed().allSatisfy(body) : PackedItems($0).allSatisfy(body)
+            }
+        }
+    }
+
+    func forEach(reversed: Bool = false, _ body: (Bytes) -> Void) {
+        visit(reversed: reversed) { item in
+            body(item)
+            return true
+        }
+    }
+
+    /// A part of any length in O(log n), which keeps nothing else alive.
+    subscript(ranks: Range<Int>) -> ItemTree {
+        var part = ItemTree(shape: shape)
+        if !ranks.isEmpty { part.root = root.slice(ranks) }
+        part.lowerRoot()
+        return part
+    }
+
+    // MARK: Changing
+
+    mutating func insert(_ item: [UInt8], at rank: Int) {
+        item.withUnsafeBytes { insert(TreeNode(item: $0), at: rank) }
+    }
+
+    mutating func append(_ item: Bytes) { insert(TreeNode(item: item), at: count) }
+
+    mutating func insert(contentsOf other: ItemTree, at rank: Int) {
+        let after = count - rank
+        func insertLeaves(of node: TreeNode) {
+            if node.isLeaf, node.count > 0 { insert(node, at: count - after) }
+            for child in node.children { insertLeaves(of: child) }
+        }
+        insertLeaves(of: other.root)
+    }
+
+    private mutating func insert(_ leaf: TreeNode, at rank: Int) {
+        guard count > 0 else { return root = leaf }
+        let added = root.insert(leaf, at: rank, shape: shape)
+        if !added.isEmpty { root = TreeNode(children: [root] + added) }
+        lowerRoot()
+    }
+
+    mutating func remove(_ ranks: Range<Int>) {
+        guard !ranks.isEmpty else { return }
+        root.remove(ranks, shape: shape)
+        lowerRoot()
+    }
+
+    private mutating func lowerRoot() { while root.children.count == 1 { root = root.children[0] } }
+}
+
+extension ItemTree: ByteCodable, Equatable {
+    package func encode(into writer: inout ByteWriter) { encode(into: &writer, spills: false) }
+
+    /// - Parameter spills: Whether a piece of the writer's stream may end after each leaf.
+    func encode(into writer: inout ByteWriter, spills: Bool) {
+        writer.varint(UInt64(count))
+        _ = root.visitLeaves(reversed: false) { packed in
+            writer.raw(packed, from: 0, to: packed.count)
+            if spills { writer.spill() }
+            return true
+        }
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        self.init()
+        let total = try reader.count(limit: reader.remaining, "members")
+        var leaf = reader
+        var items = 0
+        for _ in 0..<total {
+            let start = reader.offset
+            try reader.skip(reader.count(limit: reader.remaining, "member"))
+            if items > 0, reader.offset - leaf.offset > shape.leafBytes {
+                insert(TreeNode(packed: try leaf.raw(start - leaf.offset), count: items), at: count)
+                items = 0
+            }
+            items += 1
+        }
+        insert(TreeNode(packed: try leaf.raw(reader.offset - leaf.offset), count: items), at: count)
+    }
+
+    package static func == (left: ItemTree, right: ItemTree) -> Bool {
+        guard left.count == right.count, left.bytes == right.bytes else { return false }
+        var one = ByteWriter()
+        var other = ByteWriter()
+        one.put(left)
+        other.put(right)
+        return one.bytes == other.bytes
+    }
+}

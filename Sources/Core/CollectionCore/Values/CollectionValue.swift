@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
+
+package enum CollectionType: UInt8, ByteCodable, Sendable, CaseIterable {
+    case hash = 1
+    case set = 2
+    case sortedSet = 3
+    case list = 4
+    case stream = 5
+
+    /// The form of the members in the order that ranks refer to.
+    var layout: Layout {
+        switch self {
+        case .hash, .set: .hashed
+        case .sortedSet: .scored
+        case .list: .plain
+        case .stream: .timed
+        }
+    }
+}
+
+/// One change of a collection.
+package enum CollectionEdit: Sendable, Equatable {
+    case put(Member)
+    case delete(name: [UInt8])
+    /// The replacement of the members of these ranks.
+    case splice(Range<Int>, ItemTree)
+    case lastID(StreamID)
+
+    static func remove(_ ranks: Range<Int>) -> CollectionEdit { .splice(ranks, ItemTree()) }
+}
+
+/// A hash, set, sorted set, list or stream. All that can be seen of it depends on its members alone, and not on the
+/// shape of its trees, which differs after a snapshot is loaded.
+package struct CollectionValue: Sendable, Equatable {
+    package let type: CollectionType
+    private(set) var items = ItemTree()
+    /// A sorted set's members again, by the hashes of their names.
+    private var index = ItemTree()
+    /// The highest id that a stream has had.
+    private(set) var lastID = StreamID.zero
+    private var sum: UInt64 = 0
+
+    package init(_ type: CollectionType) { self.type = type }
+
+    package var count: Int { items.count }
+    package var bytes: Int { items.bytes + index.bytes }
+    /// Whether its key exists. Only a stream does so without members.
+    package var exists: Bool { count > 0 || lastID != .zero }
+    package var isSmall: Bool { count <= CollectionLimits.smallMembers && items.bytes <= CollectionLimits.smallBytes }
+
+    package var digest: UInt64 {
+        sum &+ StableHash.combine(StableHash.combine(UInt64(type.rawValue), lastID.time), lastID.sequence)
+    }
+
+    // MARK: Reading
+
+    /// The members in the order in which their names are found. A list has none.
+    var named: Members {
+        type == .sortedSet ? Members(layout: .hashed, items: index) : Members(layout: type.layout, items: items)
+    }
+
+    func withValue<Result>(of name: [UInt8], _ body: (Bytes) -> Result) -> Result? {
+        let named = named
+        return named.items.find(named.layout.item(name: name), body).found
+    }
+
+    func value(of name: [UInt8]) -> [UInt8]? { withValue(of: name) { Array($0) } }
+
+    // MARK: Changing
+
+    /// Returns the edit that undoes this one.
+    @discardableResult
+    package mutating func apply(_ edit: CollectionEdit) -> CollectionEdit {
+        switch edit {
+        case .put(let member): replace(member.name, with: member.value)
+        case .delete(let name): replace(name, with: nil)
+        case .splice(let ranks, let added): splice(ranks, with: added)
+        case .lastID(let id): .lastID(exchange(&lastID, with: id))
+        }
+    }
+
+    private mutating func replace(_ name: [UInt8], with new: [UInt8]?) -> CollectionEdit {
+        let old =
+            type == .sortedSet
+            ? index.replace(name, with: new, layout: .hashed) : items.replace(name, with: new, layout: type.layout)
+        if let old {
+            sum &-= Self.digest(name: name, value: old)
+            if type == .sortedSet {
+                let rank = items.rank(of: Layout.scored.item(name: name, value: old))
+                items.remove(rank..<rank + 1)
+            }
+        }
+        if let new {
+            sum &+= Self.digest(name: name, value: new)
+            if type == .sortedSet {
+                let item = Layout.scored.item(name: name, value: new)
+                items.insert(item, at: items.rank(of: item))
+            }
+        }
+        return old.map { .put(Member(name: name, value: $0)) } ?? .delete(name: name)
+    }
+
+    private mutating func splice(_ ranks: Range<Int>, with added: ItemTree) -> CollectionEdit {
+        let removed = items[ranks]
+        let first = ranks.lowerBound
+        let before = link(at: first - 1)
+        let after = link(at: ranks.upperBound)
+        if ranks.count == count {
+            index = ItemTree()
+            sum = 0
+        } else {
+            sum &-= digest(of: Members(layout: type.layout, items: removed), between: before, and: after)
+            updateIndex(removed, arePresent: false)
+        }
+        sum &+= digest(of: Members(layout: type.layout, items: added), between: before, and: after)
+        updateIndex(added, arePresent: true)
+        items.remove(ranks)
+        items.insert(contentsOf: added, at: first)
+        return .splice(first..<first + added.count, removed)
+    }
+
+    private mutating func updateIndex(_ changed: ItemTree, arePresent: Bool) {
+        guard type == .sortedSet else { return }
+        Members(layout: .scored, items: changed).forEach { name, score in
+            _ = index.replace(Array(name), with: arePresent ? Array(score) : nil, layout: .hashed)
+        }
+    }
+
+    // MARK: The digest
+
+    private static func digest(name: Bytes, value: Bytes) -> UInt64 {
+        StableHash.combine(StableHash.bytes(name), StableHash.bytes(value))
+    }
+
+    private static func digest(name: [UInt8], value: [UInt8]) -> UInt64 {
+        name.withUnsafeBytes { name in value.withUnsafeBytes { digest(name: name, value: $0) } }
+    }
+
+    /// A list's order counts by each pair of neighbours. A push beside a long element must not read all of that.
+    private static func link(_ element: Bytes) -> UInt64 { StableHash.bytes(Bytes(rebasing: element.prefix(256))) }
+
+    private func link(at rank: Int) -> UInt64 {
+        type == .list && (0..<count).contains(rank) ? items.withItem(at: rank, Self.link) : 0
+    }
+
+    private func digest(of members: Members, between before: UInt64 = 0, and after: UInt64 = 0) -> UInt64 {
+        var sum: UInt64 = 0
+        var last = before
+        members.forEach { name, value in
+            sum &+= Self.digest(name: name, value: value)
+            guard type == .list else { return }
+            let next = Self.link(name)
+            sum &+= StableHash.combine(last, next)
+            last = next
+        }
+        return sum &+ StableHash.combine(last, after)
+    }
+}
+
+extension CollectionValue: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { encode(into: &writer, spills: false) }
+
+    /// A sorted set is written in both orders, so that it loads without being sorted.
+    /// - Parameter spills: Whether pieces of the writer's stream may end within the collection.
+    package func encode(into writer: inout ByteWriter, spills: Bool) {
+        writer.put(type)
+        items.encode(into: &writer, spills: spills)
+        if type == .sortedSet { index.encode(into: &writer, spills: spills) }
+        if type == .stream { writer.put(lastID) }
+        writer.u64(digest)
+    }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        type = try reader.read()
+        items = try reader.read()
+        if type == .sortedSet { index = try reader.read() }
+        if type == .stream { lastID = try reader.read() }
+        let members = Members(layout: type.layout, items: items)
+        try reader.require(members.isSorted && (type != .sortedSet || named.isSorted), "order of members")
+        sum = digest(of: members)
+        let written = try reader.u64()
+        try reader.require(written == digest && (type != .sortedSet || digest(of: named) == sum), "digest of members")
+    }
+}
+
+extension Members {
+    /// Whether each is valid and can be found by a search.
+    fileprivate var isSorted: Bool {
+        guard layout != .plain else { return true }
+        var last: [UInt8] = []
+        var isSorted = true
+        items.visit { item in
+            isSorted =
+                layout.isValid(item) && last.withUnsafeBytes { $0.precedes(item) }
+                && (layout != .hashed || item.head == StableHash.bytes(layout.split(item).name))
+            last.removeAll(keepingCapacity: true)
+            last.append(contentsOf: item)
+            return isSorted
+        }
+        return isSorted
+    }
+}
+
+extension ItemTree {
+    /// Returns the name's old value.
+    fileprivate mutating func replace(_ name: [UInt8], with value: [UInt8]?, layout: Layout) -> [UInt8]? {
+        let key = layout.item(name: name)
+        let (rank, old) = find(key) { Array($0) }
+        if old != nil { remove(rank..<rank + 1) }
+        if let value { insert(key + value, at: rank) }
+        return old
+    }
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
+
+/// A field with its value, a set's member, a member with its `Score`, a list's element, or a `StreamID` with its
+/// fields. The members of sets and lists have only a name.
+package struct Member: Sendable, Equatable {
+    package var name: [UInt8]
+    package var value: [UInt8]
+
+    package init(name: [UInt8], value: [UInt8] = []) {
+        self.name = name
+        self.value = value
+    }
+}
+
+/// The form of a member as an item of a tree. Items sort by their bytes.
+enum Layout: UInt8, ByteCodable, Sendable {
+    /// The name's hash, its length, the name and the value.
+    case hashed = 1
+    /// The score and the name.
+    case scored = 2
+    /// The name alone.
+    case plain = 3
+    /// The id and the fields.
+    case timed = 4
+
+    func item(name: [UInt8], value: [UInt8] = []) -> [UInt8] {
+        switch self {
+        case .scored: return value + name
+        case .plain, .timed: return name + value
+        case .hashed:
+            var writer = ByteWriter(capacity: 12 + name.count + value.count)
+            writer.u64(name.withUnsafeBytes(StableHash.bytes).byteSwapped)
+            writer.blob(name)
+            writer.raw(value, from: 0, to: value.count)
+            return writer.bytes
+        }
+    }
+
+    @inline(__always)
+    func split(_ item: Bytes) -> (name: Bytes, value: Bytes) {
+        switch self {
+        case .scored: return (Bytes(rebasing: item[8...]), Bytes(rebasing: item[..<8]))
+        case .plain: return (item, Bytes(start: nil, count: 0))
+        case .timed: return (Bytes(rebasing: item[..<16]), Bytes(rebasing: item[16...]))
+        case .hashed:
+            var rest = PackedItems(Bytes(rebasing: item[8...]))
+            guard let name = rest.next() else { invariantFailure("an item has no name") }
+            return (name, Bytes(rebasing: item[(8 + rest.offset)...]))
+        }
+    }
+
+    /// Whether an item that came from elsewhere can be split.
+    func isValid(_ item: Bytes) -> Bool {
+        switch self {
+        case .scored: return item.count >= 8
+        case .plain: return true
+        case .timed: return item.count >= 16
+        case .hashed:
+            guard let last = item.dropFirst(8).prefix(4).firstIndex(where: { $0 < 0x80 }) else { return false }
+            return item[8...last].reversed().reduce(0) { $0 << 7 | Int($1 & 0x7f) } < item.count - last
+        }
+    }
+}
+
+/// Members in the order of an answer. They share the nodes of their collection, however many they are.
+package struct Members: Sendable, Equatable {
+    let layout: Layout
+    var items = ItemTree()
+    var isReversed = false
+
+    package static var empty: Members { Members(layout: .plain) }
+
+    package var count: Int { items.count }
+    package var bytes: Int { items.bytes }
+
+    package func forEach(_ body: (_ name: Bytes, _ value: Bytes) -> Void) {
+        items.forEach(reversed: isReversed) { item in
+            let (name, value) = layout.split(item)
+            body(name, value)
+        }
+    }
+
+    package var all: [Member] {
+        var all: [Member] = []
+        forEach { all.append(Member(name: Array($0), value: Array($1))) }
+        return all
+    }
+}
+
+extension Members: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(layout, items, isReversed) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(layout: reader.read(), items: reader.read(), isReversed: reader.read())
+        try reader.require(isValid, "member")
+    }
+
+    var isValid: Bool {
+        var isValid = true
+        items.forEach { isValid = isValid && layout.isValid($0) }
+        return isValid
+    }
+}
+
+extension UInt64 {
+    var bigEndianBytes: [UInt8] { withUnsafeBytes(of: bigEndian) { Array($0) } }
+}
