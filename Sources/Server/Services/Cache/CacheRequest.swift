@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
 package import SynclinePorts
-import SynclinePrimitives
+package import SynclinePrimitives
 package import SynclineScriptCore
 
 /// What one command of a front end asks of the cache.

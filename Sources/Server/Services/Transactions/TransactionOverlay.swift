@@ -2,6 +2,7 @@
 package import SynclineCacheCore
 import SynclineEncryption
 import SynclinePorts
+import SynclinePrimitives
 
 /// The keys of a transaction as its requests see them, from which the steps of a `CacheTransaction` are made.
 ///
