@@ -1,12 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A short search by Schemathesis. benchmarks/runs/api_conformance.py makes a longer one."""
 
-import pytest
-
 from support.conformance import search
 
 
-# It computes for minutes beside the other tests, so the usual limit leaves no room on a slow machine.
-@pytest.mark.timeout(900)
 def test_every_route_succeeds_and_every_answer_conforms_to_the_openapi_document():
     search()
