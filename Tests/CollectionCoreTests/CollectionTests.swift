@@ -88,6 +88,16 @@ struct CollectionTests {
         #expect(keys("SSCAN s 0 COUNT 1").hasPrefix("*2 $0 *256 "))
     }
 
+    @Test("a scan's pages, its pattern and a number's text are bounded")
+    func scanLimits() {
+        var keys = numbers(10_001)
+        #expect(keys.run(["SSCAN", "s", "0", "COUNT", "20000"])[2] == "*10000")
+        for field in ["a", "b", "c"] { keys.run(["HSET", "h", field, String(repeating: "x", count: 600_000)]) }
+        #expect(keys.run(["HSCAN", "h", "0"])[2] == "*4")
+        #expect(keys("SSCAN s 0 MATCH " + String(repeating: "x", count: 8_193)).hasPrefix("-ERR a pattern has"))
+        #expect(keys("ZADD z \(String(repeating: "0", count: 5_121)) a") == "-ERR value is not a valid float")
+    }
+
     @Test("samples are fair, and distinct unless they may repeat")
     func samples() {
         var keys = numbers(10)
