@@ -123,7 +123,9 @@ func tests(_ name: String, _ uses: [Target.Dependency], _ flags: [SwiftSetting] 
     .testTarget(name: name, dependencies: named(uses + ["TestSupport"]), exclude: data, swiftSettings: flags)
 }
 
-let machines: [Target.Dependency] = ["Primitives", "RaftCore", "LockCore", "QueueCore", "CacheCore", "AccessCore"]
+let machines: [Target.Dependency] = [
+    "Primitives", "RaftCore", "LockCore", "QueueCore", "CollectionCore", "CacheCore", "AccessCore",
+]
 let cores = machines + ["PlacementCore", "Replica"]
 
 // These modules and their tests need no package, so `make core` builds them alone.
@@ -133,7 +135,7 @@ let inner: [Target] = [
     module("Sources/Core/LockCore", ["Primitives"], server + planted),
     module("Sources/Core/QueueCore", ["Primitives"], server + planted),
     module("Sources/Core/CollectionCore", ["Primitives"]),
-    module("Sources/Core/CacheCore", ["Primitives"], server + removable),
+    module("Sources/Core/CacheCore", ["Primitives", "CollectionCore"], server + removable),
     module("Sources/Core/AccessCore", ["Primitives"]),
     module("Sources/Core/ScriptCore", []),
     module("Sources/Core/PlacementCore", ["Primitives"], server + planted),
@@ -156,7 +158,7 @@ let inner: [Target] = [
     tests("LockCoreTests", ["LockCore", "Primitives", "ScriptTesting"], light + planted, data: "Scripts"),
     tests("QueueCoreTests", ["QueueCore", "Primitives", "ScriptTesting"], light, data: "Scripts"),
     tests("CollectionCoreTests", ["CollectionCore", "CollectionCommands", "Primitives", "ScriptCore"]),
-    tests("CacheCoreTests", ["CacheCore", "Primitives", "ScriptTesting"], server + removable),
+    tests("CacheCoreTests", ["CacheCore", "CollectionCore", "Primitives", "ScriptTesting"], server + removable),
     tests("AccessCoreTests", ["AccessCore", "Primitives"]),
     tests("ScriptCoreTests", ["ScriptCore", "ScriptTesting"], data: "Scripts"),
     tests("PlacementCoreTests", ["PlacementCore", "Primitives", "Replica"], light + planted),
@@ -284,7 +286,8 @@ let outer: [Target] = [
         "Sources/Program/ClientCommands",
         nio + [
             "Primitives", "AccessCore", "PlacementCore", "Replica", "SynclineClient", "Formats", "Secrets", "Telemetry",
-            "TLS", "Storage", "Ports", "Settings", "Services", "Catalogue", "CommandSupport", arguments,
+            "TLS", "Storage", "Ports", "Settings", "Services", "Catalogue", "CommandSupport", "RESP", "CacheCore",
+            "CollectionCore", arguments,
         ]
     ),
     module(

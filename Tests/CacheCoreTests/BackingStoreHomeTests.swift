@@ -94,6 +94,7 @@ private struct BackingStoreWorld {
             let change = operation.evaluate(standing, now: 1_000)
             answers.append(change.answer)
             switch change.effect {
+            case .edit: preconditionFailure("this model has only strings")
             case .none: continue
             case .remove: model[key] = nil
             case .store(let value, _): model[key] = CacheCurrent(value: value, version: .zero)

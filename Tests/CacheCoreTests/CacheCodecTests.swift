@@ -187,9 +187,9 @@ struct CacheCodecTests {
     @Test("bytes and bounds are those of the released version") func releasedFormat() {
         var samples = CacheSamples(seed: 13)
         let requests = (0..<60).map { _ in samples.request() }
-        #expect(formatPin(requests, HomeRequest.encode, HomeRequest.init(decoding:)) == "f8135956 3321bd26")
+        #expect(formatPin(requests, HomeRequest.encode, HomeRequest.init(decoding:)) == "f8135956 e620c076")
         let notices = (0..<60).map { _ in samples.notice() }
-        #expect(formatPin(notices, CacheNotice.encode, CacheNotice.init(decoding:)) == "99a24a8f 4abcf5bf")
+        #expect(formatPin(notices, CacheNotice.encode, CacheNotice.init(decoding:)) == "99a24a8f 10b3b66c")
         let commands = (0..<60).map { _ in samples.command() }
         #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "5ad2eb26 bc534827")
     }

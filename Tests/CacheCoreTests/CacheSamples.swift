@@ -142,7 +142,7 @@ struct CacheSamples {
         case 2: .count(signed())
         case 3: .value(bool() ? bytes() : nil, wasApplied: bool())
         case 4: .number(bytes())
-        default: .refused(CacheRefusal.allCases[Int(below(UInt64(CacheRefusal.allCases.count)))])
+        default: .refused(CacheRefusal.allCases[Int(below(UInt64(CacheRefusal.backingStoreDown.rawValue)))])
         }
     }
 

@@ -194,7 +194,7 @@ extension SmallWorld {
             if entry.proposal.command == .removeAll(.zero) { history.clearing = new.version }
         case .sets: fail("SETs are checked one by one")
         case .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join, .remove,
-            .stand,
+            .stand, .undo,
             .commit:
             fail("a home does not propose \(entry.proposal.command)")
         }
@@ -213,6 +213,7 @@ extension SmallWorld {
         for operation in operations {
             let value: [UInt8]?
             switch operation.evaluate(current, now: entry.stamp).effect {
+            case .edit: preconditionFailure("this model has only strings")
             case .none: continue
             case .store(let stored, _):
                 value = stored

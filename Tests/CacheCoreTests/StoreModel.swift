@@ -20,6 +20,7 @@ struct StoreModel {
         if case .none = effect { return false }
         if let held = entries[key], held.version >= version { return false }
         switch effect {
+        case .edit: preconditionFailure("this model has only strings")
         case .none: break
         case .store(let value, let expiresAt):
             entries[key] = Entry(value: value, version: version, expiresAt: expiresAt, isDirty: isWrittenBack)

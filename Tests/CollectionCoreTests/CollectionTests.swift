@@ -44,6 +44,21 @@ struct CollectionTests {
         #expect(!keys(command).hasPrefix("-") && keys.undo?.count == 0)
     }
 
+    @Test("operations, answers and edits keep the bytes and the meaning that they have in released logs")
+    func released() throws {
+        var maker = CommandMaker(seed: 3)
+        var keys = Keyspace()
+        keys.encodings = []
+        for _ in 0..<1_500 { keys.run(maker.next()) }
+        let all = try #require(keys.encodings)
+        for first in stride(from: 0, to: all.count, by: 3) {
+            try #require(CollectionOperation(encoded: all[first]).encoded == all[first])
+            try #require(CollectionAnswer(encoded: all[first + 1]).encoded == all[first + 1])
+            try #require([CollectionEdit](encoded: all[first + 2]).encoded == all[first + 2])
+        }
+        #expect(all.reduce(0) { StableHash.combine($0, StableHash.fnv1a($1)) } == 15_790_304_308_293_482_429)
+    }
+
     @Test("the digest tells types, values, a list's order and a stream's last id apart")
     func digests() {
         var keys = Keyspace()

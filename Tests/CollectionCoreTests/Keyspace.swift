@@ -5,7 +5,7 @@ import SynclinePrimitives
 @testable import SynclineCollectionCore
 
 /// A reply as the lines of RESP, with each bulk string behind a `$` instead of its length.
-struct Lines: CollectionReplySink {
+struct Lines: ReplySink {
     var isRESP3 = true
     var all: [String] = []
 
@@ -33,6 +33,8 @@ struct Keyspace: CollectionKeys {
     var now: UInt64 = 0
     /// The inverses of the last command's edits, or nil if it has replaced a key.
     private(set) var undo: [(key: String, edit: CollectionEdit)]? = []
+    /// The bytes of each operation, its answer and its edits, if they are wanted.
+    var encodings: [[UInt8]]?
     private var keys: [String] = []
     private var random = SeededRandom(seed: 1)
 
@@ -40,6 +42,9 @@ struct Keyspace: CollectionKeys {
 
     mutating func perform(_ operation: CollectionOperation, at place: Int) -> CollectionAnswer {
         let (answer, edits) = operation.evaluate(on: values[keys[place]], limits: limits)
+        if encodings != nil {
+            encodings? += [operation.encoded, answer.encoded, edits.encoded]
+        }
         var value = values.removeValue(forKey: keys[place]) ?? CollectionValue(operation.type)
         for edit in edits { undo?.append((keys[place], value.apply(edit))) }
         if value.exists { values[keys[place]] = value }
@@ -62,7 +67,7 @@ struct Keyspace: CollectionKeys {
                 now: now
             )
             keys = call.keys.map { String(decoding: $0, as: UTF8.self) }
-            call.write(try call.program.run(on: &self, limits: limits), into: &lines)
+            call.shape.write(try call.program.run(on: &self, limits: limits), keys: call.keys, into: &lines)
         } catch {
             lines.error((error as? CommandMistake ?? CommandMistake(error as! CollectionRefusal)).line)
         }

@@ -34,11 +34,11 @@ struct AccessMatrixTests {
         func within(_ name: String) -> [[String]] {
             roles(
                 verbs + ["read,write,admin"],
-                ["cache:\(name).*", "queue:\(name).*", "lock:default/\(name).*", "lock:\(name)/*"]
+                ["cache:\(name).*", "channel:\(name).*", "queue:\(name).*", "lock:default/\(name).*", "lock:\(name)/*"]
             )
         }
         return [
-            [[]], within("a"), within("ab"), roles(verbs, ["cache:*", "queue:*", "lock:*"]),
+            [[]], within("a"), within("ab"), roles(verbs, ["cache:*", "channel:*", "queue:*", "lock:*"]),
             roles(["read", "admin"], ["node:*"]), [["all"]],
         ]
     }()
@@ -141,7 +141,7 @@ struct AccessMatrixTests {
         } else {
             let answer = try await ask(words, token: token, backend, authenticator)
             #expect(
-                !answer.hasPrefix("-ERR") || ["EXEC", "DISCARD", "RENAME", "RENAMENX"].contains(words[0]),
+                !answer.hasPrefix("-ERR") || ["EXEC", "DISCARD", "RENAME", "RENAMENX", "LSET"].contains(words[0]),
                 "\(request): \(answer)"
             )
             isRefused = answer.hasPrefix(token == nil ? "-NOAUTH" : "-NOPERM")

@@ -234,7 +234,7 @@ struct ZoneTests {
         #expect(cluster.ask(.finishUpgrade(without: [])) == .upgradeFirst)
         #expect(cluster.ask(.finishUpgrade(without: [old])) == nil)
         cluster.rest()
-        #expect(cluster.map.level == 5 && cluster.spreads == ["abc"] && cluster.ask(.setZone(old, nil)) == .invalid)
+        #expect(cluster.map.level == 6 && cluster.spreads == ["abc"] && cluster.ask(.setZone(old, nil)) == .invalid)
     }
 
     @Test("an older node that is down keeps the way back open until it is given up")
@@ -248,7 +248,7 @@ struct ZoneTests {
         #expect(cluster.ask(.finishUpgrade(without: [])) == .upgradeFirst)
         #expect(cluster.ask(.finishUpgrade(without: [map.nodes[2].id])) == nil)
         cluster.run(2)
-        #expect(cluster.map.level == 5)
+        #expect(cluster.map.level == 6)
     }
 
     @Test("a zone's name is a value of a Kubernetes label")

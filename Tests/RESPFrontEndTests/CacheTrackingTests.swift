@@ -267,10 +267,7 @@ struct CacheTrackingTests {
         try listener.say("HELLO 3")
         try talk.say("GET a|SET a 2")
         #expect(try listener.heard() == Self.told("a"))
-        #expect(
-            try listener.say("SUBSCRIBE news")
-                == "-UNSUPPORTED the only channels that can be subscribed to are __redis__:invalidate and Sentinel's/"
-        )
+        #expect(try talk.say("PUBLISH __redis__:invalidate a").hasPrefix("-UNSUPPORTED"))
     }
 
     @Test("a connection whose listener has gone is told so")

@@ -11,8 +11,6 @@ import Testing
 @testable import SynclineFrontEndSupport
 @testable import SynclineRESPFrontEnd
 
-// SPDX-License-Identifier: Apache-2.0
-
 @Suite("RESP commands")
 struct RESPCommandTests {
     private let session = SessionID("s")

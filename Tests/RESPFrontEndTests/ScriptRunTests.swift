@@ -151,7 +151,7 @@ struct ScriptRunTests {
 @Suite("The store of scripts")
 struct ScriptStoreTests {
     /// It keeps what is sent to the one other node until the test delivers it.
-    private final class Link: ScriptPeers {
+    private final class Link: RelayPeers {
         let sent = Mutex<[[UInt8]]>([])
         var reachable: [NodeID] { [NodeID(1)] }
 

@@ -34,8 +34,7 @@ struct SentinelTests {
         for address in ["a:1", "a:1", "b:2"] { board.note(namedAddress: address) }
         #expect(try talk.heard() == "*3/$7/message/$14/+switch-master/$16/syncline a 1 b 2/")
         #expect(try other.heard() == "")
-        #expect(try other.say("SUBSCRIBE " + (0..<128).map { "+\($0)" }.joined(separator: " ")).hasPrefix("-LIMIT"))
-        #expect(try other.say("SUBSCRIBE " + String(repeating: "+", count: 129)).hasPrefix("-LIMIT"))
+        #expect(try other.say("SUBSCRIBE " + String(repeating: "+", count: 1_025)).hasPrefix("-LIMIT"))
         board.note(isStranded: true)
         #expect(!talk.isOpen && !other.isOpen)
     }

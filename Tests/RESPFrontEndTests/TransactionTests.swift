@@ -44,7 +44,7 @@ struct TransactionTests {
             let wanted = opening(1) + "-ERR Command not allowed inside a transaction/" + aborted
             #expect(try talk.say("MULTI|SET b 1|\(command)|EXEC") == wanted, "\(command)")
         }
-        for command in ["LPUSH l x", "WATCH a"] {
+        for command in ["PFADD l x", "WATCH a"] {
             #expect(try talk.say("MULTI|SET b 1|\(command)|EXEC").hasSuffix(aborted))
         }
         #expect(talk.cache.calls == [] && talk.world.port.submitted.isEmpty)

@@ -7,7 +7,7 @@ import SynclineRaftCore
 import SynclineReplica
 import Testing
 
-@Suite("Reaching levels 2 to 5")
+@Suite("Reaching levels 2 to 6")
 struct LevelTests {
     private let peer = NodeID(name: "b")
 
@@ -43,7 +43,7 @@ struct LevelTests {
 
     @Test("a level begins with the map if all know it, and otherwise when the last node has registered anew")
     func laterLevels() throws {
-        for (version, level) in [(UInt16(10), UInt64(5)), (9, 4), (8, 4), (7, 3), (6, 3), (5, 2)] {
+        for (version, level) in [(UInt16(17), UInt64(6)), (16, 5), (10, 5), (9, 4), (8, 4), (7, 3), (6, 3), (5, 2)] {
             var solo = try leader()
             solo.step(.peerConnected(peer, version: version))
             _ = try solo.answer(.cluster(.finishUpgrade(without: [])))
@@ -53,19 +53,19 @@ struct LevelTests {
             report.registration.incarnation = 2
             solo.step(.cluster(.report(from: peer, report)))
             for _ in 0..<5 { solo.pass(milliseconds: 100) }
-            #expect(solo.replica.state.cluster.map?.level == 5)
+            #expect(solo.replica.state.cluster.map?.level == 6)
         }
     }
 
-    @Test("a grant that names a database waits for level 5", arguments: [9, 10] as [UInt16])
+    @Test("a grant that names a database or a channel waits for its level", arguments: [9, 10, 17] as [UInt16])
     func databaseGrants(version: UInt16) throws {
         var solo = try leader()
         solo.step(.peerConnected(peer, version: version))
         _ = try solo.answer(.cluster(.finishUpgrade(without: [])))
-        for (number, text) in ["read cache/0:*", "read cache/1:*", "read cache/*:*"].enumerated() {
+        for (number, text) in ["read cache/0:*", "read cache/1:*", "read cache/*:*", "read channel:*"].enumerated() {
             let token = TokenRecord(digest: Array(repeating: UInt8(number), count: 32))
             let create = Request.access(.create(name: "p\(number)", token, grants: [try Grant(text)], .init(), now: 0))
-            let passes = number == 0 || version == 10
+            let passes = number == 0 || version >= (number == 3 ? 17 : 10)
             let expected: AccessResponse = passes ? .changed(version: UInt64(number + 1)) : .refused(.olderNode)
             #expect(try solo.answer(create) == .access(expected))
             #expect(
@@ -86,9 +86,9 @@ struct LevelTests {
         #expect(solo.replica.state.cluster.map?.node(peer)?.state == .down)
     }
 
-    @Test("a leader without level 5 is not asked to finish the upgrade")
+    @Test("a leader without the newest level is not asked to finish the upgrade")
     func olderLeader() {
-        let reply = Request.cluster(.finishUpgrade(without: [])).replyInPlaceOfPeer(version: 9, isLeader: true)
+        let reply = Request.cluster(.finishUpgrade(without: [])).replyInPlaceOfPeer(version: 16, isLeader: true)
         guard case .answer(.cluster(.refused(let refusal, let reason))) = reply else {
             Issue.record("The request is not refused.")
             return

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 import SynclinePrimitives
 import SynclineRaftCore
 import Testing
@@ -120,6 +121,34 @@ struct TransactionRepairTests {
         #expect(restored.values("a1", "b1", "a2", "a3", "c1") == ["old", "old", nil, nil, nil])
         #expect(restored.values("a4", "d1") == ["kept", "kept"] && restored.current("a1")?.expiresAt == 6_000)
         #expect(restored.plan.undone == 3 && restored.plan.isCertain)
+    }
+
+    @Test("the edits of a collection are undone in reverse, with the single writes that followed them")
+    func edits() throws {
+        func push(_ element: UInt8) -> CacheOperation {
+            .collection(CollectionOperation(.list, .push([[element]], atHead: true, creates: true)))
+        }
+        let pop = CacheOperation.collection(
+            CollectionOperation(.list, .remove(Selection(isReversed: true, limit: 1), returnsMembers: true))
+        )
+        var logs = Logs()
+        for element: UInt8 in 1...3 { logs.transact(["a1": push(element), "a2": push(element), "b1": push(element)]) }
+        let before = try logs.restore(logs.ends)
+        let lagging = logs.ends[1]
+        logs.transact(["a1": pop, "a2": pop, "a3": push(1), "b1": push(1)])
+        logs.transact(["a1": push(4)])
+        logs.transact(["a1": pop])
+        logs.transact(["a2": set("text")])
+        var ends = logs.ends
+        ends[1] = lagging
+        let restored = try logs.restore(ends)
+        for key in ["a1", "a2", "a3", "b1"] {
+            #expect(restored.current(key)?.collection == before.current(key)?.collection)
+        }
+        #expect(restored.current("a1")?.collection?.count == 3 && restored.plan.isCertain)
+        // With only its last entry missing, the prepared edit comes out of the snapshot and is finished.
+        ends[1] = lagging + 1
+        #expect(try logs.restore(ends).current("b1")?.collection?.count == 4)
     }
 
     @Test("a prepared part is finished, although its decider has forgotten the decision")

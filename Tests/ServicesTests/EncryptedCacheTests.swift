@@ -53,6 +53,7 @@ struct EncryptedCacheTests {
                 let operation = operation(&random, version: version)
                 let change = operation.evaluate(model, now: now)
                 switch change.effect {
+                case .edit: preconditionFailure("this model has only strings")
                 case .none: break
                 case .remove: model = CacheCurrent(value: nil, version: .zero)
                 case .store(let value, let end): model = CacheCurrent(value: value, version: .zero, expiresAt: end)

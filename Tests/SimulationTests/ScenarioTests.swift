@@ -215,6 +215,8 @@ struct ScenarioTests {
             ("job-queues", [Probe.convoyRidden, .homePeeked]), ("readers", [.shareConfirmed]),
             ("io-threads", [.cacheWritten, .waitGranted]),
             ("application", [.lockTaken, .orderReceived]),
+            ("collections", [.commitDone, .draftAtHome]), ("collections-moving", [.commitDone]),
+            ("blocking-pops", [.popWaited, .popAbandoned]),
         ]
     )
     func shortCuts(_ name: String, _ expected: [Probe]) throws {
@@ -328,7 +330,7 @@ struct ScenarioTests {
             "commits-lag", "commits-redis", "commits-moving", "commits-upgrade", "copied-disks", "forgotten-log",
             "time", "hand-overs", "one-link", "failing-disk", "dead-waits", "halted-copies", "zones", "convoys",
             "cache-eviction", "commits-eviction", "dead-letters", "sqs", "io-threads", "application", "job-queues",
-            "readers",
+            "readers", "collections", "collections-moving", "blocking-pops",
         ]
         #expect(Scenario.all.map(\.name).sorted() == tested.sorted())
     }

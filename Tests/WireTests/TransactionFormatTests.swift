@@ -55,8 +55,8 @@ struct TransactionFormatTests {
     func formats() throws {
         let responses: [CacheResponse] = [.commit(.crowded), .finished(id)]
         #expect(try reread(messages) == messages && reread(commands) == commands && reread(responses) == responses)
-        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 959e530b")
-        #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "2f0fd8bd 8ffd0beb")
+        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 ada699bd")
+        #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "2f0fd8bd 4e53e1a5")
         #expect(formatPin(responses, CacheResponse.encode, CacheResponse.init(decoding:)) == "96479003 492e5c8e")
 
         var (state, effects) = (CacheState(isWrittenBack: false), CacheEffects())
@@ -97,7 +97,7 @@ struct TransactionFormatTests {
                 .request(RoutedRequest(shard: ShardID(2), id: Samples.id, acknowledgedBelow: 1, request: $0))
             } + answers.map { .reply(ShardID(2), Samples.id, .answer(.cache($0))) }
         #expect(try reread(all) == all)
-        #expect(formatPin(all, PeerMessage.encode, PeerMessage.init(decoding:)) == "be2e8c0f cd907840")
+        #expect(formatPin(all, PeerMessage.encode, PeerMessage.init(decoding:)) == "be2e8c0f ebf8c117")
         #expect(requests.allSatisfy { $0.replyInPlaceOfPeer(version: 15, isLeader: true) != nil })
     }
 }

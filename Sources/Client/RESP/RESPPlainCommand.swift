@@ -26,7 +26,7 @@ package struct RESPPlainCommand {
     /// Leaves the case of the three letters out, and what follows the `$`.
     private static let nameMask: UInt64 = 0x0000_ffff_ffdf_dfdf
 
-    private static func word(_ text: StaticString) -> UInt64 {
+    fileprivate static func word(_ text: StaticString) -> UInt64 {
         UInt64(littleEndian: UnsafeRawPointer(text.utf8Start).loadUnaligned(as: UInt64.self))
     }
 
@@ -104,5 +104,30 @@ package struct RESPPlainCommand {
         let end = first + length
         guard bytes[end] == 0x0d, bytes[end + 1] == 0x0a else { return nil }
         return first..<end
+    }
+}
+
+/// `HGET key field`, recognised in the same way.
+package struct RESPPlainField {
+    package let key: UnsafeRawBufferPointer
+    package let field: UnsafeRawBufferPointer
+    package let end: Int
+
+    private static let head = RESPPlainCommand.word("*3\r\n$4\r\n")
+    private static let name = RESPPlainCommand.word("HGET\r\n$\0")
+    private static let nameMask: UInt64 = 0x00ff_ffff_dfdf_dfdf
+
+    package init?(_ bytes: UnsafeRawBufferPointer, at start: Int, _ limits: RESPLimits) {
+        guard bytes.count - start >= 26,
+            UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: start, as: UInt64.self)) == Self.head,
+            UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: start + 8, as: UInt64.self)) & Self.nameMask
+                == Self.name,
+            let first = RESPPlainCommand.bulk(bytes, after: start + 8..<start + 12, limits),
+            let last = RESPPlainCommand.bulk(bytes, after: first, limits),
+            last.upperBound + 2 - start <= limits.commandBytes
+        else { return nil }
+        key = UnsafeRawBufferPointer(rebasing: bytes[first])
+        field = UnsafeRawBufferPointer(rebasing: bytes[last])
+        end = last.upperBound + 2
     }
 }

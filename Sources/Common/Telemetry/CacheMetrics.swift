@@ -29,6 +29,7 @@ package struct CacheMetrics: Sendable {
             "The number of transactions that keep keys in shards led here until their outcome is known."
         )
     package let sealing = EncryptionMetrics()
+    package let collections = CollectionMetrics()
 
     private static var lines: [Figure<CacheStatistics>] {
         [

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Synchronization
+package import SynclineCacheCore
 package import SynclinePrimitives
 
 /// What a node, or one of its loops, holds in memory. The parts are estimates in bytes.
@@ -8,6 +9,7 @@ package struct MemoryFigures: Sendable {
     /// The bytes that count against `cache-store-bytes` in the node's replicas, and their share of that limit.
     package var storeBytes = 0
     package var storeLimit = 0
+    package var types = TypeFigures()
     /// Whether the node refuses new data for lack of memory.
     package var isFull = false
     /// The share of its limit that the fullest shard has in keys that cannot be evicted. At 1, writes are refused.
@@ -29,6 +31,7 @@ package struct MemoryFigures: Sendable {
         parts.merge(other.parts, uniquingKeysWith: +)
         storeBytes += other.storeBytes
         storeLimit += other.storeLimit
+        types.add(other.types)
         isFull = isFull || other.isFull
         fullestShare = max(fullestShare, other.fullestShare)
         largestSnapshot = max(largestSnapshot, other.largestSnapshot)
@@ -59,7 +62,23 @@ package final class MemoryAccount: Sendable {
                 labels: [MetricLabel("part", part.rawValue)]
             ) { Double(self.figures()[part]) }
         }
-        return parts + [
+        let types = KeyType.allCases.map { (type: $0, labels: [MetricLabel("type", $0.word)]) }
+        let keys = types.map { type, labels in
+            PulledMetric("cache_type_keys", "The number of keys of each type in this node's replicas.", labels: labels)
+            {
+                Double(self.figures(used: nil).types[type].keys)
+            }
+        }
+        let bytes = types.map { type, labels in
+            PulledMetric(
+                "cache_type_bytes",
+                "The size of the keys of each type in this node's replicas.",
+                labels: labels
+            ) {
+                Double(self.figures(used: nil).types[type].bytes)
+            }
+        }
+        return parts + keys + bytes + [
             PulledMetric("memory_full", "Whether the node refuses new data for lack of memory.") {
                 self.figures(used: nil).isFull ? 1 : 0
             },

@@ -35,7 +35,7 @@ package struct Grant: Sendable, Equatable, CustomStringConvertible {
         guard parts.count == 1 || service == .cache && (database != nil || parts[1] == "*") else {
             throw Mistake(reason: "a database is named as in 'cache/1:' with 0 to 15, or as in 'cache/*:'")
         }
-        guard service != nil else { throw Mistake(reason: "its service must be cache, queue, lock or node") }
+        guard service != nil else { throw Mistake(reason: "its service must be cache, channel, queue, lock or node") }
         guard !words.isEmpty, words.allSatisfy({ Verb(rawValue: $0) != nil }) else {
             throw Mistake(reason: "its verbs must be some of read, write and admin")
         }
@@ -83,10 +83,15 @@ package struct Grant: Sendable, Equatable, CustomStringConvertible {
 
 extension AccessCommand {
     /// Whether it has a grant that nodes below feature level 5 cannot read.
-    package var needsDatabases: Bool {
+    package var needsDatabases: Bool { hasGrant { $0.service != nil && $0.database != 0 } }
+
+    /// The same for feature level 6.
+    package var needsChannels: Bool { hasGrant { $0.service == .channel } }
+
+    private func hasGrant(where isMeant: (Grant) -> Bool) -> Bool {
         switch self {
         case .create(_, _, let grants, _, _), .update(_, let grants, _):
-            grants?.contains { $0.service != nil && $0.database != 0 } == true
+            grants?.contains(where: isMeant) == true
         case .revoke: false
         }
     }

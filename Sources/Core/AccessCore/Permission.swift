@@ -6,7 +6,7 @@ package enum Verb: String, Sendable, CaseIterable {
 }
 
 package enum Service: String, Sendable, CaseIterable {
-    case cache, queue, lock, node
+    case cache, queue, lock, node, channel
 
     func word(_ database: Int?) -> String {
         database == 0 ? rawValue : "\(rawValue)/\(database.map(String.init) ?? "*")"

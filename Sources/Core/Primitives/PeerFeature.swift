@@ -6,9 +6,9 @@ package enum PeerFeature: Sendable {
     case cacheLeave, principals, questions, growth, transactions
     case healthReports, lineage, encryptedPrefixes, bodyRepair
     case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms, memoryReluctance
-    case peeks, sharedHolds
+    case peeks, sharedHolds, collections
 
-    package static let newestVersion: UInt16 = 16
+    package static let newestVersion: UInt16 = 17
 
     /// The first version that has the feature.
     package var version: UInt16 {
@@ -29,6 +29,7 @@ package enum PeerFeature: Sendable {
         case .rules(.eighth), .memoryReluctance: 14
         case .rules(.ninth): 15
         case .peeks, .sharedHolds: 16
+        case .collections: 17
         }
     }
 }

@@ -3,7 +3,7 @@
 /// A command of the RESP front end.
 package enum CommandID: UInt8, Sendable, CaseIterable {
     case ping, echo, hello, auth, client, command, config, cluster, info, select, reset, quit, time, slowLog, nodes
-    case subscribe, unsubscribe, sentinel, role, latency
+    case subscribe, unsubscribe, psubscribe, punsubscribe, sentinel, role, latency
     case multi, exec, discard, watch, unwatch
     case sessionOpen, sessionRenew, sessionClose, sessionInfo, sessionList
     case lockAcquire, lockAcquireAll, lockConvert, lockRelease, lockInfo, lockList, lockCheck, lockBreak
@@ -21,17 +21,29 @@ package enum CommandID: UInt8, Sendable, CaseIterable {
     case eval, evalSHA, evalReadOnly, evalSHAReadOnly, script
     case expire, pexpire, expireAt, pexpireAt, expireTime, pexpireTime, persist, ttl, pttl
     case incr, decr, incrBy, decrBy, incrByFloat, append, strlen, getRange, substr, setRange, type
-    case dbsize, scan, keys, randomKey, flushAll, flushDB, wait, line, cacheStats, cacheFlush, cacheEvict, cacheCommit
+    case bitField, bitFieldReadOnly, publish
+    // These have the names of their commands.
+    case hset, hmset, hsetnx, hget, hmget, hgetall, hkeys, hvals, hdel, hexists, hstrlen, hlen, hincrby
+    case hincrbyfloat, hscan, hrandfield, sadd, srem, scard, sismember, smismember, smembers, sscan, srandmember
+    case spop, smove, sunion, sinter, sdiff, sunionstore, sinterstore, sdiffstore, sintercard, zadd, zincrby, zrem
+    case zcard, zscore, zmscore, zrank, zrevrank, zcount, zlexcount, zrange, zrevrange, zrangebyscore
+    case zrevrangebyscore, zrangebylex, zrevrangebylex, zremrangebyrank, zremrangebyscore, zremrangebylex, zpopmin
+    case zpopmax, zmpop, bzpopmin, bzpopmax, bzmpop, zscan, zrandmember, zunionstore, zinterstore, lpush, rpush
+    case lpushx, rpushx, lpop, rpop, lmpop, llen, lindex, lrange, ltrim, lset, linsert, lrem, lpos, lmove, rpoplpush
+    case blpop, brpop, blmpop, blmove, brpoplpush, xadd, xtrim, xdel, xlen, xrange, xrevrange, xread
+    case dbsize, scan, keys, randomKey, flushAll, flushDB, wait, pubsub
+    case line, cacheStats, cacheFlush, cacheEvict, cacheCommit
 
     package var isQueue: Bool { rawValue >= CommandID.queueDeclare.rawValue && !isCache }
 
     package var isCache: Bool { rawValue >= CommandID.get.rawValue }
+    package var isOfCollections: Bool { (CommandID.hset.rawValue...CommandID.xread.rawValue).contains(rawValue) }
 
     /// Whether it is one of Redis' commands that only a node with a lease can serve.
     package var needsLease: Bool {
         isCache
             ? rawValue < CommandID.line.rawValue && self != .script
-            : self == .watch || self == .exec || self == .subscribe
+            : self == .watch || self == .exec || self == .subscribe || self == .psubscribe
     }
 
     package var isAboutScripts: Bool { (CommandID.eval.rawValue...CommandID.script.rawValue).contains(rawValue) }
@@ -59,7 +71,7 @@ package enum CommandID: UInt8, Sendable, CaseIterable {
     /// Whether its errors are told in Redis' own words.
     package var isOfRedis: Bool {
         switch self {
-        case .subscribe, .multi, .exec, .discard, .watch, .unwatch: true
+        case .subscribe, .psubscribe, .multi, .exec, .discard, .watch, .unwatch: true
         default: isCache
         }
     }

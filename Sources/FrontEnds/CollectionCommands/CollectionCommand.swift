@@ -55,9 +55,11 @@ package struct CollectionCommand: Sendable {
 package struct CollectionCall: Sendable, Equatable {
     package let keys: [[UInt8]]
     package let program: CollectionProgram
-    let shape: ReplyShape
+    package let shape: ReplyShape
     /// The milliseconds for which a blocking command may wait, with zero for no limit.
     package internal(set) var timeout: UInt64?
+    /// The most entries that XREAD returns of each stream, or a negative number for all.
+    package internal(set) var limit = -1
 }
 
 /// Bad input, in Redis' own words, because its clients look for them.
@@ -87,12 +89,18 @@ extension CommandMistake {
             case .noIndex: "index out of range"
             case .idTooLow: "The ID specified in XADD is equal or smaller than the target stream top item"
             case .idsExhausted: "The stream has exhausted the last possible ID, unable to add more items"
-            case .memberTooLong: "a member may have \(limits.memberBytes >> 20) MiB; nothing was done"
-            case .collectionTooLarge: "a collection may have \(limits.collectionBytes >> 20) MiB; nothing was done"
+            case .memberTooLong: "a member may have \(limits.memberBytes >> 20) MiB, so split it; nothing was done"
+            case .collectionTooLarge:
+                "a collection may have \(limits.collectionBytes >> 20) MiB, so use several keys; nothing was done"
             case .readTooLong: "a read may return \(limits.readBytes >> 20) MiB, so ask for fewer members"
-            case .writeTooLong: "a write may return or store \(limits.writeBytes >> 20) MiB; nothing was done"
+            case .writeTooLong:
+                "a write may return or store \(limits.writeBytes >> 20) MiB, so do it in parts; nothing was done"
             case .sampleTooLarge:
-                "a command may draw \(CollectionLimits.sampledMembers) random members; nothing was done"
+                "a command may draw \(CollectionLimits.handledMembers) members, so ask for fewer; nothing was done"
+            case .tooMuchToCombine:
+                "a command may combine \(CollectionLimits.mergedMembers) members of sets or "
+                    + "\(CollectionLimits.handledMembers) of sorted sets, so scan them instead; nothing was done"
+            case .tooMuchToMatch: "the pattern takes more than 16 million comparisons, so use a shorter one"
             case .invalid: "the operation does not suit the type of its collection"
             }
         self.init(text, code: refusal == .wrongType ? "WRONGTYPE" : "ERR")

@@ -3,7 +3,7 @@ package import SynclineCollectionCore
 import SynclineScriptCore
 
 /// The receiver of a reply. In RESP2 it writes maps and sets as arrays, and doubles as strings.
-package protocol CollectionReplySink {
+package protocol ReplySink {
     var isRESP3: Bool { get }
 
     mutating func simple(_ text: StaticString)
@@ -11,18 +11,28 @@ package protocol CollectionReplySink {
     mutating func integer(_ value: Int)
     mutating func double(digits: [UInt8])
     mutating func bulk(_ bytes: Bytes)
+    mutating func bulk(_ bytes: [UInt8])
     mutating func null()
     mutating func nullArray()
     /// Begins an array, and `count` values must follow. The same holds for a set, and for the pairs of a map.
     mutating func array(_ count: Int)
     mutating func set(_ count: Int)
     mutating func map(_ count: Int)
+    /// Writes the elements of what has begun. A sink may put that off, since they can be very many.
+    mutating func elements(_ elements: MemberElements)
+}
+
+/// Members with the form in which a reply shows each of them.
+package struct MemberElements {
+    package var members: Members
+    fileprivate let part: ReplyShape.Part
+    fileprivate let nests: Bool
 }
 
 /// The form that Redis gives to an answer.
-enum ReplyShape: Sendable, Equatable {
+package enum ReplyShape: Sendable, Equatable {
     /// What is shown of each member, value or length.
-    enum Part: Sendable {
+    package enum Part: Sendable {
         case name, value, score, presence, length, entry
         case nameAndValue, nameAndScore, nameAndScoreText
 
@@ -44,9 +54,10 @@ enum ReplyShape: Sendable, Equatable {
     case noEntries
 }
 
-extension CollectionCall {
+extension ReplyShape {
     /// Writes the reply, given what the program has returned.
-    package func write(_ answers: [CollectionAnswer], into sink: inout some CollectionReplySink) {
+    package func write(_ answers: [CollectionAnswer], keys: [[UInt8]], into sink: inout some ReplySink) {
+        let shape = self
         guard shape != .streams else { return sink.write(streams: answers, keys: keys) }
         switch (answers.last ?? .nothing, shape) {
         case (.refused(let refusal), _): sink.error(CommandMistake(refusal).line)
@@ -79,7 +90,7 @@ extension CollectionCall {
     }
 }
 
-extension CollectionReplySink {
+extension ReplySink {
     /// Whether each member is an array of its own.
     private func nests(_ shape: ReplyShape) -> Bool {
         switch shape {
@@ -111,11 +122,15 @@ extension CollectionReplySink {
     }
 
     fileprivate mutating func write(_ members: Members, as shape: ReplyShape) {
-        let part = begin(shape, count: members.count)
-        let nests = nests(shape)
-        members.forEach { name, value in
-            if nests { array(2) }
-            write(part, name: name, value: value)
+        elements(MemberElements(members: members, part: begin(shape, count: members.count), nests: nests(shape)))
+    }
+
+    package mutating func bulk(_ bytes: [UInt8]) { bytes.withUnsafeBytes { bulk($0) } }
+
+    package mutating func elements(_ elements: MemberElements) {
+        elements.members.forEach { name, value in
+            if elements.nests { array(2) }
+            write(elements.part, name: name, value: value)
         }
     }
 

@@ -157,6 +157,12 @@ extension Words {
             let later = Selection(.keys(start: try id().next?.bytes, end: nil), limit: count > 0 ? count : -1)
             return CollectionOperation(.stream, .read(later))
         }
-        return CollectionCall(keys: keys, program: .each(reads), shape: .streams, timeout: timeout.map { UInt64($0) })
+        return CollectionCall(
+            keys: keys,
+            program: .each(reads),
+            shape: .streams,
+            timeout: timeout.map { UInt64($0) },
+            limit: count > 0 ? count : -1
+        )
     }
 }

@@ -126,6 +126,7 @@ struct Words {
         guard !isEmpty else { return call(key, .sample(count: 1, .distinct, seed: seed)) }
         let count = try signedCount()
         let shape: ReplyShape = if let option, take(option.word) { .pairs(option.part) } else { .array(.name) }
+        guard shape == .array(.name) || abs(count) <= .max / 2 else { throw CommandMistake("value is out of range") }
         return call(key, .sample(count: abs(count), count < 0 ? .repeating : .distinct, seed: seed), as: shape)
     }
 

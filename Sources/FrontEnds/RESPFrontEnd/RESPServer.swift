@@ -25,6 +25,7 @@ package final class RESPServer: Sendable {
         logger: Logger,
         authenticator: Authenticator = Authenticator(),
         scripts: ScriptStore = ScriptStore(),
+        channels: ChannelHub = ChannelHub(),
         requests: AsyncRequests
     ) {
         services = RESPServices(
@@ -34,7 +35,8 @@ package final class RESPServer: Sendable {
             observer: observer,
             logger: logger,
             authenticator: authenticator,
-            scripts: scripts
+            scripts: scripts,
+            channels: channels
         )
         self.group = group
         self.requests = requests

@@ -22,6 +22,7 @@ package final class RESPServices: Sendable {
     /// Places for connections that are being refused.
     let refusals = Budget(limit: RESPServerConfiguration.surplus / 2)
     let scripts: ScriptStore
+    let channels: ChannelHub
     let tracking: TrackingBudget
     /// Unix time in milliseconds: moments that clients name (EXAT, EXPIREAT) become spans by it.
     let wallClock: @Sendable () -> Int64
@@ -38,6 +39,7 @@ package final class RESPServices: Sendable {
         logger: Logger,
         authenticator: Authenticator = Authenticator(),
         scripts: ScriptStore = ScriptStore(),
+        channels: ChannelHub = ChannelHub(),
         wallClock: @escaping @Sendable () -> Int64 = { WallClock.milliseconds },
         startedAt: NIODeadline = .now()
     ) {
@@ -46,6 +48,7 @@ package final class RESPServices: Sendable {
         self.administration = administration
         self.authenticator = authenticator
         self.scripts = scripts
+        self.channels = channels
         anonymousSeats = Budget(limit: configuration.maximumClients / 2)
         self.observer = observer
         registry = ClientRegistry(maximumClients: configuration.maximumClients)
@@ -59,6 +62,8 @@ package final class RESPServices: Sendable {
             }
         }
     }
+
+    var encoder: CacheEncoder { CacheEncoder(clock: wallClock, channels: channels) }
 
     func node(as accessContext: AccessContext) -> NodeCaller { administration.caller(accessContext) }
 }

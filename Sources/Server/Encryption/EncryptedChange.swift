@@ -17,7 +17,8 @@ enum EncryptedChange: Sendable {
             case .set(_, _, let condition, let wantsOld), .remove(let condition, let wantsOld):
                 wantsOld || condition.compared != nil
             case .expire(_, _, let wantsValue): wantsValue
-            case .add, .addDecimal, .append, .setRange: true
+            case .add, .addDecimal, .append, .setRange, .bitField: true
+            case .collection, .setCollection: false
             }
         self = isInformed ? .informed(operation) : .blind(operation)
     }
@@ -32,6 +33,7 @@ enum EncryptedChange: Sendable {
                 operation.storedBytes + (condition.compared?.count ?? 0)
             case .addDecimal(let bytes), .append(let bytes), .setRange(_, let bytes): bytes.count
             case .add, .expire: 0
+            case .bitField, .collection, .setCollection: operation.argumentBytes
             }
         }
     }

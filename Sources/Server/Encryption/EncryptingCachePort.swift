@@ -62,7 +62,7 @@ package final class EncryptingCachePort: CachePort {
         }
         // The line is copied, because other loops wait for its shard while it is lent.
         let key = CacheKey(Array(key))
-        guard let read = inner.held(key, isUse: isUse) else { return false }
+        guard let read = inner.held(key, isUse: isUse), read.collection == nil else { return false }
         let exists = read.value != nil
         guard let value = exists ? try? values.open(read.value, key, isFinal: false) : [] else { return false }
         value.withUnsafeBytes {
@@ -71,6 +71,16 @@ package final class EncryptingCachePort: CachePort {
             )
         }
         return true
+    }
+
+    package func withCollectionHit(
+        _ key: UnsafeRawBufferPointer,
+        at now: Instant,
+        isUse: Bool,
+        _ body: (CacheHit) -> Void
+    ) -> Bool {
+        !values.cipher.prefixes.covers(CacheKey.name(of: key))
+            && inner.withCollectionHit(key, at: now, isUse: isUse, body)
     }
 
     package func noteUses(of keys: @autoclosure () -> [CacheKey]) { inner.noteUses(of: keys()) }
@@ -104,7 +114,9 @@ package final class EncryptingCachePort: CachePort {
     ) {
         guard covers(key) else { return inner.write(key, operation, options, completion: completion) }
         let isTooLong = operation.storedBytes > CountedCipher.valueBytes
-        if let refusal = operation.validate(key: key) ?? (isTooLong ? .tooLong : nil) {
+        if let refusal = operation.validate(key: key)
+            ?? (operation.addsMembers ? .encrypted : isTooLong ? .tooLong : nil)
+        {
             return completion(.answered(.refused(refusal), version: .zero))
         }
         submit(key, EncryptedChange(operation), options, completion)
@@ -259,9 +271,14 @@ package final class EncryptingCachePort: CachePort {
     package var statistics: CacheStatistics { inner.statistics }
 
     package var hasDatabases: Bool { inner.hasDatabases }
+    package var lackOfCollections: CacheFailure? { inner.lackOfCollections }
     package var confirmingReplicas: Int { inner.confirmingReplicas }
     package func randomCursor() -> UInt64 { inner.randomCursor() }
     package func hitTime() -> Instant { inner.hitTime() }
+
+    package func consult(_ question: Consultation, timeout: Interval, completion: @escaping (Finding?) -> Void) {
+        inner.consult(question, timeout: timeout, completion: completion)
+    }
 
     package func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void) {
         inner.inspect(key, completion: completion)
@@ -279,9 +296,10 @@ package final class EncryptingCachePort: CachePort {
         cursor: UInt64,
         count: Int,
         in database: CacheDatabase,
+        only type: KeyType?,
         completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     ) {
-        inner.scan(cursor: cursor, count: count, in: database, completion: completion)
+        inner.scan(cursor: cursor, count: count, in: database, only: type, completion: completion)
     }
 
     package func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {

@@ -19,7 +19,12 @@ struct EncryptionRound {
     init(_ stored: CacheRead, opened: [UInt8]?, needsReseal: Bool) {
         self.stored = stored
         self.needsReseal = needsReseal
-        draft = KeyDraft(value: opened, version: stored.version, remaining: stored.remaining)
+        draft = KeyDraft(
+            value: opened,
+            version: stored.version,
+            remaining: stored.remaining,
+            collection: stored.collection
+        )
     }
 
     var count: Int { answers.count }
@@ -37,6 +42,7 @@ struct EncryptionRound {
             default: break
             }
             carryOut(operation)
+        case .reseal where stored.collection != nil: answers.append(.refused(.wrongType))
         case .reseal:
             guard needsReseal, let value = draft.current.value else {
                 answers.append(.notDone)
@@ -60,7 +66,7 @@ struct EncryptionRound {
         let condition: CacheCondition = stored.value == nil ? .absent : .version(stored.version)
         if draft.isChanged, draft.current.value != nil { return (draft.summary(if: condition), .done) }
         if draft.isChanged, stored.value != nil { return (draft.summary(if: condition), .count(1)) }
-        guard isGuarded else { return nil }
+        guard isGuarded, stored.collection == nil else { return nil }
         // A write that changes nothing still has its token checked, and still fences off older tokens.
         return (.expire(.keep, condition: .always, wantsValue: true), .value(stored.value, wasApplied: false))
     }

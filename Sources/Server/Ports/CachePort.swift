@@ -16,6 +16,10 @@ package protocol CachePort: AnyObject {
     /// - Parameter isUse: Whether the hit counts as by `noteUses`.
     func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void) -> Bool
 
+    /// Does the same for a line with a collection, which `withHit` passes over. It may miss until that has happened.
+    func withCollectionHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void)
+        -> Bool
+
     /// Returns what `withHit` would find, without its value. It counts nothing.
     func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp?
 
@@ -68,6 +72,12 @@ package protocol CachePort: AnyObject {
     /// as a condition of a commit. Nil stands for a key that has to be read in the usual way.
     func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, completion: @escaping ([LineData?]) -> Void)
 
+    /// Looks behind a stub. The completion gets nil if that version of the collection cannot be reached.
+    func consult(_ question: Consultation, timeout: Interval, completion: @escaping (Finding?) -> Void)
+
+    /// Why the cluster can have no collections, if it cannot.
+    var lackOfCollections: CacheFailure? { get }
+
     /// Whether a replica usually has the key's latest value.
     func suitsPeek(_ key: CacheKey) -> Bool
 
@@ -97,6 +107,7 @@ package protocol CachePort: AnyObject {
         cursor: UInt64,
         count: Int,
         in database: CacheDatabase,
+        only type: KeyType?,
         completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     )
 
@@ -128,8 +139,9 @@ extension CachePort {
     /// A copy of what `withHit` lends; nil when it is no hit, or a longer one.
     package func held(_ key: CacheKey, isUse: Bool = false, maxBytes: Int = .max) -> CacheRead? {
         var read: CacheRead?
+        let now = hitTime()
         let isHit = key.bytes.withUnsafeBytes { bytes in
-            withHit(bytes, at: hitTime(), isUse: isUse) { hit in
+            withHit(bytes, at: now, isUse: isUse) { hit in
                 guard hit.value.count <= maxBytes else { return }
                 read = CacheRead(
                     value: hit.exists ? Array(hit.value) : nil,
@@ -138,6 +150,15 @@ extension CachePort {
                     state: hit.state
                 )
             }
+                || withCollectionHit(bytes, at: now, isUse: isUse) { hit in
+                    let data = LineData(
+                        value: [],
+                        version: hit.version,
+                        remaining: hit.remaining,
+                        collection: CacheCollection(line: hit.value)
+                    )
+                    read = CacheRead(data, hit.state)
+                }
         }
         if isHit, read == nil { discount(hits: 1) }
         return read
@@ -207,19 +228,36 @@ package struct CacheRead: Sendable, Equatable {
     /// The state that this node holds the line in after the read.
     package var state: LineState
     package var isStale = false
+    package var collection: CacheCollection?
 
-    package init(
+    @inline(__always) package init(
         value: [UInt8]?,
         version: CacheVersion,
         remaining: UInt64?,
         state: LineState,
-        isStale: Bool = false
+        isStale: Bool = false,
+        collection: CacheCollection? = nil
     ) {
+        self.collection = collection
         self.value = value
         self.version = version
         self.remaining = remaining
         self.state = state
         self.isStale = isStale
+    }
+
+    @inline(__always) package init(_ data: LineData, _ state: LineState) {
+        self.init(
+            value: data.value,
+            version: data.version,
+            remaining: data.remaining,
+            state: state,
+            collection: data.collection
+        )
+    }
+
+    @inline(__always) package var data: LineData {
+        LineData(value: value, version: version, remaining: remaining, collection: collection)
     }
 }
 
@@ -291,11 +329,13 @@ package enum CacheFailure: Error, Sendable, Equatable, CustomStringConvertible {
     case keyMissing(reason: String)
     /// The value is damaged, moved or not encrypted as it should be. Nothing was done.
     case badSeal(reason: String)
+    /// A use that the cluster's settings rule out. Nothing was done.
+    case unsupported(reason: String)
 
     package var description: String {
         switch self {
         case .busy(let reason), .unavailable(let reason), .unknown(let reason), .partly(let reason),
-            .backingStoreDown(let reason), .keyMissing(let reason), .badSeal(let reason):
+            .backingStoreDown(let reason), .keyMissing(let reason), .badSeal(let reason), .unsupported(let reason):
             reason
         }
     }
@@ -331,6 +371,8 @@ package struct LineReport: Sendable, Equatable {
     /// Raft term of the home.
     package var epoch: UInt64
     package var nodes: [NodeLine]
+    /// The stub of the key's collection, if it has one.
+    package var collection: CacheCollection?
 
     package init(shard: ShardID, home: String?, epoch: UInt64, nodes: [NodeLine]) {
         self.shard = shard

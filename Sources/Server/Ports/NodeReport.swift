@@ -41,6 +41,14 @@ package struct NodeReport: Sendable, FieldList {
         case storeBytes = "store_bytes"
         case storeLimit = "store_limit_bytes"
         case storeFull = "store_full_percent"
+        case stringKeys = "string_keys", stringBytes = "string_bytes"
+        case hashKeys = "hash_keys", hashBytes = "hash_bytes"
+        case setKeys = "set_keys", setBytes = "set_bytes"
+        case zsetKeys = "zset_keys", zsetBytes = "zset_bytes"
+        case listKeys = "list_keys", listBytes = "list_bytes"
+        case streamKeys = "stream_keys", streamBytes = "stream_bytes"
+        case waitingClients = "waiting_clients"
+        case channelMessages = "channel_published_total"
     }
 
     package static let vacant = NodeReport()

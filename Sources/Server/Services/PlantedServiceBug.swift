@@ -13,6 +13,12 @@
         case lookMissesMessage
         /// A SET of a run is stored without its expiry.
         case setLosesExpiry
+        /// A wait that times out is answered although its pop is under way.
+        case timeoutDropsPop
+        /// A key that changes while it is being looked at is not looked at again.
+        case pushDuringLookMissed
+        /// A transaction takes what it has read of a collection for no condition.
+        case membersAreNoCondition
 
         /// The bug of the simulation that runs on this thread.
         package static var current: PlantedServiceBug? { planted.get() }

@@ -8,7 +8,7 @@ extension Problem {
         case exists, full, paused, fenced, consumerExists, inFlight, stale, notLeader, notReplica, leadsAlready
         case sessionEnded, ended, conditionFailed, tooLarge, limit, noCredit, unavailable, busy, backendDown
         case partlyDone, notReady, unknown, oom, keyMissing, badSeal, notServed, drained
-        case upgradeFirst, nodeAnswers, tooFewNodes, wrongState
+        case upgradeFirst, nodeAnswers, tooFewNodes, wrongState, wrongType, unsupported, unblocked
         case targetTooLong, contentCoding, badRange, expectation, transferCoding, otherNode
 
         /// Programs branch on the status and the code, so released ones never change.
@@ -39,6 +39,7 @@ extension Problem {
             case .deadlock: (409, "deadlock", "Deadlock")
             case .wrongKind: (409, "wrong_kind", "Another kind of object")
             case .cancelled: (409, "cancelled", "Cancelled")
+            case .unblocked: (409, "unblocked", "Wait ended by another client")
             case .staleSeq: (409, "stale_seq", "Stale sequence")
             case .exists: (409, "exists", "Queue exists")
             case .full: (409, "full", "Queue full")
@@ -55,6 +56,8 @@ extension Problem {
             case .nodeAnswers: (409, "node_answers", "Node still answers")
             case .tooFewNodes: (409, "too_few_nodes", "Too few nodes")
             case .wrongState: (409, "wrong_state", "Not possible in this state")
+            case .wrongType: (409, "wrong_type", "Another type of value")
+            case .unsupported: (409, "unsupported", "Not possible with these settings")
             case .sessionEnded: (410, "session_ended", "Session ended")
             case .ended: (410, "ended", "Ended")
             case .conditionFailed: (412, "condition_failed", "Condition failed")

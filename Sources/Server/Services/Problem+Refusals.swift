@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
+import SynclineCollectionCore
 import SynclineLockCore
 import SynclinePlacementCore
 package import SynclinePorts
@@ -111,6 +112,21 @@ extension Problem {
             self.init(.oom, text)
         case .fenced: self.init(.fenced, "\(Self.outdated); nothing was done")
         case .tooDirty: self = .busy("too much is waiting to be written to the backing store")
+        case .wrongType:
+            self.init(
+                .wrongType,
+                "the key holds a collection, which only Redis' commands can read; nothing was done",
+                inRedis: "Operation against a key holding the wrong kind of value"
+            )
+        case .answerTooLong: self = .busy("the answer did not fit beside those of other clients")
+        case .operationTooLong:
+            self.init(
+                .limit,
+                "a command may have \(CollectionLimits.handledMembers) members, or four times as many in a push, "
+                    + "and store 8 MiB, so split it; nothing was done"
+            )
+        case .encrypted:
+            self.init(.unsupported, "a key with an encrypted prefix cannot have a collection; nothing was done")
         case .backingStoreDown:
             self.init(.backendDown, "the backing store cannot be reached; nothing was done, try again")
         }
@@ -125,6 +141,7 @@ extension Problem {
         case .partly(let reason): self.init(.partlyDone, "\(reason); the rest was done")
         case .keyMissing(let reason): self.init(.keyMissing, "\(reason); nothing was done")
         case .badSeal(let reason): self.init(.badSeal, "\(reason); nothing was done")
+        case .unsupported(let reason): self.init(.unsupported, "\(reason); nothing was done")
         case .backingStoreDown(let reason): self.init(.backendDown, "\(reason); nothing was done, try again")
         }
     }

@@ -45,6 +45,7 @@ extension PeerMessage: ByteCodable {
         case .health(let report): writer.put(Byte(26), report)
         case .sealing(let claims): writer.put(Byte(27), claims)
         case .pulse(let pulse): writer.put(Byte(28), pulse)
+        case .channels(let message): writer.put(Byte(29), Blob(message))
         }
     }
 
@@ -85,6 +86,7 @@ extension PeerMessage: ByteCodable {
         case 26: self = try .health(reader.read())
         case 27: self = try .sealing(reader.read())
         case 28: self = try .pulse(reader.read())
+        case 29: self = try .channels(reader.blob())
         case let tag: throw .unknownTag(what: "peer message", value: UInt64(tag))
         }
     }

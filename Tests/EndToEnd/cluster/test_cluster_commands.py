@@ -114,10 +114,10 @@ def too_few(first):
 
 
 def test_upgrade_shows_the_level_and_each_nodes_program(cluster, first):
-    eventually("the cluster is at level 5", lambda: shown(first, "upgrade")["level"] == 5)
+    eventually("the cluster is at level 6", lambda: shown(first, "upgrade")["level"] == 6)
     version = first.http("GET", "/version").json["version"]
     eventually("all nodes tell their program", lambda: shown(first, "upgrade")["nodes"] == [
-        {"name": node.name, "version": version, "level": 5} for node in cluster])
+        {"name": node.name, "version": version, "level": 6} for node in cluster])
     assert "finished" in tool(first, "upgrade", "--finish").stdout
 
 

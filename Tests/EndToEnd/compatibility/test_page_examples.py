@@ -9,7 +9,7 @@ from harness import ROOT
 from support.pages import check
 
 PAGES = ["README.md", "docs/LOCKS.md", "docs/OPERATING.md", "docs/QUEUES.md", "docs/CACHE.md", "docs/TRANSACTIONS.md",
-         "docs/MONITORING.md", "docs/TUTORIAL.md", "docs/SQS.md", "docs/FAILOVER.md"]
+         "docs/MONITORING.md", "docs/TUTORIAL.md", "docs/SQS.md", "docs/FAILOVER.md", "docs/REDIS.md"]
 WRONG_PAGES = {
     "other-output": ("```console\n$ echo one\none\n$ echo two\nthree…\n```", 4),
     "unexpected-output": ("```console\n$ echo unexpected\n```", 2),

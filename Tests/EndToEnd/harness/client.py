@@ -39,7 +39,7 @@ class Client:
         if not line:
             raise ConnectionError("the node closed the connection")
         kind, rest = line[:1], line[1:-2]
-        if kind == b"+":
+        if kind in b"+,":
             return rest.decode()
         if kind == b"-":
             return Refusal(rest.decode())

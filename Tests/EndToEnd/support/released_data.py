@@ -17,6 +17,8 @@ from harness import Cluster, eventually, exclusive, fields, run
 
 from .backups import backup
 from .cache import ask, database, pipeline, store
+from .collections import contents as typed_contents
+from .collections import fill_collections
 from .growth import begun
 from .machine_faults import faults
 
@@ -33,6 +35,10 @@ TOGETHER = 12
 EVICTING = ["--cache-store-bytes", "4MiB", "--cache-store-policy", "page:=allkeys-lru"]
 # From rule set 3 on, keys and delays age in an archive. So its nodes always live on this day, 1 September 2026.
 DATE = 1_788_220_800
+MEMBER_CHANGES = """HDEL h@ m0|HSETNX h@ new 1|HINCRBY h@ m1 7|HINCRBYFLOAT h@ m2 0.1|EXPIRE h@ 2592000|SMOVE s@ t@ m1
+SPOP s@ 2|SUNIONSTORE u@ s@ t@|ZINCRBY z@ 0.1 m3|ZPOPMAX z@|ZREMRANGEBYSCORE z@ 0 0.25|LMOVE l@ k@ LEFT RIGHT
+LSET l@ 0 set|LINSERT l@ AFTER m2 new|LREM l@ 0 m3|LTRIM l@ 0 -2|XADD x@ MAXLEN 280 * a b|XTRIM x@ MINID 1-1
+XDEL x@ 1-3|BITFIELD b@ SET u8 0 200 OVERFLOW SAT INCRBY u8 0 99"""
 
 
 def protect(cluster):
@@ -65,6 +71,7 @@ def fill(cluster, admin):
         fill_transfers(cluster[2], name)
         fill_fifo(cluster[2], name)
         fill_transactions(cluster[2], name)
+        fill_members(three, name)
         one.must("SET", f"sealed:{name}", f"{SEALED} {name}")
         access[name] = secrets.token_hex(24)
         cluster[0].resp(token=admin).must("TOKEN.CREATE", name, "GRANT", "read cache:key:*",
@@ -137,6 +144,15 @@ def fill_fifo(node, stage):
     sqs(node, "SetQueueAttributes", QueueUrl=queue, Attributes={"MessageRetentionPeriod": "1209600"})
     sqs(node, "StartMessageMoveTask", SourceArn=queue, DestinationArn=other)
     eventually("the free group has moved", lambda: node.resp().must("QUEUE.PEEK", other))
+
+
+def fill_members(client, stage):
+    """The log keeps operations and not their results, so this has one of each kind that writes."""
+    for count in 5, 300:
+        name = f":members:{stage}:{count}"
+        fill_collections(client, name, count)
+        for line in MEMBER_CHANGES.replace("@", name).replace("\n", "|").split("|"):
+            client.must(*line.split())
 
 
 def fill_commits(client, prefix):
@@ -221,6 +237,10 @@ def state(cluster, kept):
     def opens_database_1(name, secret):
         return not str(ask(cluster[2].resp(), f"AUTH {name} {secret}|SELECT 1|GET key:1")[-1]).startswith("NOPERM")
 
+    def collections():
+        with contextlib.suppress(AssertionError):
+            return typed_contents(two, "?:members:*")
+
     def contents(number):
         client = database(cluster[2], number)
         keys = client("KEYS", "*")
@@ -252,6 +272,7 @@ def state(cluster, kept):
         "commits": two("MGET", *[f"{prefix}:{i}" for prefix in STAGES for i in range(12)]),
         "transactions": two("MGET", *[f"together:{stage}:{i}" for stage in STAGES for i in range(TOGETHER)]),
         "sealed": [one("GET", f"sealed:{stage}") for stage in STAGES],
+        "collections": collections(),
         "access": [rights(*token) for token in sorted(kept.get("access", {}).items())],
         "databases": {str(number): found for number in range(1, 16) if (found := contents(number))},
         "access to database 1": [token[0] for token in sorted(kept.get("access", {}).items())

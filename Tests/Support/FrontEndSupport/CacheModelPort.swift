@@ -116,6 +116,16 @@ final class CacheModelPort: CachePort {
         return true
     }
 
+    func withCollectionHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void)
+        -> Bool
+    { false }
+
+    var lackOfCollections: CacheFailure?
+
+    func consult(_ question: Consultation, timeout: Interval, completion: @escaping (Finding?) -> Void) {
+        completion(nil)
+    }
+
     func setHit(
         _ key: UnsafeRawBufferPointer,
         _ value: UnsafeRawBufferPointer,
@@ -174,6 +184,8 @@ final class CacheModelPort: CachePort {
         case .none: break
         case .store(let value, let expiresAt): store(key, value, expiresAt: expiresAt)
         case .remove: remove(key)
+        // This model keeps only strings.
+        case .edit: return .refused(.wrongType)
         }
         return change.answer
     }
@@ -296,8 +308,10 @@ final class CacheModelPort: CachePort {
         cursor: UInt64,
         count: Int,
         in database: CacheDatabase,
+        only type: KeyType?,
         completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     ) {
+        guard type ?? .string == .string else { return completion(.success(CachePage(keys: [], next: 0))) }
         let all = sorted ?? entries.keys.sorted()
         sorted = all
         let start = min(Int(clamping: cursor), all.count)

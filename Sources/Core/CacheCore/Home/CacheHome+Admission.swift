@@ -8,7 +8,7 @@ extension CacheHome {
         if let refusal = payload.operation.validate(key: key) { return refusal }
         for operation in payload.earlier { if let refusal = operation.validate(key: key) { return refusal } }
         let bytes = payload.earlier.reduce(payload.operation.storedBytes) { max($0, $1.storedBytes) }
-        let (held, entry) = (current.value?.count, key.bytes.count + CacheEntry.overhead)
+        let (held, entry) = (current.collection?.cost ?? current.value?.count, key.bytes.count + CacheEntry.overhead)
         switch payload.operation {
         case .set where payload.earlier.isEmpty:
             // The store releases what stands there when it takes the value.
@@ -39,7 +39,7 @@ extension CacheHome {
             let dirty = context.store.dirtyBytes
             return bytes > 0 && dirty > 0 && dirty + bytes > context.maxDirtyBytes ? .tooDirty : nil
         }
-        let limit = agreement.limit ?? context.maxBytes
+        let limit = limit(context)
         let kept = context.store.bytes - evictableBytes(context, limit: limit)
         return bytes > replaced && max(bytes, kept + bytes - replaced) > limit ? .outOfMemory : nil
     }

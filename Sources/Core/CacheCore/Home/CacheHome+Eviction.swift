@@ -9,6 +9,12 @@ extension CacheHome {
     /// The shard's limit, or nil if all nodes have this one's.
     package var agreedLimit: Int? { agreement.limit }
 
+    /// A collection cannot be spread over shards, so its shard may use the room that the node's others leave.
+    func limit(_ context: HomeContext) -> Int {
+        let share = agreement.limit ?? context.maxBytes
+        return context.store.hasCollections ? share + min(spareBytes, .max - share) : share
+    }
+
     /// Returns the bytes that eviction will make room for.
     func evictableBytes(_ context: HomeContext, limit: Int) -> Int {
         guard mayEvict(context) else { return 0 }
@@ -31,7 +37,7 @@ extension CacheHome {
 
     /// Due after each entry and on each tick.
     mutating func evictIfDue(_ context: HomeContext, _ effects: inout HomeEffects) {
-        let limit = agreement.limit ?? context.maxBytes
+        let limit = limit(context)
         guard mayEvict(context), phase == .active, !isUnheard(context), context.now >= evictor.restsUntil, let own,
             case let need = evictor.need(context.store, limit: limit), need > 0
         else { return }

@@ -310,7 +310,8 @@ extension CacheHome {
         let data = LineData(
             value: current.isExpired(context.stamp) ? nil : current.value,
             version: current.version,
-            remaining: current.remaining(context.stamp)
+            remaining: current.remaining(context.stamp),
+            collection: current.isExpired(context.stamp) ? nil : current.collection?.line
         )
         effects.send.append((work.from, .data(key, number: number, LineGrant(gid: gid, state: state), data)))
     }
@@ -328,6 +329,11 @@ extension CacheCurrent {
 
 extension LineData {
     package init(_ current: CacheCurrent, _ stamp: UInt64) {
-        self.init(value: current.value, version: current.version, remaining: current.remaining(stamp))
+        self.init(
+            value: current.value,
+            version: current.version,
+            remaining: current.remaining(stamp),
+            collection: current.collection?.line
+        )
     }
 }

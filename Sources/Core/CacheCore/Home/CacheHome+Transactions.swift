@@ -115,7 +115,7 @@ extension CacheHome {
             if data.remaining == 0 { data.remaining = 1 }
             return data
         }
-        guard values.reduce(0, { $0 + ($1.value?.count ?? 0) }) <= TransactionLimits.shardBytes else {
+        guard values.reduce(0, { $0 + $1.bytes }) <= TransactionLimits.shardBytes else {
             return setStage(group.call.id, .failed(.answer(.refused(.tooLarge))))
         }
         effects.answers.append((group.call.id, .answer(group.stamp.map { .shared($0, values) } ?? .held(values))))

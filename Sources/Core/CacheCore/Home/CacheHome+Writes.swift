@@ -147,7 +147,9 @@ extension CacheHome {
 
     /// Whether the write is the second in a row by its node, which makes that the owner.
     func earnsLine(_ writer: HomeWriter, _ key: CacheKey) -> Bool {
-        guard let age = history.age(ofWrite: key.hash, by: writer.from.node, at: nextGid) else { return false }
+        guard !writer.hasCollections, let age = history.age(ofWrite: key.hash, by: writer.from.node, at: nextGid) else {
+            return false
+        }
         return (!writer.isLogged || age <= configuration.ownershipWindow) && directory.count < configuration.maxLines
     }
 
@@ -170,7 +172,7 @@ extension CacheHome {
         let isKnown = writer.isPlainSet && outcome.answer == .done
         var grant = LineGrant(gid: takeGid(), state: .invalid)
         var data: LineData?
-        if isOwner, isLatest, isKnown || current != nil {
+        if isOwner, isLatest, current?.collection == nil, isKnown || current != nil {
             let wasSilent = line.isExclusive && line.isSilent && held
             // What owners write without the log is numbered after the version they begin with, so that one has to be
             // theirs alone. It is if this entry made it: nobody can have written on it before.

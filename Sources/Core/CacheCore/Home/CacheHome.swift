@@ -78,6 +78,8 @@ package struct CacheHome: Sendable {
     var unsearched: StoreCursor?
     var evictor = StoreEvictor()
     var agreement = StoreAgreement()
+    /// What the node's other replicas leave of their shares.
+    package var spareBytes = 0
     var feeds = ChangeFeeds()
     var clearing = Clearing.no
     var clearedDatabases: DatabaseSet = []

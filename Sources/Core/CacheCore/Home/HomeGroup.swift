@@ -125,14 +125,14 @@ extension TransactionStep {
                 switch $0 {
                 case .set(_, _, let condition, let wantsOld), .remove(let condition, let wantsOld):
                     wantsOld || condition.comparesValue
-                case .expire, .add, .addDecimal, .append, .setRange: true
+                case .expire, .add, .addDecimal, .append, .setRange, .bitField, .collection, .setCollection: true
                 }
             }
     }
 }
 
 extension CacheCondition {
-    fileprivate var comparesValue: Bool {
+    var comparesValue: Bool {
         switch self {
         case .equals, .differs: true
         case .always, .absent, .present, .version: false

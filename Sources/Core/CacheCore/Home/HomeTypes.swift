@@ -142,10 +142,13 @@ struct HomeWriter: Sendable {
     let isLogged: Bool
     /// Whether the write came in `sets`, so that its node understands `setsDone`.
     let isShort: Bool
+    /// Whether it changes a collection. Its node gets no line then, so that a queue's writes stay pipelined.
+    var hasCollections = false
 
     init(_ write: CacheWrite, from: CacheMember) {
         (self.from, id, isLogged, isShort) = (from, write.id, write.durability.isLogged, false)
         isPlainSet = if case .set(_, .never, _, wantsOld: false) = write.operation { true } else { false }
+        hasCollections = write.payload.hasCollections
     }
 
     init(_ set: PlainSet, from: CacheMember) {

@@ -80,6 +80,16 @@ package struct LineTable: ~Copyable {
     /// touched.
     package func value(_ slot: LineSlot) -> UnsafeRawBufferPointer { block(slot).value }
 
+    /// Returns all that a hit needs from one look at the line.
+    package func contents(_ slot: LineSlot) -> (
+        value: UnsafeRawBufferPointer, version: CacheVersion, expiresAt: UInt64, state: LineState, flags: LineFlags,
+        exists: Bool
+    ) {
+        let line = block(slot)
+        let word = line.word
+        return (line.value, line.version, line.expiresAt, word.state, word.flags, word.exists)
+    }
+
     /// What the line adds to `bytes`.
     package func bytes(_ slot: LineSlot) -> Int { cost(LineShape(block(slot).word)) }
 

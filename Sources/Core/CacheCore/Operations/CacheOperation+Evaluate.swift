@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 import SynclinePrimitives
 
 // What each operation does to what stands under its key: the one place where that is said. The replies and effects are
-// those of Redis 7 for values that are strings.
+// those of Redis 7.
 
 extension CacheOperation {
     /// What the operation answers and makes of `current`. It depends on nothing else, so every replica that is given
@@ -13,7 +14,18 @@ extension CacheOperation {
     /// - Parameter now: milliseconds, in the clock of `current.expiresAt`.
     package func evaluate(_ current: CacheCurrent, now: UInt64) -> CacheChange {
         guard current.value != nil, current.expiresAt != 0, current.expiresAt <= now else {
-            return change(Standing(value: current.value, version: current.version, expiresAt: current.expiresAt), now)
+            if let collection = current.collection, let refusal = mismatch(with: collection) {
+                return CacheChange(refusal)
+            }
+            return change(
+                Standing(
+                    value: current.value,
+                    version: current.version,
+                    expiresAt: current.expiresAt,
+                    collection: current.collection
+                ),
+                now
+            )
         }
         // Its version was that of a value which is gone, so no condition on a version holds of it.
         var outcome = change(Standing(value: nil, version: nil, expiresAt: 0), now)
@@ -32,6 +44,15 @@ extension CacheOperation {
         case .addDecimal(let addend): standing.addDecimal(addend)
         case .append(let suffix): standing.append(suffix)
         case .setRange(let offset, let bytes): standing.setRange(offset, bytes)
+        case .bitField(let steps): standing.bitField(steps)
+        case .collection where standing.value != nil && standing.collection == nil:
+            CacheChange(.collection(.refused(.wrongType), isChange: false))
+        case .collection(let operation): operation.change(of: standing.collection, expiresAt: standing.expiresAt)
+        case .setCollection(let value, let expiry):
+            CacheChange(
+                .done,
+                standing.moment(expiry, now: now).map { .edit(CollectionChange(base: value, expiresAt: $0)) } ?? .remove
+            )
         }
     }
 }
@@ -40,7 +61,12 @@ extension CacheCondition {
     /// - Parameter now: as in `CacheOperation.evaluate`.
     func isMet(by current: CacheCurrent, now: UInt64) -> Bool {
         let value = current.isExpired(now) ? nil : current.value
-        return Standing(value: value, version: current.version, expiresAt: current.expiresAt).meets(self)
+        return Standing(
+            value: value,
+            version: current.version,
+            expiresAt: current.expiresAt,
+            collection: current.collection
+        ).meets(self)
     }
 }
 
@@ -50,14 +76,15 @@ private struct Standing {
     /// Nil: of a value that has lapsed and is not yet removed.
     let version: CacheVersion?
     let expiresAt: UInt64
+    var collection: CacheCollection?
 
     func meets(_ condition: CacheCondition) -> Bool {
         switch condition {
         case .always: true
         case .absent: value == nil
         case .present: value != nil
-        case .equals(let wanted): value == wanted
-        case .differs(let unwanted): value != unwanted
+        case .equals(let wanted): value == wanted && collection == nil
+        case .differs(let unwanted): value != unwanted || collection != nil
         case .version(let wanted): value != nil && version == wanted
         }
     }
@@ -110,7 +137,11 @@ private struct Standing {
                 isApplied = false
             case let moment?:
                 isApplied = allows(condition, moment == 0 ? .max : moment)
-                if isApplied { effect = .store(value, expiresAt: moment) }
+                if isApplied {
+                    effect =
+                        collection == nil
+                        ? .store(value, expiresAt: moment) : .edit(CollectionChange(expiresAt: moment))
+                }
             }
         }
         return CacheChange(wantsValue ? .value(value, wasApplied: isApplied) : .count(isApplied ? 1 : 0), effect)
@@ -129,7 +160,7 @@ private struct Standing {
     }
 
     /// Zero: never; nil: at once.
-    private func moment(_ expiry: ExpiryChange, now: UInt64) -> UInt64? {
+    func moment(_ expiry: ExpiryChange, now: UInt64) -> UInt64? {
         switch expiry {
         case .keep: return expiresAt
         case .never: return 0
@@ -180,6 +211,15 @@ private struct Standing {
             bytes.append(contentsOf: new)
             if let value, value.count > end { bytes.append(contentsOf: value[end...]) }
         }
+    }
+
+    func bitField(_ steps: [BitField]) -> CacheChange {
+        let length = BitField.length(for: steps)
+        guard length <= CacheLimits.valueBytes else { return CacheChange(.refused(.tooLong)) }
+        var bytes = value ?? []
+        bytes += repeatElement(0, count: max(0, length - bytes.count))
+        let numbers = steps.map { $0.carryOut(on: &bytes) }
+        return CacheChange(.numbers(numbers), bytes == value ? .none : .store(bytes, expiresAt: expiresAt))
     }
 
     private func grown(_ bytes: [UInt8]) -> CacheChange {

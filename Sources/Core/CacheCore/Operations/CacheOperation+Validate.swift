@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 import SynclinePrimitives
 
 extension CacheOperation {
@@ -19,6 +20,12 @@ extension CacheOperation {
             return Self.isTooLong(value) || condition.isTooLong ? .tooLong : nil
         case .remove(let condition, _): return condition.isTooLong ? .tooLong : nil
         case .expire, .add: return nil
+        case .bitField(let steps):
+            return steps.count > BitField.maxSteps || storedBytes > CacheLimits.valueBytes ? .tooLong : nil
+        case .collection, .setCollection:
+            let fits =
+                furtherMembers < CollectionLimits.handledMembers && argumentBytes <= CollectionLimits().writeBytes
+            return fits ? nil : .operationTooLong
         case .addDecimal(let addend): return DecimalNumber.isNumber(addend) ? nil : .notFloat
         case .append(let suffix): return Self.isTooLong(suffix) ? .tooLong : nil
         case .setRange(let offset, let bytes):
@@ -37,17 +44,22 @@ extension CacheOperation {
         case .add: StrictInteger.textLimit
         case .addDecimal: DecimalNumber.textLimit
         case .append(let suffix): suffix.count
+        case .bitField(let steps): BitField.length(for: steps)
+        case .collection(let operation): operation.addsContent && !operation.isMove ? operation.size.bytes : 0
+        case .setCollection(let value, _): value.bytes
         case .setRange(let offset, let bytes):
             bytes.isEmpty ? 0 : Int(min(offset, UInt64(CacheLimits.valueBytes))) + bytes.count
         }
     }
 
     /// What it takes to keep the operation until it is carried out.
-    var argumentBytes: Int {
+    package var argumentBytes: Int {
         switch self {
         case .set(let value, _, let condition, _): value.count + condition.comparedBytes
         case .setRange(_, let bytes): bytes.count
-        case .remove, .expire, .add, .addDecimal, .append: storedBytes
+        case .bitField(let steps): 24 * steps.count
+        case .collection(let operation): operation.size.bytes
+        case .remove, .expire, .add, .addDecimal, .append, .setCollection: storedBytes
         }
     }
 
@@ -55,13 +67,17 @@ extension CacheOperation {
     /// remove never waits for room in the store, what others come after must not remove (an absent key has one version,
     /// whoever removed it), and old values for many callers would make a long answer.
     var sharedBytes: Int? {
+        // Pops share an entry all the same, and `CacheState` bounds their answers.
+        if case .collection(let operation) = self {
+            return operation.isWrite ? argumentBytes + 16 * furtherMembers : nil
+        }
         let bytes = storedBytes
         guard bytes > 0 else { return nil }
         switch self {
-        case .set(_, .after(...0), _, _), .set(_, _, _, wantsOld: true): return nil
+        case .set(_, .after(...0), _, _), .set(_, _, _, wantsOld: true), .collection, .setCollection: return nil
         case .set(_, _, let condition, _): return bytes + condition.comparedBytes
         // Each copies the whole value, however little it adds.
-        case .append, .setRange: return max(bytes, 4 << 10)
+        case .append, .setRange, .bitField: return max(bytes, argumentBytes, 4 << 10)
         case .remove, .expire, .add, .addDecimal: return bytes
         }
     }

@@ -3,8 +3,9 @@
 /// Operations on one key, one after the other, in one entry of the log.
 struct OperationRun {
     private(set) var current: CacheCurrent
-    /// What all of them together make of the key.
-    private(set) var effect = CacheEffect.none
+    private var last = CacheEffect.none
+    /// The sum of the changes of a collection, as one element or none.
+    private var edited: [CollectionChange] = []
     /// Of the next operation that changes something.
     private var next: CacheVersion
     private let now: UInt64
@@ -18,6 +19,13 @@ struct OperationRun {
         self.now = now
     }
 
+    /// What all of them together make of the key.
+    var effect: CacheEffect {
+        guard current.collection != nil, var change = edited.first else { return last }
+        change.result = current.collection
+        return .edit(change)
+    }
+
     mutating func carryOut(_ operation: CacheOperation) -> CacheOutcome {
         let change = operation.evaluate(current, now: now)
         switch change.effect {
@@ -25,8 +33,12 @@ struct OperationRun {
         case .store(let value, let expiresAt):
             current = CacheCurrent(value: value, version: next, expiresAt: expiresAt)
         case .remove: current = CacheCurrent(value: nil, version: next)
+        case .edit(let edit):
+            current.apply(edit)
+            current.version = next
+            if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
         }
-        effect = change.effect
+        last = current.value == nil ? .remove : change.effect
         next.minor += 1
         return CacheOutcome(change.answer, current.version)
     }

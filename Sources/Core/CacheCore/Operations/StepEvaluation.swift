@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 
 /// Works out what the steps of a transaction come to, and changes nothing. Replicas do this when they apply an entry,
 /// and a coordinator does it for keys that it has read.
@@ -33,13 +34,14 @@ struct StepEvaluation {
                 return .refused(.tooLarge)
             }
         }
-        outcomes.append(StepOutcome(answers, run.effect == .none ? current.version : version))
-        changes.append(KeyChange(key: step.key, effect: run.effect))
+        let effect = run.effect
+        outcomes.append(StepOutcome(answers, effect == .none ? current.version : version))
+        changes.append(KeyChange(key: step.key, effect: effect))
         return nil
     }
 }
 
-struct KeyChange: Sendable, Equatable {
+package struct KeyChange: Sendable, Equatable {
     var key: CacheKey
     var effect: CacheEffect
 }
@@ -49,7 +51,10 @@ extension CacheAnswer {
         switch self {
         case .value(let value, _): value?.count ?? 0
         case .number(let text): text.count
-        case .done, .notDone, .count, .refused: 0
+        case .numbers(let numbers): 8 * numbers.count
+        case .collection(let answer, _): answer.bytes
+        case .refused(.answerTooLong): TransactionLimits.shardBytes + 1
+        case .done, .notDone, .count, .refused, .stub: 0
         }
     }
 }

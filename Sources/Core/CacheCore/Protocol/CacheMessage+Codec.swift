@@ -6,12 +6,23 @@ extension LineState: ByteCodable {}
 
 extension LineData: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
-        writer.put(value.map(Blob.init), version)
+        if let collection {
+            writer.put(Byte(2), collection, version)
+        } else {
+            writer.put(value.map(Blob.init), version)
+        }
         writer.varint(remaining.map { $0 &+ 1 } ?? 0)
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        value = try reader.optionalCacheValue()
+        switch try reader.u8() {
+        case 0: value = nil
+        case 1: value = try reader.cacheValue()
+        case 2:
+            value = []
+            collection = try CacheCollection(decoding: &reader)
+        case let tag: throw .unknownTag(what: "line", value: UInt64(tag))
+        }
         version = try reader.read()
         let raw = try reader.varint()
         remaining = raw == 0 ? nil : raw - 1

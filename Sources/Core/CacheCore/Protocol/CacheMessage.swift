@@ -8,8 +8,12 @@ package struct LineData: Sendable, Equatable {
     package var version: CacheVersion
     /// Milliseconds until it expires, from the moment of sending; nil: never.
     package var remaining: UInt64?
+    package var collection: CacheCollection?
 
-    package init(value: [UInt8]?, version: CacheVersion, remaining: UInt64? = nil) {
+    package var bytes: Int { collection?.carriedBytes ?? value?.count ?? 0 }
+
+    package init(value: [UInt8]?, version: CacheVersion, remaining: UInt64? = nil, collection: CacheCollection? = nil) {
+        self.collection = collection
         self.value = value
         self.version = version
         self.remaining = remaining

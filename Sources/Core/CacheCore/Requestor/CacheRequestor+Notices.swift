@@ -96,6 +96,7 @@ extension CacheRequestor {
         // What the log may lack if the home did not take it with the write.
         let unlogged = write.data ?? lines.find(key).flatMap { isUnlogged($0) ? self.data($0, now) : nil }
         settle(key, grant, write, last, data, place, now, &effects)
+        var again: [CacheCall] = []
         for (number, writer) in lineOperations[place].writers.enumerated() {
             guard let writer else { continue }
             if !earlier.isEmpty, lineOperations[place].writers.count == 1 {
@@ -103,8 +104,13 @@ extension CacheRequestor {
                 continue
             }
             let outcome = number == earlier.count || leavesOut(.oneAnswerForAll) ? last : earlier[number]
-            complete(writer, .written(outcome.answer, outcome.version), &effects)
+            if number > 0, case .refused(let refusal) = outcome.answer, writer.owesToGroup(refusal) {
+                again.append(writer)
+            } else {
+                complete(writer, .written(outcome.answer, outcome.version), &effects)
+            }
         }
+        if !again.isEmpty { lineOperations[place].queue.insert(contentsOf: again, at: 0) }
         effects.departed.append(key)
         // An older version than the owner's own says nothing of it.
         if let unlogged, unlogged.version <= last.version { effects.settled.append((key, last.version, true)) }
@@ -227,7 +233,8 @@ extension CacheRequestor {
         )
         if let old { fields.durability = lines.durability(old) }
         tick += 1
-        let bytes = data.value ?? []
+        if data.collection != nil { fields.flags = .collection }
+        let bytes = data.collection?.lineBytes ?? data.value ?? []
         bytes.withUnsafeBytes { value in
             if var slot = old {
                 lines.store(&slot, value: value, fields)

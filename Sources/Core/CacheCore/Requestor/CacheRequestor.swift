@@ -133,10 +133,12 @@ package struct CacheRequestor: ~Copyable {
     /// What a line holds, for a message or an answer.
     func data(_ slot: LineSlot, _ now: Instant) -> LineData {
         let end = lines.expiresAt(slot)
+        let collection = lines.flags(slot).contains(.collection) ? CacheCollection(line: lines.value(slot)) : nil
         return LineData(
-            value: lines.exists(slot) ? [UInt8](lines.value(slot)) : nil,
+            value: collection != nil ? [] : lines.exists(slot) ? [UInt8](lines.value(slot)) : nil,
             version: lines.version(slot),
-            remaining: end == 0 ? nil : end - min(end, now.milliseconds)
+            remaining: end == 0 ? nil : end - min(end, now.milliseconds),
+            collection: collection
         )
     }
 
@@ -203,6 +205,7 @@ package struct CacheRequestor: ~Copyable {
         if let slot = hit(key, now) {
             write.gid = lines.gid(slot)
             switch lines.state(slot) {
+            case _ where write.payload.hasCollections && !isUnlogged(slot): remove(slot, key, &effects)
             case .shared where lines.flags(slot).contains(.wroteLast):
                 write.held = .shared
                 pin(slot)
@@ -277,7 +280,7 @@ package struct CacheRequestor: ~Copyable {
             own(&fields, durability, now)
             fields.expiresAt = expiresAt
             value.withUnsafeBytes { lines.store(&slot, value: $0, fields) }
-        case .remove: return nil
+        case .remove, .edit: return nil
         }
         statistics.ownedWrites += 1
         effects.departed.append(key)

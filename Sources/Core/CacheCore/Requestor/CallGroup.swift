@@ -29,6 +29,8 @@ struct CallGroup {
         var bytes = bytes
         var operations = [payload.operation]
         var left: [CacheCall] = []
+        // A full store refuses a group as a whole, so a pop that comes again must not meet further pushes.
+        let needsRoom = payload.operation.needsRoom
         for (place, call) in queue.enumerated() {
             guard case .write(let next, let durability) = call.kind else {
                 left.append(call)
@@ -36,7 +38,7 @@ struct CallGroup {
             }
             // A plain SET need not wait for a value that only the backing store has, so it does not go behind what
             // must.
-            let mayFollow = next.needsCurrent || !payload.needsCurrent
+            let mayFollow = (next.needsCurrent || !payload.needsCurrent) && (needsRoom || !next.operation.needsRoom)
             guard next.token == 0, next.earlier.isEmpty, durability == self.durability, mayFollow, calls.count < max,
                 let more = next.operation.sharedBytes, bytes + more <= CacheWrite.maxGroupBytes
             else {
@@ -50,5 +52,13 @@ struct CallGroup {
         queue = left
         let last = operations.removeLast()
         if !operations.isEmpty { payload = WritePayload(earlier: operations, last) }
+    }
+}
+
+extension CacheCall {
+    /// Returns whether the call would not have met this refusal without the others of its group.
+    func owesToGroup(_ refusal: CacheRefusal) -> Bool {
+        guard case .write(let payload, _) = kind else { return false }
+        return refusal == .answerTooLong || refusal == .outOfMemory && !payload.operation.needsRoom
     }
 }

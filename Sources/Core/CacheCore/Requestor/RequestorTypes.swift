@@ -26,6 +26,7 @@ package struct CacheCall: Sendable {
     /// What a write keeps in memory while it waits.
     var bytes: Int {
         guard case .write(let payload, _) = kind else { return 0 }
+        if payload.earlier.isEmpty, case .set(let value, _, .always, _) = payload.operation { return value.count }
         return payload.earlier.reduce(payload.operation.argumentBytes) { $0 + $1.argumentBytes }
     }
 }
@@ -243,4 +244,6 @@ extension LineFlags {
     static let wroteLast = LineFlags(rawValue: 1 << 2)
     /// Its data is on the way to the home.
     static let flushing = LineFlags(rawValue: 1 << 3)
+    /// The mark of a value that is a `CacheCollection`.
+    package static var collection: LineFlags { LineFlags(rawValue: 1 << 4) }
 }

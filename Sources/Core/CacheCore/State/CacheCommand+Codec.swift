@@ -28,6 +28,7 @@ extension CacheCommand: ByteCodable {
         case .evict(let entries): writer.put(Byte(20), entries)
         case .removeAll(let databases): writer.put(Byte(21), databases)
         case .stand(let member, let isCandidate): writer.put(Byte(22), member, isCandidate)
+        case .undo(let change): writer.put(Byte(23), change)
         }
     }
 
@@ -64,6 +65,7 @@ extension CacheCommand: ByteCodable {
         case 20: self = try .evict(reader.list(limit: Self.maxBatch, "cache entries"))
         case 21: self = try .removeAll(reader.read())
         case 22: self = try .stand(reader.read(), isCandidate: reader.read())
+        case 23: self = try .undo(reader.read())
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }

@@ -31,6 +31,8 @@ package enum CacheCommand: Sendable, Equatable {
     /// A member's word on whether Sentinels may name it, from rule set 9 on.
     case stand(CacheMember, isCandidate: Bool)
     indirect case commit(TransactionCommand)
+    /// A restore's return to an earlier collection, from feature level 6 on.
+    indirect case undo(KeyChange)
 
     /// Entries of one `sets`, `persist`, `expire`, `flushed` or `released`.
     package static let maxBatch = 1_024
@@ -54,7 +56,7 @@ package enum CacheCommand: Sendable, Equatable {
         case .persist(let entries): entries.map(\.key)
         case .expire(let entries), .evict(let entries): entries.map(\.key)
         case .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join,
-            .remove, .stand, .commit, .sets:
+            .remove, .stand, .commit, .sets, .undo:
             []
         }
     }
@@ -110,7 +112,7 @@ extension CacheCommand {
         case .sets: true
         case .commit(let command): command.needsRoom
         case .persist, .expire, .evict, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
-            .backingStoreCleared, .join, .remove, .stand:
+            .backingStoreCleared, .join, .remove, .stand, .undo:
             false
         }
     }

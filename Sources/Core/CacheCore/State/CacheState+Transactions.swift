@@ -14,8 +14,11 @@ extension CacheState {
         switch command {
         case .commit(let part):
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
-            if run.changes.count > 1, history?.wantsLocalRecords == true { remember(nil, with: [], run.changes) }
-            for change in run.changes { self.change(change.effect, change.key, version, &effects) }
+            let isRemembered = run.changes.count > 1 && history?.wantsLocalRecords == true
+            if isRemembered { remember(nil, with: [], run.changes) }
+            for change in run.changes {
+                self.change(change.effect, change.key, version, &effects, isRemembered: isRemembered)
+            }
         case .prepare(let id, let decider, let part):
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
             transactions.tables.prepared[id] = TransactionLedger.Prepared(
@@ -28,7 +31,7 @@ extension CacheState {
             guard !transactions.isBarred(id) || leavesOut(.lateDecision) else { return .commit(.abandoned) }
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
             remember(id, with: others, run.changes)
-            for change in run.changes { self.change(change.effect, change.key, version, &effects) }
+            for change in run.changes { self.change(change.effect, change.key, version, &effects, isRemembered: true) }
             transactions.tables.decided[id] = others
             effects.commit = id
         case .finish(let id, let isCommitted):
@@ -36,7 +39,9 @@ extension CacheState {
                 if prepared.version.index > history?.start ?? 0 {
                     remember(id, with: [prepared.decider], prepared.changes)
                 }
-                for change in prepared.changes { self.change(change.effect, change.key, prepared.version, &effects) }
+                for change in prepared.changes {
+                    self.change(change.effect, change.key, prepared.version, &effects, isRemembered: true)
+                }
             }
             effects.commit = id
             return .finished(id)
@@ -73,10 +78,26 @@ extension CacheState {
             let before = store.get(change.key, hash: change.key.hash) ?? store.absent
             return KeyChange(
                 key: change.key,
-                effect: before.value.map { .store($0, expiresAt: before.expiresAt) } ?? .remove
+                effect: before.undoing(change.effect)
             )
         }
         history?.append(TransactionHistory.Record(id: id, partners: partners, undo: undo))
+    }
+
+    /// Must be called before each change of a key that may have a collection. Edits can be undone only if all later
+    /// changes of their key are, so those get records too.
+    mutating func leaveCollection(
+        _ key: CacheKey,
+        for effect: CacheEffect,
+        isRemembered: Bool = false,
+        _ effects: inout CacheEffects
+    ) {
+        guard effect != .none, let old = store.get(key, hash: key.hash)?.collection else { return }
+        if !isRemembered, history?.hasEdits(of: key) == true {
+            remember(nil, with: [], [KeyChange(key: key, effect: effect)])
+        }
+        let kept = effect.relativeChange?.result?.bytes ?? 0
+        if old.bytes - kept > 1 << 20 { effects.discarded.append(old) }
     }
 
     /// Redis may have later values than any replica, so nothing could be undone with it as the backing store.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 package import SynclinePrimitives
 
 /// The cache's part of a shard's state machine: the backing store, or with Redis as backing store what Redis may lack,
@@ -11,6 +12,8 @@ package struct CacheState: Sendable {
     private var fences = OrderedMap<CacheKey, UInt64>()
     /// Guarded keys that are remembered; above it the one with the lowest token is forgotten.
     package static let maxFences = 65_536
+    /// The bytes of popped members after which the further operations of an entry are left to the next.
+    static let sharedAnswerBytes = 1 << 20
 
     /// The backing store as it was last met.
     package private(set) var backingStore = BackingStoreMark()
@@ -93,8 +96,12 @@ package struct CacheState: Sendable {
                 guard let current = store.get(entry.key, hash: hash), current.version == entry.version else { continue }
                 if current.isExpired(stamp) { change(.remove, entry.key, version, &effects) }
             }
+        case .undo(let undo): change(undo.effect, undo.key, version, &effects)
         case .evict(let entries):
             for entry in entries {
+                if store.hasCollections, current(entry.key)?.version == entry.version {
+                    leaveCollection(entry.key, for: .remove, &effects)
+                }
                 let expiring = store.expiringCount
                 guard store.evict(entry, at: version) else { continue }
                 if store.expiringCount < expiring { effects.expiries.append((entry.key, 0)) }
@@ -160,6 +167,9 @@ package struct CacheState: Sendable {
                 expiresAt: set.lifetime == 0 ? 0 : stamp &+ UInt64(set.lifetime),
                 isDirty: store.isWrittenBack
             )
+            if store.hasCollections, store.hasCollection(key, hash: entry.hash) {
+                leaveCollection(CacheKey([UInt8](key)), for: .remove, &effects)
+            }
             let expiring = store.expiringCount
             guard store.put(entry) else { return }
             report(CacheKey([UInt8](key)), expiresAt: entry.expiresAt, expiringBefore: expiring, &effects)
@@ -227,12 +237,20 @@ package struct CacheState: Sendable {
             return .written(.refused(.fenced), current.version)
         }
         var run = OperationRun(current, version, stamp)
-        let outcomes = payload.earlier.map { run.carryOut($0) }
-        let last = run.carryOut(payload.operation)
-        if case .none = run.effect {
+        var room = Self.sharedAnswerBytes
+        func carryOut(_ operation: CacheOperation) -> CacheOutcome {
+            guard room >= 0 else { return CacheOutcome(.refused(.answerTooLong), run.current.version) }
+            let outcome = run.carryOut(operation)
+            if case .collection(.members(let members), _) = outcome.answer { room -= members.bytes }
+            return outcome
+        }
+        let outcomes = payload.earlier.map(carryOut)
+        let last = carryOut(payload.operation)
+        let effect = run.effect
+        if case .none = effect {
             if let data = newer { store(data, key, stamp, &effects) }
         } else {
-            self.change(run.effect, key, last.version, &effects)
+            self.change(effect, key, last.version, &effects)
         }
         return .written(last.answer, last.version, earlier: outcomes)
     }
@@ -257,12 +275,13 @@ package struct CacheState: Sendable {
         _ effect: CacheEffect,
         _ key: CacheKey,
         _ version: CacheVersion,
-        _ effects: inout CacheEffects
+        _ effects: inout CacheEffects,
+        isRemembered: Bool = false
     ) {
+        if store.hasCollections { leaveCollection(key, for: effect, isRemembered: isRemembered, &effects) }
         let expiring = store.expiringCount
         guard store.apply(effect, to: key, hash: key.hash, at: version) else { return }
-        let end: UInt64 = if case .store(_, let expiresAt) = effect { expiresAt } else { 0 }
-        report(key, expiresAt: end, expiringBefore: expiring, &effects)
+        report(key, expiresAt: effect.expiresAt, expiringBefore: expiring, &effects)
     }
 
     /// Tells the effects of a change. The key is made only if they need it.

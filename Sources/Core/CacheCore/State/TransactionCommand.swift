@@ -44,6 +44,7 @@ extension CacheOperation {
     var needsRoom: Bool {
         switch self {
         case .remove, .expire(.keep, _, _): false
+        case .collection: storedBytes > 0
         default: true
         }
     }

@@ -13,10 +13,7 @@ struct TransactionHistory: Sendable {
         var undo: [KeyChange]
 
         var bytes: Int {
-            undo.reduce(Self.overhead) { sum, change in
-                let value = if case .store(let value, _) = change.effect { value.count } else { 0 }
-                return sum + Self.overhead + change.key.bytes.count + value
-            }
+            undo.reduce(Self.overhead) { $0 + Self.overhead + $1.key.bytes.count + $1.effect.bytes }
         }
 
         private static let overhead = 128
@@ -41,11 +38,15 @@ struct TransactionHistory: Sendable {
     let start: UInt64
     private var bytes = 0
     private var spanningCount = 0
+    /// For each key that has edits among the records, the number of the last such record.
+    private var edited = LookupTable<CacheKey, Int>()
 
     init(after start: UInt64, hasGap: Bool) { (self.start, self.hasGap) = (start, hasGap) }
 
     /// A transaction within the shard matters only if it may build on one that spans shards.
     var wantsLocalRecords: Bool { spanningCount > 0 }
+
+    func hasEdits(of key: CacheKey) -> Bool { edited[key] != nil }
 
     /// A shard does not meet an origin's transactions in their order, so `forgotten` is only likely.
     func absence(of id: TransactionID) -> Absence {
@@ -65,6 +66,7 @@ struct TransactionHistory: Sendable {
     mutating func forget(_ databases: DatabaseSet) {
         guard databases != .all, records.contains(where: { $0.value.undo.contains { !databases.has($0.key.database) } })
         else { return forgetAll() }
+        for key in keys where databases.has(key.database) { edited[key] = nil }
         for number in records.keys { records.modify(number) { $0.undo.removeAll { databases.has($0.key.database) } } }
         bytes = records.reduce(0) { $0 + $1.value.bytes }
     }
@@ -72,7 +74,9 @@ struct TransactionHistory: Sendable {
     mutating func forgetAll() { while !records.isEmpty { forgetOldest() } }
 
     private mutating func insert(_ record: Record) {
-        records[(records.last?.key ?? 0) + 1] = record
+        let number = (records.last?.key ?? 0) + 1
+        records[number] = record
+        for change in record.undo where change.effect.relativeChange != nil { edited[change.key] = number }
         bytes += record.bytes
         if record.id != nil { spanningCount += 1 }
     }
@@ -80,6 +84,7 @@ struct TransactionHistory: Sendable {
     private mutating func forgetOldest() {
         guard let number = records.first?.key, let record = records.removeValue(forKey: number) else { return }
         bytes -= record.bytes
+        for change in record.undo where !edited.isEmpty && edited[change.key] == number { edited[change.key] = nil }
         guard let id = record.id else { return }
         spanningCount -= 1
         noteForgotten(id)

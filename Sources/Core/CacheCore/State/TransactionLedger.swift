@@ -66,12 +66,19 @@ package struct TransactionLedger: Sendable {
     private static let peekedTransactions = 64
 
     /// Returns what a prepared transaction would make of the key.
-    package func preparedChange(of key: CacheKey) -> (id: TransactionID, value: CacheCurrent)? {
+    package func preparedChange(of key: CacheKey, in store: CacheStore) -> (id: TransactionID, value: CacheCurrent)? {
         for (id, prepared) in tables.prepared.prefix(Self.peekedTransactions) {
             let place = partitionPoint(from: 0, to: prepared.changes.count) { prepared.changes[$0].key < key }
             guard place < prepared.changes.count, prepared.changes[place].key == key else { continue }
             switch prepared.changes[place].effect {
             case .none: return nil
+            case .edit(let change):
+                return change.outcome(on: store.current(key)?.collection).map {
+                    (
+                        id,
+                        CacheCurrent(value: [], version: prepared.version, expiresAt: change.expiresAt, collection: $0)
+                    )
+                }
             case .remove: return (id, CacheCurrent(value: nil, version: prepared.version))
             case .store(let value, let end):
                 return (id, CacheCurrent(value: value, version: prepared.version, expiresAt: end))
@@ -124,20 +131,22 @@ extension TransactionLedger: ByteCodable {
 }
 
 extension KeyChange: ByteCodable {
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         switch effect {
         case .none: writer.put(key, Byte(0))
         case .store(let value, let expiresAt): writer.put(key, Byte(1), Blob(value), expiresAt)
         case .remove: writer.put(key, Byte(2))
+        case .edit(let change): writer.put(key, Byte(3), change)
         }
     }
 
-    init(decoding reader: inout ByteReader) throws(DecodingError) {
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
         key = try reader.read()
         switch try reader.u8() {
         case 0: effect = .none
         case 1: effect = try .store(reader.cacheValue(), expiresAt: reader.read())
         case 2: effect = .remove
+        case 3: effect = try .edit(reader.read())
         case let tag: throw .unknownTag(what: "prepared change", value: UInt64(tag))
         }
     }

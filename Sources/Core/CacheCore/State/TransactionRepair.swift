@@ -53,8 +53,7 @@ package struct TransactionRepair: Sendable {
     package consuming func plan(after index: LogIndex) -> Plan {
         var plan = Plan(commands: histories.map { _ in [] })
         undo(parts.indices.filter { absences(parts[$0]).contains(.missing) })
-        var restored = LookupTable<CacheKey, Bool>()
-        var values: [[CacheKeyData]] = histories.map { _ in [] }
+        var undone = histories.map { _ in OrderedMap<CacheKey, CacheEffect>() }
         // The keys that are prepared get the version before this one.
         let version = CacheVersion(index: index.rawValue, minor: 2)
         for part in parts {
@@ -66,13 +65,26 @@ package struct TransactionRepair: Sendable {
                 // The decider may have forgotten its decision, which would then count as an abort.
                 plan.commands[part.shard].append(.commit(.finish(id, isCommitted: !part.isUndone)))
             }
-            guard part.isUndone else { continue }
-            for change in part.record.undo where change.effect != .none && restored[change.key] == nil {
-                restored[change.key] = true
-                values[part.shard].append(data(of: change, version, stamp: histories[part.shard].stamp))
+        }
+        for part in parts.reversed() where part.isUndone {
+            for change in part.record.undo where change.effect != .none {
+                if let earlier = change.effect.relativeChange,
+                    case .edit(var sum)? = undone[part.shard].removeValue(forKey: change.key)
+                {
+                    sum.append(earlier)
+                    undone[part.shard][change.key] = .edit(sum)
+                } else {
+                    undone[part.shard][change.key] = change.effect
+                }
             }
         }
-        for (shard, data) in values.enumerated() { plan.commands[shard] += data.map { .persist([$0]) } }
+        for (shard, effects) in undone.enumerated() {
+            plan.commands[shard] += effects.map { key, effect in
+                let change = KeyChange(key: key, effect: effect)
+                if case .edit = effect { return .undo(change) }
+                return .persist([data(of: change, version, stamp: histories[shard].stamp)])
+            }
+        }
         plan.undone = parts.indices.count { parts[$0].isUndone && firstDone(of: $0) == $0 }
         plan.isCertain = plan.isCertain && !(lacksHistory && hasTransactions) && partnersAgree
         return plan

@@ -10,6 +10,7 @@ package struct CacheEntry: Sendable, Equatable {
     package let expiresAt: UInt64
     /// Still to be written back.
     package let isDirty: Bool
+    package var collection: CacheCollection?
 
     init(_ key: CacheKey, value: [UInt8]?, version: CacheVersion, expiresAt: UInt64, isDirty: Bool) {
         (self.key, self.value, self.version, self.expiresAt, self.isDirty) = (key, value, version, expiresAt, isDirty)
@@ -30,4 +31,6 @@ struct BorrowedEntry {
     let version: CacheVersion
     let expiresAt: UInt64
     let isDirty: Bool
+    /// The type. The value of a collection is its digest and its length.
+    var type = KeyType.string
 }

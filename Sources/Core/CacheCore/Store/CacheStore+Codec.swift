@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 package import SynclinePrimitives
 
 // How a snapshot holds a store: what kind it is, its floor, then the entries by database and hash.
@@ -6,17 +7,23 @@ package import SynclinePrimitives
 extension CacheStore {
     private static let dirtyMark: UInt8 = 1
     private static let tombstoneMark: UInt8 = 2
+    private static let collectionMark: UInt8 = 4
 
     package func encode(into writer: inout ByteWriter) {
         writer.bool(isWrittenBack)
         writer.varint(floor)
         writer.varint(UInt64(entryCount))
         forEach { entry in
-            writer.u8((entry.isDirty ? Self.dirtyMark : 0) | (entry.value == nil ? Self.tombstoneMark : 0))
+            let marks = (entry.isDirty ? Self.dirtyMark : 0) | (entry.value == nil ? Self.tombstoneMark : 0)
+            writer.u8(entry.collection == nil ? marks : Self.collectionMark)
             writer.blob(entry.key.bytes)
             entry.version.encode(into: &writer)
             writer.varint(entry.expiresAt)
-            if let value = entry.value { writer.blob(value) }
+            if let collection = entry.collection {
+                collection.value.encode(into: &writer, spills: true)
+            } else if let value = entry.value {
+                writer.blob(value)
+            }
             writer.spill()
         }
         // Recomputed by the reader: no entry can be changed unseen.
@@ -50,7 +57,7 @@ extension CacheStore {
         isWrittenBack: Bool
     ) throws(DecodingError) -> CacheEntry {
         let marks = try reader.u8()
-        guard marks <= dirtyMark | tombstoneMark, marks == 0 || isWrittenBack else {
+        guard isWrittenBack ? marks <= dirtyMark | tombstoneMark : marks == 0 || marks == collectionMark else {
             throw .invalidValue(what: "marks of a cache entry")
         }
         let key = try CacheKey(decoding: &reader)
@@ -58,12 +65,14 @@ extension CacheStore {
         let expiresAt = try reader.varint()
         let isTombstone = marks & tombstoneMark != 0
         guard !isTombstone || expiresAt == 0 else { throw .invalidValue(what: "expiry of a tombstone") }
-        return CacheEntry(
+        var entry = CacheEntry(
             key,
-            value: isTombstone ? nil : try reader.cacheValue(),
+            value: isTombstone ? nil : marks == collectionMark ? [] : try reader.cacheValue(),
             version: version,
             expiresAt: expiresAt,
             isDirty: marks & dirtyMark != 0
         )
+        if marks == collectionMark { entry.collection = CacheCollection(try CollectionValue(decoding: &reader)) }
+        return entry
     }
 }

@@ -22,7 +22,13 @@ extension CacheStore {
     /// - Parameters:
     ///   - count: entries to look at, which bounds the work; a page may hold fewer keys, even none, and not be last.
     ///   - now: what has lapsed by then is left out.
-    package func scan(cursor: UInt64, count: Int, now: UInt64, in database: CacheDatabase = .zero) -> CacheStorePage {
+    package func scan(
+        cursor: UInt64,
+        count: Int,
+        now: UInt64,
+        in database: CacheDatabase = .zero,
+        only type: KeyType? = nil
+    ) -> CacheStorePage {
         var page = CacheStorePage(keys: [], next: 0)
         guard cursor < 1 << UInt64(Self.cursorBits), database.number < tables.count else { return page }
         let shift = UInt64(64 - Self.cursorBits)
@@ -30,7 +36,9 @@ extension CacheStore {
         let next = tables[database.number].walk(from: cursor << shift) { record in
             guard seen < max(1, count) || record.hash >> shift == place else { return false }
             (seen, place) = (seen + 1, record.hash >> shift)
-            if record.exists, record.expiresAt == 0 || record.expiresAt > now { page.keys.append(record.key) }
+            if record.exists, type ?? record.type == record.type, record.expiresAt == 0 || record.expiresAt > now {
+                page.keys.append(record.key)
+            }
             return true
         }
         page.next = (next ?? 0) >> shift

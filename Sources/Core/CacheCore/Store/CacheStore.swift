@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 import SynclinePrimitives
 
 /// What a shard's replicas hold of the cache. With the cluster as backing store, that is the backing store: every key
@@ -16,6 +17,7 @@ package struct CacheStore: Sendable {
     /// The databases by number, as far as the last that has had a key.
     private(set) var tables: [StoreTable] = []
     private var total = StoreFigures()
+    private var collectionCount = 0
     /// Not below the version of any removed key, so the version of every absent one.
     package internal(set) var floor: UInt64 = 0
 
@@ -41,6 +43,17 @@ package struct CacheStore: Sendable {
     }
 
     package var usedDatabases: DatabaseSet { DatabaseSet { figures(of: $0).bytes > 0 } }
+    package var hasCollections: Bool { collectionCount > 0 }
+
+    package var figuresByType: TypeFigures {
+        var sum = tables.reduce(into: TypeFigures()) { $0.add($1.collections) }
+        sum.add(
+            keys: count - collectionCount,
+            bytes: KeyType.allCases.reduce(bytes) { $0 - sum[$1].bytes },
+            of: .string
+        )
+        return sum
+    }
 
     // MARK: Looking
 
@@ -54,7 +67,9 @@ package struct CacheStore: Sendable {
     }
 
     @inline(__always) private func look<Result>(at found: Found, _ body: (StoreRecord) -> Result) -> Result {
-        tables[found.table][found.place].withRecord(at: found.place.offset, body)
+        tables[found.table].bytes(around: found.place).withUnsafeBytes {
+            body(StoreRecord(start: $0.baseAddress.unsafelyUnwrapped + found.place.offset))
+        }
     }
 
     func cost(of key: CacheKey) -> Int? { find(key, key.hash).map { look(at: $0) { $0.cost } } }
@@ -67,8 +82,22 @@ package struct CacheStore: Sendable {
     /// What `CacheOperation.evaluate` needs; nil when nothing is held of the key.
     package func get(_ key: CacheKey, hash: UInt64) -> CacheCurrent? {
         guard let found = find(key, hash) else { return nil }
-        let value = tables[found.table][found.place].value(at: found.place.offset)
-        return look(at: found) { CacheCurrent(value: value, version: $0.version, expiresAt: $0.expiresAt) }
+        return look(at: found) { record in
+            var current = CacheCurrent(value: nil, version: record.version, expiresAt: record.expiresAt)
+            if record.isOutside || record.isCollection {
+                current.value = tables[found.table][found.place].value(at: found.place.offset)
+                current.collection = tables[found.table][found.place].collection(at: found.place.offset)
+            } else if record.exists {
+                current.value = [UInt8](record.tail)
+            }
+            return current
+        }
+    }
+
+    func hasCollection(_ key: UnsafeRawBufferPointer, hash: UInt64) -> Bool {
+        let table = CacheDatabase(markOf: key)?.number ?? 0
+        guard table < tables.count, case let place = tables[table].find(key, hash), place.isFound else { return false }
+        return look(at: (table, place)) { $0.isCollection }
     }
 
     /// What stands under the key; nil when only Redis knows.
@@ -96,6 +125,10 @@ package struct CacheStore: Sendable {
         case .none: return false
         case .store(let value, let expiresAt):
             return put(CacheEntry(key, value: value, version: version, expiresAt: expiresAt, isDirty: isWrittenBack))
+        case .edit(let change):
+            var entry = CacheEntry(key, value: [], version: version, expiresAt: change.expiresAt, isDirty: false)
+            entry.collection = change.outcome(on: get(key, hash: hash)?.collection)
+            return entry.collection != nil && put(entry)
         case .remove:
             if isWrittenBack {
                 // Also of a key that is not held: Redis may have it.
@@ -114,22 +147,24 @@ package struct CacheStore: Sendable {
     /// Returns false, and does nothing, if what is held of the key is as new.
     mutating func put(_ entry: CacheEntry) -> Bool {
         entry.key.bytes.withUnsafeBytes { key in
-            (entry.value ?? []).withUnsafeBytes { value in
+            (entry.collection?.recordValue ?? entry.value ?? []).withUnsafeBytes { value in
                 let borrowed = BorrowedEntry(
                     key: key,
                     hash: entry.hash,
                     value: entry.value == nil ? nil : value,
                     version: entry.version,
                     expiresAt: entry.expiresAt,
-                    isDirty: entry.isDirty
+                    isDirty: entry.isDirty,
+                    type: KeyType(entry.collection?.type)
                 )
-                return put(borrowed, sharing: entry.value)
+                return put(borrowed, sharing: entry.value, collection: entry.collection)
             }
         }
     }
 
     /// - Parameter array: The value's own array, if it has one, which spares a long value its copy.
-    mutating func put(_ entry: BorrowedEntry, sharing array: [UInt8]? = nil) -> Bool {
+    mutating func put(_ entry: BorrowedEntry, sharing array: [UInt8]? = nil, collection: CacheCollection? = nil) -> Bool
+    {
         let table = CacheDatabase(markOf: entry.key)?.number ?? 0
         while tables.count <= table { tables.append(.empty) }
         let place = tables[table].find(entry.key, entry.hash)
@@ -138,6 +173,7 @@ package struct CacheStore: Sendable {
             account((table, place), -1)
         }
         tables[table].put(entry, sharing: array, at: place)
+        if let collection { tables[table][place].attach(collection, at: place.offset) }
         account((table, place), 1)
         tables[table].balance(place)
         return true
@@ -157,6 +193,7 @@ package struct CacheStore: Sendable {
     package mutating func removeAll(in databases: DatabaseSet = .all, at version: CacheVersion) {
         for table in databases.members.map(\.number) where table < tables.count {
             total.add(tables[table].figures, times: -1)
+            for type in KeyType.allCases { collectionCount -= tables[table].collections[type].keys }
             tables[table] = .empty
         }
         raiseFloor(to: version)
@@ -218,8 +255,15 @@ package struct CacheStore: Sendable {
     }
 
     @inline(__always) private mutating func account(_ found: Found, _ sign: Int) {
-        let figures = look(at: found) { StoreFigures($0, policies) }
+        let (figures, type) = look(at: found) { (StoreFigures($0, policies), $0.type) }
         total.add(figures, times: sign)
         tables[found.table].figures.add(figures, times: sign)
+        guard type != .string else { return }
+        collectionCount += sign
+        tables[found.table].collections.add(keys: sign, bytes: sign * figures.bytes, of: type)
     }
+}
+
+extension CacheCollection {
+    fileprivate var recordValue: [UInt8] { withUnsafeBytes(of: (value.digest, UInt32(bytes))) { Array($0) } }
 }

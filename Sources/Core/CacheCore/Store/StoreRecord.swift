@@ -5,6 +5,7 @@ import SynclinePrimitives
 ///
 /// Its bytes are: hash 8, log index 8, length 2, key length 2, flags 1, minor version 0 or 4, expiry 0 or 8, the key
 /// and the value. A long value stays in its own array, and the record has its hash 8 and length 4 instead.
+/// So has that of a collection, whose type is in the upper three bits of the flags.
 struct StoreRecord {
     private enum Flag: UInt8 { case dirty = 1, tombstone = 2, minor = 4, expiry = 8, outside = 16 }
 
@@ -26,12 +27,16 @@ struct StoreRecord {
     var exists: Bool { !has(.tombstone) }
     var isDirty: Bool { has(.dirty) }
     var isOutside: Bool { has(.outside) }
+    var isCollection: Bool { flags >= 32 }
+    var type: KeyType { KeyType(rawValue: flags >> 5) ?? .string }
     var keyBytes: UnsafeRawBufferPointer { .init(start: start + keyOffset, count: keyCount) }
     var key: CacheKey { CacheKey([UInt8](keyBytes)) }
     var tail: UnsafeRawBufferPointer {
         .init(start: start + keyOffset + keyCount, count: length - keyOffset - keyCount)
     }
-    var valueCount: Int { isOutside ? Int(tail.loadUnaligned(fromByteOffset: 8, as: UInt32.self)) : tail.count }
+    var valueCount: Int {
+        isOutside || isCollection ? Int(tail.loadUnaligned(fromByteOffset: 8, as: UInt32.self)) : tail.count
+    }
     var expiresAt: UInt64 { has(.expiry) ? start.loadUnaligned(fromByteOffset: keyOffset - 8, as: UInt64.self) : 0 }
 
     var version: CacheVersion {
@@ -42,7 +47,9 @@ struct StoreRecord {
     }
 
     /// The bytes that it counts for.
-    var cost: Int { keyCount + valueCount + CacheEntry.overhead }
+    var cost: Int {
+        keyCount + (isCollection ? CacheCollection.cost(ofBytes: valueCount) : valueCount) + CacheEntry.overhead
+    }
 
     /// Its part of the store's digest, which replicas of all versions compare.
     var digest: UInt64 {
@@ -92,7 +99,8 @@ struct StoreRecord {
         }
         func bit(_ flag: Flag, _ isSet: Bool) -> UInt8 { isSet ? flag.rawValue : 0 }
         let isOutside = entry.value?.count ?? 0 > maxInlineBytes
-        let fields = bit(.minor, entry.version.minor != 0) | bit(.expiry, entry.expiresAt != 0)
+        let fields =
+            bit(.minor, entry.version.minor != 0) | bit(.expiry, entry.expiresAt != 0) | entry.type.rawValue << 5
         put(entry.hash)
         put(entry.version.index)
         put(UInt16(length))

@@ -13,6 +13,8 @@ struct StoreSlab: Sendable {
     private(set) var bytes: [UInt8] = []
     /// The long values, in the order of their records.
     private var outside: [[UInt8]] = []
+    /// The collections, in the same order.
+    private var collections: [CacheCollection] = []
 
     // MARK: Reading
 
@@ -34,13 +36,15 @@ struct StoreSlab: Sendable {
     }
 
     func value(at offset: Int) -> [UInt8]? {
-        withRecord(at: offset) {
-            $0.isOutside ? outside[outsideCount(before: offset)] : $0.exists ? [UInt8]($0.tail) : nil
+        withRecord(at: offset) { record -> [UInt8]? in
+            guard record.exists else { return nil }
+            return record.isOutside
+                ? outside[outsideCount(before: offset)] : record.isCollection ? [] : [UInt8](record.tail)
         }
     }
 
     func entry(at offset: Int, key: CacheKey? = nil) -> CacheEntry {
-        withRecord(at: offset) {
+        var entry = withRecord(at: offset) {
             CacheEntry(
                 key ?? $0.key,
                 value: value(at: offset),
@@ -49,12 +53,23 @@ struct StoreSlab: Sendable {
                 isDirty: $0.isDirty
             )
         }
+        entry.collection = collection(at: offset)
+        return entry
     }
 
-    private func outsideCount(before end: Int) -> Int {
+    @inline(__always)
+    func collection(at offset: Int) -> CacheCollection? {
+        withRecord(at: offset) { $0.isCollection } ? collections[collectionCount(before: offset)] : nil
+    }
+
+    private func outsideCount(before end: Int) -> Int { count(before: end) { $0.isOutside } }
+    private func collectionCount(before end: Int) -> Int { count(before: end) { $0.isCollection } }
+
+    @inline(__always)
+    private func count(before end: Int, where counts: (StoreRecord) -> Bool) -> Int {
         var count = 0
         _ = walk { record, offset in
-            if offset < end, record.isOutside { count += 1 }
+            if offset < end, counts(record) { count += 1 }
             return offset < end
         }
         return count
@@ -74,6 +89,11 @@ struct StoreSlab: Sendable {
         // Spare room, as APPEND leaves it, would be memory that nobody counts.
         if value.capacity > value.count + value.count / 8 { value = value.withUnsafeBufferPointer { Array($0) } }
         outside.insert(value, at: outsideCount(before: offset))
+    }
+
+    /// Must follow the `put` of a collection's record.
+    mutating func attach(_ collection: CacheCollection, at offset: Int) {
+        collections.insert(collection, at: collectionCount(before: offset))
     }
 
     mutating func remove(at offset: Int) {
@@ -99,6 +119,10 @@ struct StoreSlab: Sendable {
         }
         let kept = outsideCount(before: middle)
         var rest = StoreSlab()
+        if !collections.isEmpty {
+            rest.collections = Array(collections[collectionCount(before: middle)...])
+            collections.removeLast(rest.collections.count)
+        }
         rest.firstHash = withRecord(at: middle) { $0.hash }
         (rest.bytes, rest.outside) = (Array(bytes[middle...]), Array(outside[kept...]))
         (bytes, outside) = (Array(bytes[..<middle]), Array(outside[..<kept]))
@@ -109,12 +133,14 @@ struct StoreSlab: Sendable {
         bytes.reserveCapacity(bytes.count + next.bytes.count)
         bytes += next.bytes
         outside += next.outside
+        collections += next.collections
     }
 
     /// Releases the record's long value, and returns the record's length.
     private mutating func vacate(at offset: Int) -> Int {
         let (length, isOutside) = withRecord(at: offset) { ($0.length, $0.isOutside) }
         if isOutside { outside.remove(at: outsideCount(before: offset)) }
+        if withRecord(at: offset, { $0.isCollection }) { collections.remove(at: collectionCount(before: offset)) }
         return length
     }
 

@@ -18,6 +18,7 @@ struct StoreTable: Sendable {
     /// The slabs whose hashes begin with the same bits. No slab is empty.
     private(set) var buckets = [[StoreSlab]](repeating: [], count: 1 << bucketBits)
     var figures = StoreFigures()
+    var collections = TypeFigures()
 
     private static func bucket(_ hash: UInt64) -> Int { Int(hash >> (64 - bucketBits)) }
 
@@ -56,6 +57,9 @@ struct StoreTable: Sendable {
         return nil
     }
 
+    /// The records of the place's slab. The subscript would copy all arrays of the slab.
+    @inline(__always) func bytes(around place: Place) -> [UInt8] { buckets[place.bucket][place.slab].bytes }
+
     mutating func put(_ entry: BorrowedEntry, sharing array: [UInt8]?, at place: Place) {
         if buckets[place.bucket].isEmpty { buckets[place.bucket] = [StoreSlab()] }
         self[place].put(entry, sharing: array, at: place.offset, replaces: place.isFound)
@@ -63,7 +67,7 @@ struct StoreTable: Sendable {
 
     /// Splits or joins the slab after a change, which ends the validity of all places.
     mutating func balance(_ place: Place) {
-        let count = self[place].bytes.count
+        let count = bytes(around: place).count
         if count > StoreSlab.maxBytes {
             if let rest = self[place].split() { buckets[place.bucket].insert(rest, at: place.slab + 1) }
         } else if count == 0 {
@@ -113,5 +117,26 @@ package struct StoreFigures: Sendable {
         dirtyBytes &+= sign &* other.dirtyBytes
         expirySum = sign > 0 ? expirySum &+ other.expirySum : expirySum &- other.expirySum
         digest = sign > 0 ? digest &+ other.digest : digest &- other.digest
+    }
+}
+
+/// The keys and the bytes of each type.
+package struct TypeFigures: Sendable, Equatable {
+    private var counts = [Int](repeating: 0, count: KeyType.allCases.count)
+    private var bytes = [Int](repeating: 0, count: KeyType.allCases.count)
+
+    package init() {}
+
+    package subscript(type: KeyType) -> (keys: Int, bytes: Int) {
+        (counts[Int(type.rawValue)], bytes[Int(type.rawValue)])
+    }
+
+    mutating func add(keys: Int, bytes added: Int, of type: KeyType) {
+        counts[Int(type.rawValue)] += keys
+        bytes[Int(type.rawValue)] += added
+    }
+
+    package mutating func add(_ other: TypeFigures) {
+        for type in KeyType.allCases { add(keys: other[type].keys, bytes: other[type].bytes, of: type) }
     }
 }

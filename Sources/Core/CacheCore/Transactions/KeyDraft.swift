@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineCollectionCore
+import SynclinePrimitives
 
 /// A draft, which carries out operations on a copy of a key and sums them up as one operation for the key's home.
 package struct KeyDraft {
@@ -7,21 +9,41 @@ package struct KeyDraft {
     package private(set) var isChanged = false
     /// Only the home knows the exact moment of expiry, so it is told the change and not the result.
     private var expiry = ExpiryChange.keep
+    /// The operations that have made the key's collection, which are sent in place of a summary, and their bytes.
+    private var log: [CacheOperation] = []
+    private var logBytes = 0
+    /// The home's copy with those operations, while the draft has only a stub.
+    private var copy: DraftTicket?
 
-    package init(value: [UInt8]? = nil, version: CacheVersion = .zero, remaining: UInt64? = nil) {
+    package init(
+        value: [UInt8]? = nil,
+        version: CacheVersion = .zero,
+        remaining: UInt64? = nil,
+        collection: CacheCollection? = nil
+    ) {
         let end = value == nil ? nil : remaining.map { max(1, $0) }
-        current = CacheCurrent(value: value, version: version, expiresAt: end ?? 0)
+        current = CacheCurrent(value: value, version: version, expiresAt: end ?? 0, collection: collection)
     }
+
+    /// The bytes that its change sends to the home.
+    package var changedBytes: Int { !isChanged ? 0 : current.collection == nil ? current.value?.count ?? 0 : logBytes }
+
+    package var operations: [CacheOperation] { current.collection == nil ? [summary(if: .always)] : log }
 
     /// Also returns whether the operation has changed the key.
     package mutating func carryOut(_ operation: CacheOperation, valueBytes: Int) -> (
         answer: CacheAnswer, isChange: Bool
     ) {
-        var standing = current
-        // A changed value has no version until the home gives it one, so no condition on a version holds of it.
-        if isChanged { standing.version = CacheVersion(index: .max, minor: .max) }
-        let change = operation.evaluate(standing, now: 0)
+        let change = evaluate(operation)
         switch change.effect {
+        case .edit(let edit):
+            if edit.base != nil {
+                log = isChanged ? [.delete] : []
+                logBytes = 0
+            }
+            current.apply(edit)
+            note(operation)
+            return (change.answer, true)
         case .none: return (change.answer, false)
         case .remove: (current.value, current.expiresAt, expiry) = (nil, 0, .never)
         case .store(let value, let end):
@@ -29,15 +51,73 @@ package struct KeyDraft {
             (current.value, current.expiresAt) = (value, end)
             switch operation {
             case .set(_, let new, _, _), .expire(let new, _, _): if new != .keep { expiry = new }
-            case .remove, .add, .addDecimal, .append, .setRange: break
+            case .remove, .add, .addDecimal, .append, .setRange, .bitField, .collection, .setCollection: break
             }
         }
+        current.collection = nil
         isChanged = true
         return (change.answer, true)
+    }
+
+    private func evaluate(_ operation: CacheOperation) -> CacheChange {
+        if case .collection(let read) = operation, let collection = current.collection,
+            !read.isWrite || collection.isStub
+        {
+            guard let answer = collection.answer(read) else {
+                invariantFailure("a stub was used without a consultation")
+            }
+            return CacheChange(.collection(answer, isChange: false))
+        }
+        var standing = current
+        // A changed value has no version until the home gives it one, so no condition on a version holds of it.
+        if isChanged { standing.version = CacheVersion(index: .max, minor: .max) }
+        return operation.evaluate(standing, now: 0)
+    }
+
+    /// Notes a change of the collection.
+    private mutating func note(_ operation: CacheOperation) {
+        isChanged = true
+        logBytes += operation.argumentBytes + 32
+        guard current.collection != nil else { return expiry = .never }
+        guard case .expire(let new, _, _) = operation else {
+            if case .setCollection(_, let new) = operation { expiry = new }
+            return log.append(operation)
+        }
+        // The home's clock must not judge the condition again.
+        log.append(.expire(new, condition: .always, wantsValue: false))
+        expiry = new
     }
 
     package func summary(if condition: CacheCondition) -> CacheOperation {
         guard let value = current.value else { return .remove(condition: condition, wantsOld: false) }
         return .set(value: value, expiry: expiry, condition: condition, wantsOld: false)
+    }
+}
+
+/// A draft of which only the stub is known.
+extension KeyDraft {
+    /// Returns what has to be asked to carry the operation out, or without one to have the whole collection.
+    package func consultation(for operation: CollectionOperation?, of key: CacheKey) -> Consultation? {
+        guard let stub = current.collection, stub.isStub, operation.flatMap(stub.answer) == nil else { return nil }
+        return Consultation(key, at: current.version, operation: operation, copy: copy)
+    }
+
+    /// Returns the operation's answer, or nil if the draft has the members now and can carry it out.
+    package mutating func take(_ finding: Finding, for operation: CollectionOperation?) -> CacheAnswer? {
+        switch finding {
+        case .whole(var collection):
+            for case .collection(let earlier) in log {
+                for edit in earlier.evaluate(on: collection.value).edits { _ = collection.apply(edit) }
+            }
+            current.collection = collection
+            return nil
+        case .fromHome(let found):
+            current.collection = found.collection
+            copy = found.copy
+            if found.collection == nil { current = CacheCurrent(value: nil, version: current.version) }
+            guard let operation else { return nil }
+            if found.isChange { note(.collection(operation)) }
+            return .collection(found.answer, isChange: found.isChange)
+        }
     }
 }

@@ -11,8 +11,10 @@ package struct KeySweep: Sendable {
     private var listed = Array(repeating: LookupTable<CacheKey, Bool>(), count: 64)
     package private(set) var removed: [CacheKey] = []
     package private(set) var bytes = 0
+    /// Whether every key counts as listed, because the script takes its keys from the members of a collection.
+    private let coversAll: Bool
 
-    package init() {}
+    package init(coversAll: Bool = false) { self.coversAll = coversAll }
 
     private func table(_ key: CacheKey) -> Int { Int(key.hash >> 8) % listed.count }
 
@@ -23,7 +25,7 @@ package struct KeySweep: Sendable {
         }
     }
 
-    package func isListed(_ key: CacheKey) -> Bool { listed[table(key)][key] != nil }
+    package func isListed(_ key: CacheKey) -> Bool { coversAll || listed[table(key)][key] != nil }
     package func isRemoved(_ key: CacheKey) -> Bool { listed[table(key)][key] == true }
 
     /// Returns what DEL answers for a listed key.
@@ -31,6 +33,7 @@ package struct KeySweep: Sendable {
         guard !isRemoved(key) else { return .count(0) }
         listed[table(key)][key] = true
         removed.append(key)
+        if coversAll { bytes += key.bytes.count + Self.bytesPerKey }
         return .count(1)
     }
 
@@ -42,4 +45,6 @@ package struct KeySweep: Sendable {
 
 extension CacheOperation {
     package static var delete: CacheOperation { .remove(condition: .always, wantsOld: false) }
+
+    package var onlyRemoves: Bool { self == .delete || isOfCollection && !addsMembers }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 import SynclinePrimitives
 
 /// The ways that need only the node's requestors, and so work beside nodes that know no transactions.
@@ -44,7 +45,7 @@ extension TransactionCoordinator {
         case (_, .failed(let failure)): return .failed(failure)
         case (.collecting(let before), .read(let data, _)):
             job.values[place] = data
-            job.collected.bytes += data.value?.count ?? 0
+            job.collected.bytes += data.bytes
             guard job.collected.bytes <= configuration.consistentReadBytes else { return .refused(.tooLarge) }
             fillWindow(&job, &effects)
             return job.awaited == 0 ? compare(&job, with: before, now, &effects) : nil
@@ -82,11 +83,18 @@ extension TransactionCoordinator {
         switch job.goal {
         case .consistentRead: return .read(job.askedValues)
         case .hold: return .held(TransactionHold(number: job.number), job.askedValues)
+        // A change of a collection cannot be sent as a new value.
+        case .commit where job.writes && job.values[0].collection != nil: return attempt(&job, now, &effects)
         case .commit(let durability):
             // The clock of this run stands at zero, so a time to live is a moment in it.
             var run = StepEvaluation(CacheVersion(index: .max), now: 0)
             let currents = job.values.map {
-                CacheCurrent(value: $0.value, version: $0.version, expiresAt: $0.remaining.map { max(1, $0) } ?? 0)
+                CacheCurrent(
+                    value: $0.value,
+                    version: $0.version,
+                    expiresAt: $0.remaining.map { max(1, $0) } ?? 0,
+                    collection: $0.collection
+                )
             }
             for (step, current) in zip(job.steps, currents) {
                 switch run.carryOut(step, on: current) {
@@ -116,6 +124,7 @@ extension TransactionCoordinator {
         switch last.answer {
         case .refused(.outOfMemory): return .refused(.outOfMemory)
         case .refused(.tooDirty): return .refused(.tooDirty)
+        case .refused(.answerTooLong): return .refused(.tooLarge)
         case .refused(.backingStoreDown): return .refused(.backingStoreDown)
         default: break
         }
@@ -139,7 +148,11 @@ extension TransactionJob {
         else { return nil }
         guard step.operations.count > 1 else { return WritePayload(last) }
         let bytes = step.operations.reduce(0) { $0 + ($1.sharedBytes ?? $1.storedBytes) }
-        guard max(bytes, step.bytes) <= CacheWrite.maxGroupBytes, step.operations.count(where: \.wantsValue) <= 1 else {
+        guard max(bytes, step.bytes) <= CacheWrite.maxGroupBytes, step.operations.count(where: \.wantsValue) <= 1,
+            // Long answers would make the entry leave out what follows them.
+            !step.operations.dropLast().contains(where: { $0.isOfCollection && $0.wantsValue }),
+            !last.isOfCollection || last.sharedBytes != nil || !last.wantsValue
+        else {
             return nil
         }
         return WritePayload(earlier: step.operations.dropLast(), last)
@@ -151,7 +164,8 @@ extension CacheOperation {
     fileprivate var wantsValue: Bool {
         switch self {
         case .set(_, _, _, let wants), .remove(_, let wants), .expire(_, _, let wants): wants
-        case .add, .addDecimal, .append, .setRange: false
+        case .collection(let operation): operation.returnsMembers
+        case .add, .addDecimal, .append, .setRange, .bitField, .setCollection: false
         }
     }
 }
@@ -162,6 +176,7 @@ extension CacheEffect {
         let condition = LineData(value: current.value, version: current.version).condition
         switch self {
         case .none: return nil
+        case .edit: invariantFailure("a change of a collection has not gone to its home")
         case .remove: return current.value == nil ? nil : .remove(condition: condition, wantsOld: false)
         case .store(let value, let end):
             let expiry: ExpiryChange =

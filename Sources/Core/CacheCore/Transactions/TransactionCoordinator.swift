@@ -232,7 +232,12 @@ package struct TransactionCoordinator: Sendable {
             let shards = crowded.takeShards(of: job.keys, count: configuration.shardCount)
             return shards.isEmpty ? attempt(&job, now, &effects) : order(&job, only: shards, now, &effects)
         case .commit(let durability):
-            guard let payload = job.singleWrite else { break }
+            guard let payload = job.singleWrite else {
+                if job.steps[0].operations.contains(where: { $0.isOfCollection }) {
+                    return attempt(&job, now, &effects)
+                }
+                break
+            }
             job.enter(.writing(answers: nil))
             call(&job, 0, .write(payload, durability), &effects)
             return nil

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 package import SynclinePrimitives
 
 extension ExpiryCondition: ByteCodable {}
@@ -15,6 +16,9 @@ extension CacheOperation: ByteCodable {
         case .addDecimal(let addend): writer.put(Byte(5), Blob(addend))
         case .append(let suffix): writer.put(Byte(6), Blob(suffix))
         case .setRange(let offset, let bytes): writer.put(Byte(7), offset, Blob(bytes))
+        case .bitField(let steps): writer.put(Byte(8), steps)
+        case .collection(let operation): writer.put(Byte(9), operation)
+        case .setCollection(let value, let expiry): writer.put(Byte(10), value, expiry)
         }
     }
 
@@ -33,6 +37,9 @@ extension CacheOperation: ByteCodable {
         case 5: self = try .addDecimal(reader.cacheValue())
         case 6: self = try .append(reader.cacheValue())
         case 7: self = try .setRange(offset: reader.read(), reader.cacheValue())
+        case 8: self = try .bitField(reader.list(limit: BitField.maxSteps, "bit fields"))
+        case 9: self = try .collection(reader.read())
+        case 10: self = try .setCollection(reader.read(), expiry: reader.read())
         case let tag: throw .unknownTag(what: "cache operation", value: UInt64(tag))
         }
     }
@@ -91,6 +98,9 @@ extension CacheAnswer: ByteCodable {
         case .value(let value, let wasApplied): writer.put(Byte(3), value.map(Blob.init), wasApplied)
         case .number(let text): writer.put(Byte(4), Blob(text))
         case .refused(let refusal): writer.put(Byte(5), refusal)
+        case .numbers(let numbers): writer.put(Byte(6), numbers)
+        case .collection(let answer, let isChange): writer.put(Byte(7), answer, isChange)
+        case .stub(let stub): writer.put(Byte(8), stub)
         }
     }
 
@@ -102,6 +112,9 @@ extension CacheAnswer: ByteCodable {
         case 3: self = try .value(reader.optionalCacheValue(), wasApplied: reader.read())
         case 4: self = try .number(reader.cacheValue())
         case 5: self = try .refused(reader.read())
+        case 6: self = try .numbers(reader.read())
+        case 7: self = try .collection(reader.read(), isChange: reader.read())
+        case 8: self = try .stub(reader.read())
         case let tag: throw .unknownTag(what: "cache answer", value: UInt64(tag))
         }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineCollectionCore
 
 /// One atomic change of one key. What it does is `evaluate`, wherever it runs: at the shard's replicas, or in the
 /// owner's line when the mode is not logged.
@@ -17,6 +18,12 @@ package enum CacheOperation: Sendable, Equatable {
     case append([UInt8])
     /// SETRANGE. Answers `count` with the new length.
     case setRange(offset: UInt64, [UInt8])
+    /// BITFIELD with a write among its steps. Answers `numbers`.
+    case bitField([BitField])
+    /// A command for a hash, set, sorted set, list or stream. Answers `collection`.
+    indirect case collection(CollectionOperation)
+    /// The replacement of whatever the key has. Answers `done`.
+    indirect case setCollection(CollectionValue, expiry: ExpiryChange)
 }
 
 package enum ExpiryChange: Sendable, Equatable {
@@ -62,8 +69,10 @@ package struct CacheCurrent: Sendable, Equatable {
     package var version: CacheVersion
     /// In the clock of `evaluate`'s `now`; zero: never.
     package var expiresAt: UInt64
+    package var collection: CacheCollection?
 
-    package init(value: [UInt8]?, version: CacheVersion, expiresAt: UInt64 = 0) {
+    package init(value: [UInt8]?, version: CacheVersion, expiresAt: UInt64 = 0, collection: CacheCollection? = nil) {
+        self.collection = collection
         self.value = value
         self.version = version
         self.expiresAt = expiresAt
@@ -74,6 +83,7 @@ package struct CacheCurrent: Sendable, Equatable {
 package enum CacheEffect: Sendable, Equatable {
     case none
     case store([UInt8], expiresAt: UInt64)
+    indirect case edit(CollectionChange)
     case remove
 }
 
@@ -95,6 +105,10 @@ package enum CacheAnswer: Sendable, Equatable {
     /// `wasApplied` tells SET … NX GET with a value from one whose condition held.
     case value([UInt8]?, wasApplied: Bool)
     case number([UInt8])
+    case numbers([Int64?])
+    indirect case collection(CollectionAnswer, isChange: Bool)
+    /// What `get` finds under a key with a collection.
+    case stub(CacheCollection)
     case refused(CacheRefusal)
 }
 
@@ -130,6 +144,13 @@ package enum CacheRefusal: UInt8, Sendable, Equatable, CaseIterable {
     case tooDirty = 9
     /// The backing store (Redis) cannot be reached and the value is nowhere else.
     case backingStoreDown = 10
+    case wrongType = 11
+    /// An answer for which the message has no room. The node asks again in another way.
+    case answerTooLong = 12
+    /// An operation on a collection with too many members or bytes.
+    case operationTooLong = 13
+    /// New members under an encrypted prefix.
+    case encrypted = 14
 }
 
 /// The bounds of single keys and values; the same on every node.

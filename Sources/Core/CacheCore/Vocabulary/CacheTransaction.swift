@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 package import SynclinePrimitives
 
 /// A change of several keys at one moment. If every condition holds, all operations are carried out, and otherwise none
@@ -14,7 +15,7 @@ package struct CacheTransaction: Sendable, Equatable {
     /// Returns why the transaction cannot be carried out whatever stands under its keys, or nil if it may be.
     package func validate(shardCount: Int) -> TransactionRefusal? {
         guard steps.count <= TransactionLimits.keys,
-            steps.reduce(0, { $0 + $1.operations.count }) <= TransactionLimits.operations
+            steps.reduce(0, { $1.operations.reduce($0) { $0 + 1 + $1.furtherMembers } }) <= TransactionLimits.operations
         else { return .tooLarge }
         var bytes = OrderedMap<ShardID, Int>()
         for step in steps {
@@ -64,7 +65,9 @@ package struct TransactionStep: Sendable, Equatable {
     /// No replica would decode a longer value.
     fileprivate var hasValidArguments: Bool {
         condition.comparedBytes <= CacheLimits.valueBytes
-            && operations.allSatisfy { max($0.arguments.value, $0.arguments.compared) <= CacheLimits.valueBytes }
+            && operations.allSatisfy {
+                $0.isOfCollection || max($0.arguments.value, $0.arguments.compared) <= CacheLimits.valueBytes
+            }
     }
 }
 
@@ -78,6 +81,7 @@ extension CacheOperation {
         case .remove(let condition, _): (0, condition.comparedBytes)
         case .addDecimal(let bytes), .append(let bytes), .setRange(_, let bytes): (bytes.count, 0)
         case .expire, .add: (0, 0)
+        case .bitField, .collection, .setCollection: (argumentBytes, 0)
         }
     }
 }

@@ -42,6 +42,8 @@ package enum CollectionRefusal: UInt8, Error, Sendable, CaseIterable {
     case sampleTooLarge = 15
     /// An operation that no command makes.
     case invalid = 16
+    case tooMuchToCombine = 17
+    case tooMuchToMatch = 18
 }
 
 /// Bounds that must be the same on every node.
@@ -51,8 +53,14 @@ package struct CollectionLimits: Sendable {
     static let smallBytes = 16 << 10
     static let pageMembers = 10_000
     static let pageBytes = 1 << 20
-    /// The most members that are drawn one by one.
-    package static let sampledMembers = 65_536
+    /// The most members that one command names, draws or combines one by one, so that it does not hold up its loop.
+    package static let handledMembers = 8_192
+    /// The number of pushed elements that count as one of those, because they need no search.
+    package static let pushesPerMember = 4
+    /// The most members of sets that are combined in one pass.
+    package static let mergedMembers = 524_288
+    /// The most comparisons of bytes for the pattern of one page.
+    static let matchSteps = 16 << 20
 
     /// The length of a member's name and value together.
     package var memberBytes = 8 << 20

@@ -45,8 +45,11 @@ package struct CollectionOperation: Sendable, Equatable {
 
     package let type: CollectionType
     package let action: Action
+    /// Whether it stores what another key gives up, which needs no room.
+    package let isMove: Bool
 
-    package init(_ type: CollectionType, _ action: Action) {
+    package init(_ type: CollectionType, _ action: Action, isMove: Bool = false) {
+        self.isMove = isMove
         self.type = type
         self.action = action
     }

@@ -56,6 +56,12 @@ extension Evaluation {
     /// Removes runs of matches from the tail on, so that no edit moves those of the next.
     mutating func removeEqual(_ search: Search) -> CollectionAnswer {
         let found = positions(of: search)
+        if found.count > 1_024, let first = found.min(), let last = found.max() {
+            // One pass costs less than so many edits.
+            let kept = value.items[first..<last + 1].filter { !$0.elementsEqual(search.element) }
+            edits.append(.splice(first..<last + 1, kept))
+            return .count(found.count)
+        }
         var run = 0..<0
         for rank in search.isReversed ? found : found.reversed() {
             let isNeighbour = rank + 1 == run.lowerBound

@@ -15,9 +15,9 @@ extension Evaluation {
     }
 
     mutating func delete(_ names: [[UInt8]]) -> CollectionAnswer {
-        var deleted = LookupTable<[UInt8], Bool>()
-        for name in names where deleted[name] == nil && value.withValue(of: name, { _ in }) != nil {
-            if names.count > 1 { deleted[name] = true }
+        var deleted = LookupTable<MemberName, Bool>()
+        for name in names where deleted[MemberName(bytes: name)] == nil && value.withValue(of: name, { _ in }) != nil {
+            if names.count > 1 { deleted[MemberName(bytes: name)] = true }
             edits.append(.delete(name: name))
         }
         return .count(edits.count)
@@ -29,13 +29,13 @@ extension Evaluation {
         _ members: [Member],
         merge: (_ old: [UInt8]?, _ new: [UInt8]) throws(CollectionRefusal) -> [UInt8]?
     ) throws(CollectionRefusal) -> Int {
-        var stored = LookupTable<[UInt8], [UInt8]>()
+        var stored = LookupTable<MemberName, [UInt8]>()
         var added = 0
         for member in members {
-            let old = stored[member.name] ?? value.value(of: member.name)
+            let old = stored[MemberName(bytes: member.name)] ?? value.value(of: member.name)
             guard let new = try merge(old, member.value) else { continue }
             try admit(bytes: member.name.count + new.count, replacing: old.map { member.name.count + $0.count })
-            if members.count > 1 { stored[member.name] = new }
+            if members.count > 1 { stored[MemberName(bytes: member.name)] = new }
             if old == nil { added += 1 }
             edits.append(.put(Member(name: member.name, value: new)))
         }
@@ -85,7 +85,7 @@ extension Evaluation {
     // MARK: Pages and samples
 
     /// A cursor is the upper 52 bits of the next member's hash, so it works at every node and fits Lua's numbers.
-    func scan(from cursor: UInt64, count: Int, pattern: KeyPattern?) -> CollectionAnswer {
+    func scan(from cursor: UInt64, count: Int, pattern: KeyPattern?) throws(CollectionRefusal) -> CollectionAnswer {
         var page = Members(layout: .hashed)
         guard cursor >> 52 == 0 else { return .page(page, next: 0) }
         let items = value.named.items
@@ -93,6 +93,7 @@ extension Evaluation {
         var room = CollectionLimits.pageBytes
         var last = cursor
         var next: UInt64 = 0
+        var steps = 0
         items[items.rank(of: (cursor << 12).bigEndianBytes)..<items.count].visit { item in
             guard left > 0 && room > 0 || item.head >> 12 == last else {
                 next = item.head >> 12
@@ -101,9 +102,13 @@ extension Evaluation {
             last = item.head >> 12
             left -= 1
             room -= item.count
+            steps += Layout.hashed.split(item).name.count * (pattern?.bytes.count ?? 0)
+            guard steps <= CollectionLimits.matchSteps else { return false }
+            if steps > CollectionLimits.matchSteps / 4, !value.isSmall { room = 0 }
             if pattern?.matches(Array(Layout.hashed.split(item).name)) != false { page.items.append(item) }
             return true
         }
+        guard steps <= CollectionLimits.matchSteps else { throw .tooMuchToMatch }
         return .page(page, next: next)
     }
 
@@ -113,7 +118,7 @@ extension Evaluation {
             if sampling == .removing { remove(0..<value.count) }
             return members(at: 0..<value.count)
         }
-        guard count <= CollectionLimits.sampledMembers else { throw .sampleTooLarge }
+        guard count <= CollectionLimits.handledMembers else { throw .sampleTooLarge }
         var random = SeededRandom(seed: seed)
         var drawn = Members(layout: value.type.layout)
         // A shuffle that stops early, and remembers only the ranks that it has moved.
@@ -141,4 +146,11 @@ extension ScoreOptions {
         return contains(.onlyGreater) && new.number <= old.number || contains(.onlyLess) && new.number >= old.number
             ? nil : new
     }
+}
+
+/// A name as the key of a table. An array would be hashed byte by byte.
+private struct MemberName: Hashable {
+    let bytes: [UInt8]
+
+    func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
 }

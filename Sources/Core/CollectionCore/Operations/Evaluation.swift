@@ -45,7 +45,7 @@ struct Evaluation {
         case .values(let names): try values(of: names)
         case .lengths(let names): .counts(names.map { name in value.withValue(of: name) { $0.count } ?? -1 })
         case .delete(let names): delete(names)
-        case .scan(let cursor, let count, let pattern): scan(from: cursor, count: count, pattern: pattern)
+        case .scan(let cursor, let count, let pattern): try scan(from: cursor, count: count, pattern: pattern)
         case .sample(let count, let sampling, let seed): try sample(count: count, by: sampling, seed: seed)
         case .put(let members, let replaces): try put(members, replaces: replaces)
         case .add(let addend, let name): try add(addend, to: name)

@@ -22,6 +22,15 @@ package enum CollectionProgram: Sendable, Equatable {
     case moveMember([UInt8])
     case combine(Combination)
 
+    /// Returns the places that it may change among so many keys.
+    package func writtenPlaces(of count: Int) -> Range<Int> {
+        switch self {
+        case .each(let operations): operations.contains(where: \.isWrite) ? 0..<count : 0..<0
+        case .popFirst, .moveElement, .moveMember: 0..<count
+        case .combine(let combination): combination.goal == .store ? count - 1..<count : 0..<0
+        }
+    }
+
     /// Returns one answer, or for the first two cases one for each key that was used.
     package func run(on keys: inout some CollectionKeys, limits: CollectionLimits = CollectionLimits())
         throws(CollectionRefusal) -> [CollectionAnswer]
@@ -56,7 +65,7 @@ extension CollectionKeys {
     fileprivate mutating func moveElement(fromHead: Bool, toHead: Bool) throws(CollectionRefusal) -> CollectionAnswer {
         let end = Selection(isReversed: !fromHead, limit: 1)
         guard case .members(let moved) = try ask(.init(.list, .read(end)), at: 0) else { return .nothing }
-        try ask(.init(.list, .push(moved.all.map(\.name), atHead: toHead, creates: true)), at: 1)
+        try ask(.init(.list, .push(moved.all.map(\.name), atHead: toHead, creates: true), isMove: true), at: 1)
         try ask(.init(.list, .remove(end, returnsMembers: false)), at: 0)
         return .members(moved)
     }
@@ -65,7 +74,7 @@ extension CollectionKeys {
         guard try ask(.init(.set, .count), at: 0) != .count(0) else { return .count(0) }
         try ask(.init(.set, .count), at: 1)
         guard try ask(.init(.set, .lengths(of: [name])), at: 0) == .counts([0]) else { return .count(0) }
-        try ask(.init(.set, .put([Member(name: name)], replaces: false)), at: 1)
+        try ask(.init(.set, .put([Member(name: name)], replaces: false), isMove: true), at: 1)
         return try ask(.init(.set, .delete([name])), at: 0)
     }
 }

@@ -39,31 +39,64 @@ package struct Combination: Sendable, Equatable {
         for place in 0..<keys.count - (goal == .store ? 1 : 0) { sources.append(try source(at: place, of: &keys)) }
         // An intersection then costs what its smallest source does, and scores add up in Redis' order.
         if kind != .difference { sources.sort { ($0.count, $0.place) < ($1.count, $1.place) } }
+        let lookups =
+            kind == .union ? sources.reduce(0) { $0 + $1.count } : (sources.first?.count ?? 0) * (sources.count - 1)
+        let isFew = max(lookups, sources.first?.count ?? 0) <= CollectionLimits.handledMembers
+        guard isFew || type == .set else { throw .tooMuchToCombine }
+        let result = try isFew ? lookUp(sources, of: &keys, limits: limits) : merge(sources, of: &keys, limits: limits)
+        switch goal {
+        case .members: return .members(Members(layout: type.layout, items: result.items))
+        case .count(let limit): return .count(min(limit, result.count))
+        case .store:
+            guard result.bytes <= limits.writeBytes else { throw .writeTooLong }
+            keys.store(result, at: keys.count - 1)
+            return .count(result.count)
+        }
+    }
+
+    private func lookUp(_ sources: [Source], of keys: inout some CollectionKeys, limits: CollectionLimits)
+        throws(CollectionRefusal) -> CollectionValue
+    {
         var result = CollectionValue(type)
         for source in kind == .union ? sources[...] : sources.prefix(1) {
-            guard case .members(let read) = try keys.ask(.init(source.type, .read(Selection())), at: source.place)
-            else { continue }
-            var members = read.all.map {
+            var members = try read(source, of: &keys).all.map {
                 Member(name: $0.name, value: merge($0.value, of: source, into: result.value(of: $0.name)))
             }
             for other in sources.dropFirst() where kind != .union {
                 members = try filter(members, by: other, of: &keys)
             }
-            if case .count(let limit) = goal, kind != .union { return .count(min(limit, members.count)) }
-            for member in members {
-                result.apply(.put(member))
-                guard result.bytes <= (goal == .store ? limits.writeBytes : limits.readBytes) else {
-                    throw goal == .store ? .writeTooLong : .readTooLong
-                }
-            }
+            for member in members { result.apply(.put(member)) }
+            guard result.bytes <= limits.readBytes else { throw goal == .store ? .writeTooLong : .readTooLong }
         }
-        switch goal {
-        case .members: return .members(Members(layout: type.layout, items: result.items))
-        case .count(let limit): return .count(min(limit, result.count))
-        case .store:
-            keys.store(result, at: keys.count - 1)
-            return .count(result.count)
+        return result
+    }
+
+    /// Merges sets in pairs, so that no member is copied once for each source.
+    private func merge(_ sources: [Source], of keys: inout some CollectionKeys, limits: CollectionLimits)
+        throws(CollectionRefusal) -> CollectionValue
+    {
+        guard sources.reduce(0, { $0 + $1.count }) <= CollectionLimits.mergedMembers else { throw .tooMuchToCombine }
+        var trees: ArraySlice<ItemTree> = []
+        var bytes = 0
+        for source in sources {
+            let items = try read(source, of: &keys).items
+            bytes += items.bytes
+            guard bytes <= limits.readBytes else { throw .readTooLong }
+            trees.append(items)
         }
+        let minuend = kind == .difference ? trees.popFirst() : nil
+        while trees.count > 1, let one = trees.popFirst(), let other = trees.popFirst() {
+            trees.append(one.merged(with: other, as: kind == .difference ? .union : kind))
+        }
+        let merged = trees.first ?? ItemTree()
+        var result = CollectionValue(.set)
+        result.apply(.splice(0..<0, minuend?.merged(with: merged, as: .difference) ?? merged))
+        return result
+    }
+
+    private func read(_ source: Source, of keys: inout some CollectionKeys) throws(CollectionRefusal) -> Members {
+        let answer = try keys.ask(.init(source.type, .read(Selection())), at: source.place)
+        return if case .members(let members) = answer { members } else { .empty }
     }
 
     private func source(at place: Int, of keys: inout some CollectionKeys) throws(CollectionRefusal) -> Source {

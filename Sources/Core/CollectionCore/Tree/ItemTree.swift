@@ -10,8 +10,9 @@ package struct ItemTree: Sendable {
     init(shape: TreeShape = TreeShape()) { self.shape = shape }
 
     init(_ items: some Sequence<[UInt8]>) {
-        self.init()
-        for item in items { insert(item, at: count) }
+        var builder = TreeBuilder()
+        for item in items { item.withUnsafeBytes { builder.append($0) } }
+        self = builder.finish()
     }
 
     var count: Int { root.count }
@@ -22,13 +23,18 @@ package struct ItemTree: Sendable {
     func withItem<Result>(at rank: Int, _ body: (Bytes) -> Result) -> Result { root.withItem(at: rank, body) }
 
     /// Returns how many items precede the key, in a tree that is sorted by bytes.
-    func rank(of key: [UInt8]) -> Int { key.withUnsafeBytes(root.rank(of:)) }
+    func rank(of key: [UInt8]) -> Int { key.withUnsafeBytes { root.rank(of: $0) { _ in } } }
 
-    /// Shows `body` the rest of the item that begins with the key. The rank is the one that such an item has.
+    /// Shows `body` the rest of the item that begins with the key, which has eight bytes or more. The rank is the one
+    /// that such an item has.
     func find<Result>(_ key: [UInt8], _ body: (Bytes) -> Result) -> (rank: Int, found: Result?) {
-        let rank = rank(of: key)
-        guard rank < count else { return (rank, nil) }
-        return (rank, withItem(at: rank) { $0.starts(with: key) ? body(Bytes(rebasing: $0[key.count...])) : nil })
+        var found: Result?
+        let rank = key.withUnsafeBytes { key in
+            root.rank(of: key, isUnique: true) {
+                if $0.starts(with: key) { found = body(Bytes(rebasing: $0[key.count...])) }
+            }
+        }
+        return (rank, found)
     }
 
     func visit(reversed: Bool = false, while body: (Bytes) -> Bool) {
@@ -71,7 +77,7 @@ package struct ItemTree: Sendable {
         insertLeaves(of: other.root)
     }
 
-    private mutating func insert(_ leaf: TreeNode, at rank: Int) {
+    mutating func insert(_ leaf: TreeNode, at rank: Int) {
         guard count > 0 else { return root = leaf }
         let added = root.insert(leaf, at: rank, shape: shape)
         if !added.isEmpty { root = TreeNode(children: [root] + added) }

@@ -73,22 +73,32 @@ struct TreeNode: Sendable {
         }
     }
 
-    func rank(of key: Bytes) -> Int {
+    /// Returns how many items precede the key, and shows `body` the next one if that is in the same leaf.
+    /// - Parameter isUnique: Whether at most one item begins with the key. That one is then always shown.
+    func rank(of key: Bytes, isUnique: Bool = false, next body: (Bytes) -> Void) -> Int {
+        let wanted = key.head
         guard !isLeaf else {
             return packed.withUnsafeBytes { packed in
                 var rank = 0
                 for item in PackedItems(packed) {
-                    guard item.precedes(key) else { break }
+                    guard item.head < wanted || item.precedes(key) else {
+                        body(item)
+                        break
+                    }
                     rank += 1
                 }
                 return rank
             }
         }
-        let next = partitionPoint(from: 1, to: children.count) { place in
-            children[place].head == key.head
-                ? children[place].withItem(at: 0) { $0.precedes(key) } : children[place].head < key.head
+        return children.withUnsafeBufferPointer { children in
+            let next = partitionPoint(from: 1, to: children.count) { place in
+                guard children[place].head == wanted else { return children[place].head < wanted }
+                return children[place].withItem(at: 0) { $0.precedes(key) || isUnique && $0.starts(with: key) }
+            }
+            var rank = children[next - 1].rank(of: key, isUnique: isUnique, next: body)
+            for place in 0..<next - 1 { rank += children[place].count }
+            return rank
         }
-        return (0..<next - 1).reduce(children[next - 1].rank(of: key)) { $0 + children[$1].count }
     }
 
     /// Returns false if `body` has stopped the walk.
@@ -129,8 +139,13 @@ struct TreeNode: Sendable {
         }
         let (place, start) = child(at: rank)
         let added = children[place].insert(leaf, at: rank - start, shape: shape)
+        guard !added.isEmpty else {
+            count += leaf.count
+            bytes += leaf.bytes
+            if rank == 0 { head = leaf.head }
+            return []
+        }
         defer { addUp() }
-        guard !added.isEmpty else { return [] }
         children.insert(contentsOf: added, at: place + 1)
         join(around: place...place + added.count, shape: shape)
         guard children.count > shape.children else { return [] }

@@ -28,6 +28,15 @@ package enum CollectionEdit: Sendable, Equatable {
     case lastID(StreamID)
 
     static func remove(_ ranks: Range<Int>) -> CollectionEdit { .splice(ranks, ItemTree()) }
+
+    package var bytes: Int {
+        switch self {
+        case .put(let member): member.name.count + member.value.count
+        case .delete(let name): name.count
+        case .splice(_, let items): items.bytes
+        case .lastID: 16
+        }
+    }
 }
 
 /// A hash, set, sorted set, list or stream. All that can be seen of it depends on its members alone, and not on the
@@ -61,8 +70,9 @@ package struct CollectionValue: Sendable, Equatable {
     }
 
     func withValue<Result>(of name: [UInt8], _ body: (Bytes) -> Result) -> Result? {
-        let named = named
-        return named.items.find(named.layout.item(name: name), body).found
+        type == .sortedSet
+            ? index.find(Layout.hashed.item(name: name), body).found
+            : items.find(type.layout.item(name: name), body).found
     }
 
     func value(of name: [UInt8]) -> [UInt8]? { withValue(of: name) { Array($0) } }
@@ -106,24 +116,39 @@ package struct CollectionValue: Sendable, Equatable {
         let first = ranks.lowerBound
         let before = link(at: first - 1)
         let after = link(at: ranks.upperBound)
-        if ranks.count == count {
-            index = ItemTree()
-            sum = 0
-        } else {
-            sum &-= digest(of: Members(layout: type.layout, items: removed), between: before, and: after)
-            updateIndex(removed, arePresent: false)
-        }
-        sum &+= digest(of: Members(layout: type.layout, items: added), between: before, and: after)
+        if ranks.count == count { index = ItemTree() } else { updateIndex(removed, arePresent: false) }
         updateIndex(added, arePresent: true)
         items.remove(ranks)
         items.insert(contentsOf: added, at: first)
+        if count <= removed.count + added.count {
+            sum = digest(of: Members(layout: type.layout, items: items))
+        } else {
+            sum &-= digest(of: Members(layout: type.layout, items: removed), between: before, and: after)
+            sum &+= digest(of: Members(layout: type.layout, items: added), between: before, and: after)
+        }
         return .splice(first..<first + added.count, removed)
     }
 
     private mutating func updateIndex(_ changed: ItemTree, arePresent: Bool) {
         guard type == .sortedSet else { return }
+        if !arePresent, changed.count > max(256, index.count / 32) { return sweepIndex(of: changed) }
         Members(layout: .scored, items: changed).forEach { name, score in
             _ = index.replace(Array(name), with: arePresent ? Array(score) : nil, layout: .hashed)
+        }
+    }
+
+    /// Takes neighbours out of the index in one pass, which costs less than a search for each of many.
+    private mutating func sweepIndex(of removed: ItemTree) {
+        func precedes(_ one: (name: Bytes, value: Bytes), _ other: (name: Bytes, value: Bytes)) -> Bool {
+            one.value.head == other.value.head ? one.name.precedes(other.name) : one.value.head < other.value.head
+        }
+        index = removed.withItem(at: 0) { first in
+            removed.withItem(at: removed.count - 1) { last in
+                index.filter { item in
+                    let member = Layout.hashed.split(item)
+                    return precedes(member, Layout.scored.split(first)) || precedes(Layout.scored.split(last), member)
+                }
+            }
         }
     }
 
@@ -172,15 +197,35 @@ extension CollectionValue: ByteCodable {
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(trusting: &reader)
+        let members = Members(layout: type.layout, items: items)
+        try reader.require(members.isSorted && (type != .sortedSet || named.isSorted), "order of members")
+        try reader.require(
+            digest(of: members) == sum && (type != .sortedSet || digest(of: named) == sum),
+            "digest of members"
+        )
+    }
+
+    /// Reads what this process has written, without checking the members.
+    package init(trusting reader: inout ByteReader) throws(DecodingError) {
         type = try reader.read()
         items = try reader.read()
         if type == .sortedSet { index = try reader.read() }
         if type == .stream { lastID = try reader.read() }
-        let members = Members(layout: type.layout, items: items)
-        try reader.require(members.isSorted && (type != .sortedSet || named.isSorted), "order of members")
-        sum = digest(of: members)
-        let written = try reader.u64()
-        try reader.require(written == digest && (type != .sortedSet || digest(of: named) == sum), "digest of members")
+        sum = try reader.u64() &- digest
+    }
+
+    /// Finds a field in what this process has encoded, and copies nothing. Returns false if that is no hash.
+    package static func withField(_ name: Bytes, in encoded: Bytes, _ body: (Bytes?) -> Void) -> Bool {
+        guard encoded.first == CollectionType.hash.rawValue,
+            let countEnd = encoded.dropFirst().firstIndex(where: { $0 < 0x80 })
+        else { return false }
+        let hash = StableHash.bytes(name)
+        let found = PackedItems(Bytes(rebasing: encoded[countEnd + 1..<encoded.count - 8])).first {
+            $0.head == hash && Layout.hashed.split($0).name.elementsEqual(name)
+        }
+        body(found.map { Layout.hashed.split($0).value })
+        return true
     }
 }
 

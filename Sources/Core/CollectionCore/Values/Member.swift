@@ -86,6 +86,22 @@ package struct Members: Sendable, Equatable {
         forEach { all.append(Member(name: Array($0), value: Array($1))) }
         return all
     }
+
+    /// Removes and returns the first members. They have at most so many bytes, unless it is a single one.
+    package mutating func takeFirst(_ most: Int, maxBytes: Int) -> Members {
+        var taken = min(most, count)
+        var first = self
+        while true {
+            first.items = items[isReversed ? count - taken..<count : 0..<taken]
+            if taken <= 1 || first.bytes <= maxBytes { break }
+            taken /= 2
+        }
+        items = items[isReversed ? 0..<count - taken : taken..<count]
+        return first
+    }
+
+    /// Undoes `takeFirst`.
+    package mutating func append(_ later: Members) { items.insert(contentsOf: later.items, at: isReversed ? 0 : count) }
 }
 
 extension Members: ByteCodable {

@@ -15,15 +15,21 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package static let zoneLevel: UInt64 = 4
     /// The feature level from which on the cache has databases.
     package static let databaseLevel: UInt64 = 5
-    package static let newestLevel: UInt64 = databaseLevel
+    /// The feature level from which on the cache has collections and grants can name channels.
+    package static let collectionLevel: UInt64 = 6
+    package static let newestLevel: UInt64 = collectionLevel
 
     /// Returns the highest feature level that a node understands if its links have this version.
     package static func level(ofPeerVersion version: UInt16) -> UInt64 {
-        1 + UInt64([PeerFeature.growth, .transactions, .zones, .databases].count { $0.version <= version })
+        1
+            + UInt64(
+                [PeerFeature.growth, .transactions, .zones, .databases, .collections].count { $0.version <= version }
+            )
     }
 
     /// What a node must support to read this map and to understand its feature level.
     package var requiredFeature: PeerFeature {
+        if level >= Self.collectionLevel { return .collections }
         if level >= Self.databaseLevel { return .databases }
         if level >= Self.zoneLevel { return .zones }
         return level >= Self.transactionLevel ? .transactions : .growth

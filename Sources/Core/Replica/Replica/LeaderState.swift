@@ -61,6 +61,7 @@ package struct LeaderState: Sendable {
     package internal(set) var home: CacheHome
     var homeEffects = HomeEffects()
     var isConfirmingHome = false
+    package internal(set) var drafts = DraftCopies()
     package internal(set) var resolver: TransactionResolver
 
     init(_ configuration: ReplicaConfiguration) {
@@ -100,6 +101,7 @@ package struct LeaderState: Sendable {
         cacheTimekeeper.stopLeading()
         detector = CrossShardDetector()
         home.stopLeading()
+        drafts.expire(now: .distantFuture)
         homeEffects.removeAll()
         resolver = TransactionResolver(configuration: configuration.home)
         for (id, node, _) in clearCallers { interrupt(id, node) }

@@ -12,6 +12,7 @@ extension Replica {
     /// This is mutating only in name, as `reply` is.
     mutating func refusalAsFirst(_ command: AccessCommand) -> AccessRefusal? {
         if command.needsDatabases, state.cluster.map?.level ?? 0 < ClusterMap.databaseLevel { return .olderNode }
+        if command.needsChannels, state.cluster.map?.level ?? 0 < ClusterMap.collectionLevel { return .olderNode }
         guard state.access.isUnused else { return nil }
         var trial = AccessState()
         if case .refused(let refusal) = trial.apply(command) { return refusal }

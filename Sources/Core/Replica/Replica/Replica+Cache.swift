@@ -20,6 +20,9 @@ extension Replica {
         )
     }
 
+    /// Tells the home what the node's other replicas leave of their shares of the store.
+    package mutating func lend(spareBytes: Int) { leadership.home.spareBytes = spareBytes }
+
     mutating func cache(_ input: CacheInput, _ now: Instant, _ effects: inout ReplicaEffects) {
         switch input {
         case .membership(let view, let own, let leaseEnd):
@@ -64,6 +67,7 @@ extension Replica {
             read(.confirmHome(leadership.home.ticket), .readIndex, now, &effects)
         }
         leadership.home.tick(homeContext(now), into: &leadership.homeEffects)
+        leadership.drafts.expire(now: now)
         if !leadership.clearCallers.isEmpty, !leadership.home.isClearing { clear(now) }
         answerStoreWaiters(now, &effects)
         keepCommitTime(now, &effects)
@@ -201,12 +205,13 @@ extension Replica {
                 clear(now)
                 emitHome(now, &effects)
             }
+        case .consult(_, isBehind: false): answerAtOnce(query, id, from: from, now, &effects)
         case .peek(let keys, let maxBytes):
             var room = min(Int(clamping: maxBytes), ConvoyLimits.bytes)
             let values = keys.map { room < 0 ? nil : peek($0, now: now)?.fitting(&room) }
             reply(.answer(.cache(.peeked(values))), id, to: from, &effects)
         // In the order in which they came: a lease that is asked for before is not granted after.
-        case .lease, .leave, .naming, .count, .scan, .stored:
+        case .lease, .leave, .naming, .count, .scan, .stored, .consult:
             read(.request(.cache(query), id, from: from), .readIndex, now, &effects)
         }
     }
@@ -221,7 +226,7 @@ extension Replica {
     ) {
         switch query {
         case .count, .scan: if awaitTransactions(query, id, from: from, now, &effects) { return }
-        case .lease, .leave, .naming, .stored, .suspect, .removeAll, .peek: break
+        case .lease, .leave, .naming, .stored, .suspect, .removeAll, .peek, .consult: break
         }
         answerAtOnce(query, id, from: from, now, &effects)
     }
@@ -271,17 +276,20 @@ extension Replica {
                 to: from,
                 &effects
             )
-        case .scan(let cursor, let count, let database)
+        case .scan(let cursor, let count, let database, _)
         where cursor >= CacheQuery.backingStoreCursor && state.cache.store.isWrittenBack:
             let kind = BackingStoreWalk.Kind.scan(cursor: cursor - CacheQuery.backingStoreCursor, count: Int(count))
             effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: kind, database: database))
+        case .consult(let question, _):
+            reply(.answer(.cache(.consulted(consult(question, now: now)))), id, to: from, &effects)
         case .stored(let key, let version): awaitStore(StoreWaiter(id, from, key, version, since: now), &effects)
-        case .scan(let cursor, let count, let database):
+        case .scan(let cursor, let count, let database, let type):
             let page = state.cache.store.scan(
                 cursor: cursor,
                 count: Int(count),
                 now: clock.stamp(at: now),
-                in: database
+                in: database,
+                only: type
             )
             // After the keys that are held come those that only the backing store has.
             let isLast = page.next == 0 && state.cache.store.isWrittenBack

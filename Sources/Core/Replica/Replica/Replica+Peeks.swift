@@ -21,7 +21,7 @@ extension Replica {
             return nil
         }
         var current = state.cache.current(key)
-        if let (id, prepared) = state.cache.transactions.preparedChange(of: key) {
+        if let (id, prepared) = state.cache.transactions.preparedChange(of: key, in: state.cache.store) {
             // Most transactions commit, and the leader has nobody whom it could ask instead.
             guard let isCommitted = Self.outcome(of: id, in: unapplied) ?? (isLeading ? true : nil) else { return nil }
             if isCommitted { current = prepared }
@@ -30,6 +30,11 @@ extension Replica {
         guard let current, isLeading || current.expiresAt == 0 else { return nil }
         let data = LineData(current, clock.stamp(at: now))
         return data.remaining == 0 ? nil : data
+    }
+
+    mutating func consult(_ question: Consultation, now: Instant) -> HomeFinding? {
+        let stored = state.cache.collection(question.key, at: question.version)
+        return leadership.drafts.answer(question, stored: stored, term: raft.term.rawValue, now: now)
     }
 
     /// Looks for the key's bytes, which costs far less than to decode the entries.
@@ -61,7 +66,7 @@ extension Replica {
 extension LineData {
     /// Takes the room for the value. If that leaves less than none it returns nil, and the caller looks no further.
     package func fitting(_ room: inout Int) -> LineData? {
-        room -= value?.count ?? 0
+        room -= bytes
         return room < 0 ? nil : self
     }
 }

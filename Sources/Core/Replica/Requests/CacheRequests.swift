@@ -11,7 +11,7 @@ package enum CacheQuery: Sendable, Equatable {
     /// Keys of the shard, those that have lapsed included until they are removed.
     case count(CacheDatabase)
     /// - Parameter cursor: zero begins; below two to the power of `cursorBits`.
-    case scan(cursor: UInt64, count: UInt32, in: CacheDatabase = .zero)
+    case scan(cursor: UInt64, count: UInt32, in: CacheDatabase = .zero, only: KeyType? = nil)
     /// FLUSHALL or FLUSHDB, for this shard.
     case removeAll(DatabaseSet)
     /// Answered once the backing store (Redis) has this version of the key, or a later one.
@@ -22,6 +22,8 @@ package enum CacheQuery: Sendable, Equatable {
     case naming(CacheMember, isCandidate: Bool)
     /// What the leader's replica has under these keys, as far as their values fit into so many bytes.
     case peek([CacheKey], maxBytes: UInt64)
+    /// A question about a collection. If the asker's replica is behind, it is sent a heartbeat before the answer.
+    indirect case consult(Consultation, isBehind: Bool)
 
     /// Cursors from here on walk the backing store, with Redis as backing store.
     package static let backingStoreCursor: UInt64 = 1 << UInt64(CacheStore.cursorBits)
@@ -32,9 +34,9 @@ package enum CacheQuery: Sendable, Equatable {
     /// Whether only nodes of feature level 5 understand it.
     package var needsDatabases: Bool {
         switch self {
-        case .count(let database), .scan(_, _, let database): database != .zero
+        case .count(let database), .scan(_, _, let database, _): database != .zero
         case .removeAll(let databases): databases != .zero
-        case .lease, .suspect, .stored, .leave, .naming, .peek: false
+        case .lease, .suspect, .stored, .leave, .naming, .peek, .consult: false
         }
     }
 }
@@ -50,6 +52,8 @@ package enum CacheInformation: Sendable, Equatable {
     indirect case naming(Naming, version: UInt64)
     /// The answer to `peek`, with nil for a key that has to be read in the usual way.
     case peeked([LineData?])
+    /// The answer to `consult`, or nil if the version or the copy is gone.
+    indirect case consulted(HomeFinding?)
 }
 
 extension CacheQuery: ByteCodable {
@@ -59,16 +63,17 @@ extension CacheQuery: ByteCodable {
         case .suspect(let member): writer.put(Byte(2), member)
         case .count(.zero): writer.u8(3)
         case .count(let database): writer.put(Byte(8), database)
-        case .scan(let cursor, let count, let database):
-            writer.put(Byte(database == .zero ? 4 : 9), cursor)
+        case .scan(let cursor, let count, let database, let type):
+            writer.put(Byte(type != nil ? 14 : database == .zero ? 4 : 9), cursor)
             writer.u32(count)
-            if database != .zero { writer.put(database) }
+            if let type { writer.put(database, type) } else if database != .zero { writer.put(database) }
         case .removeAll(.zero): writer.u8(5)
         case .removeAll(let databases): writer.put(Byte(10), databases)
         case .stored(let key, let version): writer.put(Byte(6), key, version)
         case .leave(let member): writer.put(Byte(7), member)
         case .naming(let member, let isCandidate): writer.put(Byte(11), member, isCandidate)
         case .peek(let keys, let maxBytes): writer.put(Byte(12), keys, maxBytes)
+        case .consult(let question, let isBehind): writer.put(Byte(13), question, isBehind)
         }
     }
 
@@ -77,11 +82,16 @@ extension CacheQuery: ByteCodable {
         case 1: self = try .lease(reader.read())
         case 2: self = try .suspect(reader.read())
         case 3: self = .count(.zero)
-        case let tag where tag == 4 || tag == 9:
+        case let tag where tag == 4 || tag == 9 || tag == 14:
             let cursor = try reader.varint()
             let count = try reader.u32()
             guard count <= Self.maxScanCount else { throw .limitExceeded(what: "scanned keys") }
-            self = .scan(cursor: cursor, count: count, in: tag == 4 ? .zero : try reader.read())
+            self = .scan(
+                cursor: cursor,
+                count: count,
+                in: tag == 4 ? .zero : try reader.read(),
+                only: tag == 14 ? try KeyType(decoding: &reader) : nil
+            )
         case 5: self = .removeAll(.zero)
         case 6: self = try .stored(reader.read(), reader.read())
         case 7: self = try .leave(reader.read())
@@ -89,6 +99,7 @@ extension CacheQuery: ByteCodable {
         case 10: self = try .removeAll(reader.read())
         case 11: self = try .naming(reader.read(), isCandidate: reader.read())
         case 12: self = try .peek(reader.list(limit: TransactionLimits.keys, "keys"), maxBytes: reader.read())
+        case 13: self = try .consult(reader.read(), isBehind: reader.read())
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
     }
@@ -104,6 +115,7 @@ extension CacheInformation: ByteCodable {
         case .commit(let answer): writer.put(Byte(5), answer)
         case .naming(let naming, let version): writer.put(Byte(6), naming, version)
         case .peeked(let values): writer.put(Byte(7), values)
+        case .consulted(let finding): writer.put(Byte(8), finding)
         }
     }
 
@@ -116,6 +128,7 @@ extension CacheInformation: ByteCodable {
         case 5: self = try .commit(reader.read())
         case 6: self = try .naming(reader.read(), version: reader.read())
         case 7: self = try .peeked(reader.list(limit: TransactionLimits.keys, "keys"))
+        case 8: self = try .consulted(reader.read())
         case let tag: throw .unknownTag(what: "cache information", value: UInt64(tag))
         }
     }

@@ -68,10 +68,12 @@ package enum Request: Sendable, Equatable {
     /// What a node must support to read the request.
     var requiredFeature: PeerFeature {
         switch self {
+        case .access(let command) where command.needsChannels: .collections
+        case .cache(.consult), .cache(.scan(_, _, _, only: _?)): .collections
         case .access(let command) where command.needsDatabases: .databases
         case .access, .accessTable: .principals
         // An older leader would call the upgrade finished, although it is among the nodes that lack it.
-        case .cluster(.finishUpgrade): .databases
+        case .cluster(.finishUpgrade): .collections
         case .cache(let query) where query.needsDatabases: .databases
         case .cluster: .growth
         case .commit(.share), .commit(.confirm): .sharedHolds
@@ -303,6 +305,8 @@ package enum PeerMessage: Sendable, Equatable {
     indirect case report(MemberReport)
     /// Nodes tell each other of scripts. Only the server knows what the bytes mean. It needs `.transactions`.
     case scripts([UInt8])
+    /// A message between the nodes' hubs of channels.
+    case channels([UInt8])
     /// A note between replicas. It and the next two need the peer version of rule set 3.
     indirect case note(ShardID, ReplicaNote)
     indirect case health(HealthReport)

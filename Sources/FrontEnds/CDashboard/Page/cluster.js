@@ -70,6 +70,21 @@ const memoryTable = new Table("Memory", { key: node => node.name, empty: "No nod
   numberColumn("Store used", ({ report }) => report.store_bytes / report.store_limit_bytes, percent),
 ]);
 
+const KEY_TYPES = {
+  string: "Strings", hash: "Hashes", set: "Sets", zset: "Sorted sets", list: "Lists", stream: "Streams",
+};
+
+const typeTable = new Table("Keys by type", { key: node => node.name, empty: "No node reports its keys." }, [
+  textColumn("Node", node => node.name, node => nodeLabel(node.name)),
+  ...Object.entries(KEY_TYPES).map(([type, label]) => ({
+    label,
+    value: ({ report }) => report[`${type}_bytes`],
+    show: ({ report }) => `${count(report[`${type}_keys`])} (${bytes(report[`${type}_bytes`])})`,
+  })),
+  figureColumn("Waiting clients", "waiting_clients", count),
+  numberColumn("Channel messages/s", node => node.timeline.rate("channel_published_total")),
+]);
+
 /** Returns one figure of each replica that has reported. */
 const replicaFigures = ({ shard, replicas }, figure) =>
   replicas.flatMap(name => findNode(name).report?.replicas.find(replica => replica.shard === shard)?.[figure] ?? []);
@@ -107,6 +122,7 @@ function clusterSummary({ nodes, shards, moves }) {
     ]),
     card("Nodes", nodeTable.render(nodes)),
     card("Memory", memoryTable.render(nodes.filter(node => node.report?.memory_limit_bytes))),
+    card("Keys by type", typeTable.render(nodes.filter(node => node.report?.string_keys >= 0))),
     moves.length > 0 && card("Moves", moveTable.render(moves)),
     box("split", card("Ring", ring({ nodes, shards })), card("Shards", shardTable.render(shards))),
     box("columns",

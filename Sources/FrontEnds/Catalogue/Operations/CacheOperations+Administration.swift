@@ -66,6 +66,8 @@ extension CacheOperations {
         Member("home", \.1.home, "The key's shard leader, which tracks its cached copies."),
         Member("epoch", \.1.epoch, "The shard leader's Raft term."),
         Member("nodes", \.1.nodes),
+        Member("type", ifAny: { $0.1.collection.map { KeyType($0.type).word } }, "The type of the key's collection."),
+        Member("members", ifAny: { $0.1.collection?.count }, "The number of its members."),
     ]
 }
 

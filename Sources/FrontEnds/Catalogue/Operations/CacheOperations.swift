@@ -44,6 +44,7 @@ enum CacheOperations {
                 "Syncline-TTL-Ms": "The milliseconds left to a key that expires.",
             ])
             .status(304, "The value still has the version in If-None-Match.").status(404, "The key does not exist.")
+            .status(409, "The key holds a collection.")
             .status(412, "The value does not have the version in If-Match."),
         CacheDefinition("setValue", "Sets the value of a key and returns its version, which is also the ETag.")
             .route(.put, "/v1/cache/{key}").body(.value, raw: value)
@@ -120,6 +121,7 @@ enum CacheOperations {
 
     private static func present(_ result: CacheResult, _ given: Arguments) throws -> HTTPAnswer? {
         guard case .read(let read) = result else { return nil }
+        guard read.collection == nil else { throw Problem(CacheRefusal.wrongType) }
         guard let value = read.value else {
             if given.preconditions.match != nil { throw Preconditions.failed(nil) }
             throw Problem(.noKey, "the cache has no such key: it expired, was removed or never existed")

@@ -160,6 +160,7 @@ enum TransactionOperations {
 
         init(_ request: CacheRequest, _ result: CacheResult, _ versions: [CacheKey: CacheVersion]) {
             switch result {
+            case .read(let read) where read.collection != nil: mistake = Problem(CacheRefusal.wrongType).detail
             case .read(let read): (value, version) = (read.value, read.version)
             case .written(let answer, let seen):
                 version = seen

@@ -62,7 +62,8 @@ extension CacheCommandParser {
                 guard count > 0 else { throw .syntax }
                 scan.count = min(Int(clamping: count), CacheScan.maxCount)
             } else if equals(place, "TYPE") {
-                scan.isNothing = !equals(place + 1, "STRING")
+                scan.type = KeyType.allCases.first { $0.word == text(place + 1).lowercased() }
+                scan.isNothing = scan.type == nil
             } else {
                 throw .syntax
             }
@@ -79,7 +80,7 @@ extension CacheCommandParser {
         return KeyPattern(bytes(index))
     }
 
-    private func equals(_ index: Int, _ word: StaticString) -> Bool { Argument.equals(arguments[index], word) }
+    func equals(_ index: Int, _ word: StaticString) -> Bool { Argument.equals(arguments[index], word) }
 
     private func unsigned(_ index: Int) -> UInt64? {
         let bytes = arguments[index]

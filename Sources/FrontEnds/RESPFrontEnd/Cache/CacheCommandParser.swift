@@ -99,7 +99,10 @@ struct CacheCommandParser {
         case .rename, .renamenx, .copy, .move: return try move()
         case .memory, .object: return try introspection()
         case .eval, .evalSHA, .evalReadOnly, .evalSHAReadOnly: return try script()
-        default: return try node()
+        case .bitField, .bitFieldReadOnly: return try bitField()
+        case .publish: return try publish()
+        case .pubsub: return try subscriptions()
+        default: return try id.isOfCollections ? collection() : node()
         }
     }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclineCatalogue
+import SynclineCollectionCommands
+import SynclineCollectionCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineServices
@@ -18,6 +20,7 @@ enum CacheShape: Equatable {
     case range(Int64, Int64)
     case type
     case encoding, references
+    case bitFields([BitField])
     case usage(keyBytes: Int)
     /// The answer is the time that is left, -1 for a key that never expires, or -2 for no key.
     case timeToLive(isSeconds: Bool)
@@ -39,6 +42,15 @@ enum CacheShape: Equatable {
 
     // Of a list of keys.
     case oneKey
+    // Of a command for collections.
+    case collection(ReplyShape)
+
+    var needsString: Bool {
+        switch self {
+        case .value, .length, .range, .bitFields: true
+        default: false
+        }
+    }
 
     var showsValues: Bool {
         switch self {
@@ -50,7 +62,8 @@ enum CacheShape: Equatable {
     /// Returns a result with the same answer that takes no room while it waits for its turn.
     func withoutValues(_ result: CacheResult) -> CacheResult {
         switch result {
-        case .read(let read) where self == .length: return .count(UInt64(read.value?.count ?? 0))
+        case .read(let read) where self == .length && read.collection == nil:
+            return .count(UInt64(read.value?.count ?? 0))
         case .read(var read):
             if read.value != nil { read.value = [] }
             return .read(read)
@@ -64,15 +77,29 @@ enum CacheShape: Equatable {
 struct CacheEncoder {
     /// The clock gives milliseconds since 1970.
     let clock: @Sendable () -> Int64
+    var channels: ChannelHub?
 
     /// Returns the error instead of writing when the answer is one.
     func write(_ result: CacheResult, _ shape: CacheShape, into writer: inout some ReplySink) -> String? {
         switch result {
+        case .read(let value) where value.collection != nil && shape.needsString:
+            return Problem(CacheRefusal.wrongType).line
+        case .written(.collection(let answer, _), _): return write(.collected([answer], keys: []), shape, into: &writer)
+        case .collected(let answers, let keys):
+            if case .refused(let refusal) = answers.last { return CommandMistake(refusal).line }
+            guard case .collection(let form) = shape else { return Problem.unanswered.line }
+            // A move that has waited in vain answers as the pops do.
+            if answers.isEmpty {
+                writer.nullArray()
+            } else {
+                form.write(answers, keys: keys.map(\.name), into: &writer)
+            }
+        case .announced(let channel): writer.integer(channels?.receivers(of: channel) ?? 0)
         case .read(let value): read(value, shape, into: &writer)
         case .reads(let values) where shape == .existing: writer.integer(values.count { $0.value != nil })
         case .reads(let values):
             writer.array(values.count)
-            for value in values { bulk(value.value, into: &writer) }
+            for value in values { bulk(value.collection == nil ? value.value : nil, into: &writer) }
         case .written(let answer, _): written(answer, shape, into: &writer)
         case .writes(let writes): written(writes, shape, into: &writer)
         case .page(let page):
@@ -95,13 +122,15 @@ struct CacheEncoder {
     private func read(_ read: CacheRead, _ shape: CacheShape, into writer: inout some ReplySink) {
         switch shape {
         case .length: writer.integer(read.value?.count ?? 0)
-        case .type: writer.simple(read.value == nil ? "none" : "string")
+        case .type: writer.simple(read.value == nil ? "none" : KeyType(read.collection?.type).name)
+        case .bitFields(let fields):
+            written(.numbers(fields.map { $0.read(from: read.value ?? []) }), shape, into: &writer)
         case .usage(let keyBytes) where read.value != nil:
-            writer.integer(keyBytes + (read.value?.count ?? 0) + CacheEntry.overhead)
+            writer.integer(keyBytes + (read.collection?.cost ?? read.value?.count ?? 0) + CacheEntry.overhead)
         case .references where read.value != nil: writer.integer(1)
         case .encoding:
             let word = read.value.map { StrictInteger.parse($0) != nil ? "int" : $0.count <= 44 ? "embstr" : "raw" }
-            bulk(word.map { Array($0.utf8) }, into: &writer)
+            bulk((read.collection?.encoding ?? word).map { Array($0.utf8) }, into: &writer)
         case .range(let start, let end):
             writer.bulk(read.value.map { Array(Self.range($0, start, end)) } ?? [])
         case .timeToLive(let isSeconds): writer.integer(lifetime(read, from: 0, isSeconds))
@@ -156,6 +185,12 @@ struct CacheEncoder {
         case (.count(let count), _): writer.integer(Int(count))
         case (.value(let value, _), _): bulk(value, into: &writer)
         case (.number(let text), _): writer.bulk(text)
+        case (.numbers(let numbers), _):
+            writer.array(numbers.count)
+            for number in numbers {
+                if let number { writer.integer(Int(number)) } else { writer.null() }
+            }
+        case (.collection, _), (.stub, _): writer.error(Problem.unanswered.line)
         case (.refused(let refusal), _): writer.error(Problem(refusal).line)
         }
     }
@@ -172,5 +207,18 @@ struct CacheEncoder {
     private func keys(_ keys: [CacheKey], into writer: inout some ReplySink) {
         writer.array(keys.count)
         for key in keys { writer.bulk(key.name) }
+    }
+}
+
+extension CacheCollection {
+    /// The name of the form that Redis gives to about so many members.
+    fileprivate var encoding: String {
+        switch type {
+        case .stream: "stream"
+        case _ where count <= 128: "listpack"
+        case .hash, .set: "hashtable"
+        case .sortedSet: "skiplist"
+        case .list: "quicklist"
+        }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclineCollectionCore
 import SynclinePorts
 import SynclineServices
 
@@ -29,6 +30,8 @@ struct CacheFlights {
     static let maxKeys = 1_024
     /// What the answer to a read is taken to weigh until it is there.
     private static let readBytes = 64 << 10
+    /// The key under which messages are counted.
+    private static let messages = CacheKey("\0messages")
 
     /// By the key's hash: two keys that share one only wait for each other.
     private var keys: [UInt64: Flight] = [:]
@@ -37,16 +40,21 @@ struct CacheFlights {
 
     static func promisedBytes(_ request: CacheRequest) -> Int {
         switch request {
-        case .read: readBytes
+        case .read, .collections: readBytes
+        // A pipeline must not fill the links to the other nodes.
+        case .publish(let message): 16 * message.bytes
         case .readMany(let keys), .watch(let keys): readBytes * min(keys.count, CacheService.readWindow)
         default: 0
         }
     }
 
-    func allows(_ request: CacheRequest) -> Bool {
+    @inline(__always) func allows(_ request: CacheRequest) -> Bool {
         guard count > 0 else { return true }
         switch request {
         case .read(let key): return allowsRead(key.hash)
+        case .collections(let asked): return asked.loneRead != nil && allowsRead(asked.keys[0].hash)
+        case .write(let key, .collection(let operation), _) where operation.announces: return hasOnlyWrites(of: key)
+        case .publish: return hasOnlyWrites(of: Self.messages)
         case .write(let key, _, _): return allowsWrite(key.hash)
         case .readMany(let keys), .watch(let keys):
             return count + keys.count <= Self.maxKeys && keys.allSatisfy { self.keys[$0.hash] == nil }
@@ -64,6 +72,11 @@ struct CacheFlights {
         count < Self.maxKeys && (looseCount == 0 || keys[hash]?.loose ?? 0 == 0)
     }
 
+    /// What tells others of data must not overtake the writes of that data.
+    private func hasOnlyWrites(of key: CacheKey) -> Bool {
+        count < Self.maxKeys && count == keys[key.hash]?.queued ?? 0
+    }
+
     mutating func releaseRoom() { if keys.isEmpty { keys = [:] } }
 
     mutating func begin(_ request: CacheRequest) { change(request, by: 1) }
@@ -73,6 +86,8 @@ struct CacheFlights {
     private mutating func change(_ request: CacheRequest, by amount: Int32) {
         switch request {
         case .read(let key): change(key, loose: amount)
+        case .collections(let asked): change(asked.keys[0], loose: amount)
+        case .publish: change(Self.messages, queued: amount)
         case .write(let key, _, let options):
             if case .none = options.lock { change(key, queued: amount) } else { change(key, loose: amount) }
         // Nothing may start beside so many keys, so they need not be told apart.

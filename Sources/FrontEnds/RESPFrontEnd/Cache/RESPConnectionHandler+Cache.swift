@@ -1,5 +1,6 @@
-// SPDX-License-Identifier: Apache-2.0
 import NIOCore
+// SPDX-License-Identifier: Apache-2.0
+import Synchronization
 import SynclineCacheCore
 import SynclineCatalogue
 import SynclineLoopSupport
@@ -7,10 +8,13 @@ import SynclinePorts
 import SynclineRESP
 import SynclineScriptCore
 import SynclineServices
+import SynclineTelemetry
 
 extension RESPConnectionHandler {
-    /// A RESP2 connection that listens to the channel of invalidations may still send these commands.
-    static let allowedWhileListening: [CommandID] = [.subscribe, .unsubscribe, .ping, .quit, .reset]
+    /// A RESP2 connection that listens to channels may still send these commands.
+    static let allowedWhileListening: [CommandID] = [
+        .subscribe, .unsubscribe, .psubscribe, .punsubscribe, .ping, .quit, .reset,
+    ]
 
     func parser(_ id: CommandID, _ arguments: RESPArguments, in database: CacheDatabase) -> CacheCommandParser {
         CacheCommandParser(id: id, arguments: arguments, clock: services.wallClock, database: database)
@@ -28,6 +32,8 @@ extension RESPConnectionHandler {
         let shape = call.shape
         flights.begin(request)
         if startUnchecked(request, shape, slot: number) { return }
+        if order.mayWait, !lacksDatabase { return startWait(call, as: id, slot: number) }
+        if id == .publish || id == .pubsub { return startOnChannels(request, as: id, slot: number) }
         perform(request, as: id, slot: number, askedAt: number, keepsValues: shape.showsValues) { result in
             self.flights.end(request)
             let reply =
@@ -38,6 +44,21 @@ extension RESPConnectionHandler {
                 }
             self.answer(number, reply, to: .cache(request))
         }
+    }
+
+    private func startWait(_ call: ParsedCacheCommand, as id: CommandID, slot: UInt64) {
+        guard case .collections(let request) = call.request, let host = scriptHost else { return }
+        let waiting = services.channels.metrics.waiting
+        waiting.add(1)
+        let wait = cache?.wait(request, as: table[id].name, by: host) { result in
+            waiting.add(-1)
+            self.flights.end(call.request)
+            self.answer(slot, .cache(result, call.shape))
+        }
+        guard let wait, replies.isInFlight(slot) else { return }
+        replies.setCancellable(slot, .pop(wait))
+        entry?.description.withLock { $0.isBlocked = true }
+        if mustNotWait { wait.cancel() }
     }
 
     /// Begins a single write with one closure instead of three, or returns false if anything has to watch over it.
@@ -67,18 +88,19 @@ extension RESPConnectionHandler {
         if lacksDatabase, id != .exec, id != .cacheStats { return completion(.failed(.noDatabase)) }
         tracker?.trackReads(request.readKeys, slot: slot, askedAt: askedAt)
         tracker?.beginOwnWrites(request, slot: slot)
-        let host = id == .exec || id.isAboutScripts ? scriptHost : nil
+        let host = id == .exec || id.isAboutScripts || id.isOfCollections && request.isAboutAll ? scriptHost : nil
         if let host {
             if let result = riders.takeResult(of: slot) {
                 if case .transacted(let done) = result { gate.meter?.spend(operations: done.calls) }
                 cache?.count(hits: 1)
                 return completion(result)
             }
-            if mayLead, replies.hasWaiting { host.riders = offerRiders() }
+            if mayLead, !id.isOfCollections, replies.hasWaiting { host.riders = offerRiders() }
         }
         cache?.perform(request, as: table[id].name, scripts: host, keepsValues: keepsValues, isUse: isUse(id)) {
             outcome in
             host?.riders = []
+            if host != nil { self.services.channels.publishMessages(of: outcome) }
             let result = host == nil ? outcome : self.riders.settle(outcome)
             if case .transacted(let done) = result { self.gate.meter?.spend(operations: done.calls) }
             self.tracker?.endOwnWrites(request, result)
@@ -97,7 +119,7 @@ extension RESPConnectionHandler {
         case (.transacted(let done), _): return write(done.results[0], shape)
         case (.scripted(.error(let line)), _): writeError(line)
         case (.scripted(let reply), _): writer.write(reply)
-        default: CacheEncoder(clock: services.wallClock).write(result, shape, into: &writer).map(writeError)
+        default: services.encoder.write(result, shape, into: &writer).map(writeError)
         }
         output.countAsked(writer.buffer.readableBytes - before)
     }
@@ -109,7 +131,7 @@ extension RESPConnectionHandler {
         case (.transacted(let done), _): write(done.results[0], shape, to: &output)
         case (.scripted(let reply), _): output.write(reply)
         default:
-            let error = CacheEncoder(clock: services.wallClock).write(result, shape, into: &output)
+            let error = services.encoder.write(result, shape, into: &output)
             if let error { capture(&output) { writeError(error) } }
         }
     }

@@ -30,7 +30,7 @@ extension RESPConnectionHandler {
     }
 
     func receive(invalidated key: CacheKey?) {
-        guard writer.version == .three || channels.contains(Self.invalidationChannel) else { return }
+        guard writer.version == .three || listens(to: Self.invalidationChannel) else { return }
         push("invalidations") { writer in
             if writer.version == .three {
                 writer.push(2)

@@ -67,11 +67,39 @@ extension RESPConnectionHandler {
                 next = RESPPlainCommand(bytes, at: position, limits)
             }
         }
-        guard taken > 0 else { return }
+        guard taken > 0 else { return takePlainFields(from: fresh) }
         drop(taken, bytes: position, last: .get)
         replies.skip(taken)
         count(.get, calls: taken - sets, since: input.lastActivity)
         count(.set, calls: sets, since: input.lastActivity)
+    }
+
+    /// Does the same for HGET of small hashes.
+    private func takePlainFields(from fresh: ByteBuffer) {
+        let limits = input.parser.limits
+        let start = writer.buffer.writerIndex
+        var taken = 0
+        var position = 0
+        fresh.withUnsafeReadableBytes { bytes in
+            var next = RESPPlainField(bytes, at: 0, limits)
+            guard next != nil, takesPlainCommands, !isClosing, let hits = cache?.hits(in: database) else { return }
+            while writer.buffer.readableBytes <= Self.flushBytes, taken < gate.meter?.quota ?? .max, let command = next,
+                command.key.count <= CacheLimits.keyBytes
+            {
+                let isHit = hits.field(command.field, of: command.key) { value in
+                    if let value { writer.bulk(value) } else { writer.null() }
+                }
+                guard isHit else { return }
+                position = command.end
+                taken += 1
+                next = RESPPlainField(bytes, at: position, limits)
+            }
+        }
+        guard taken > 0 else { return }
+        output.countAsked(writer.buffer.writerIndex - start)
+        drop(taken, bytes: position, last: .hget)
+        replies.skip(taken)
+        count(.hget, calls: taken, since: input.lastActivity)
     }
 
     /// Returns false, and does nothing, when the command is not a hit.

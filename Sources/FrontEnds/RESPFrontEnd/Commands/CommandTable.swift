@@ -59,6 +59,9 @@ struct CommandKeys: Sendable, Equatable {
         case "key [key …]": last = -1
         case "key value [key value …]": (last, step) = (-1, 2)
         case "key newkey": last = 2
+        case "destination key [key …]": last = -1
+        case "key [key …] timeout": last = -2
+        case _ where syntax.hasPrefix("source destination"): last = 2
         case "subcommand key": (first, last) = (2, 2)
         default: if !syntax.hasPrefix("key") { (first, last, step) = (0, 0, 0) }
         }
@@ -81,7 +84,8 @@ struct CommandTable: Sendable {
 
     private init() {
         let rows =
-            Self.connection + Self.pushes + Self.values + Self.transactions + Catalogue.sections.flatMap(Self.rows)
+            Self.connection + Self.pushes + Self.values + Self.collections + Self.transactions
+            + Catalogue.sections.flatMap(Self.rows)
         commands = rows.sorted { $0.id.rawValue < $1.id.rawValue }
         index = CommandIndex(commands.map(\.name))
     }

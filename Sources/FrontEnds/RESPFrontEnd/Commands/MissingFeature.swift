@@ -3,23 +3,14 @@
 /// The parts of Redis that Syncline lacks, so that their commands are not taken for mistakes in typing.
 enum MissingFeature {
     private static let features: KeyValuePairs<String, String> = [
-        "hashes": """
-        HDEL HEXISTS HEXPIRE HEXPIREAT HEXPIRETIME HGET HGETALL HINCRBY HINCRBYFLOAT HKEYS HLEN HMGET HMSET HPERSIST
-        HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HRANDFIELD HSCAN HSET HSETNX HSTRLEN HTTL HVALS
-        """,
-        "lists": """
-        BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH LINDEX LINSERT LLEN LMOVE LMPOP LPOP LPOS LPUSH LPUSHX LRANGE LREM LSET
-        LTRIM RPOP RPOPLPUSH RPUSH RPUSHX SORT SORT_RO
-        """,
-        "sets": """
-        SADD SCARD SDIFF SDIFFSTORE SINTER SINTERCARD SINTERSTORE SISMEMBER SMEMBERS SMISMEMBER SMOVE SPOP
-        SRANDMEMBER SREM SSCAN SUNION SUNIONSTORE
-        """,
-        "sorted sets": "Z* BZ* GEO*",
-        "streams": "XACK XADD XAUTOCLAIM XCLAIM XDEL XGROUP XINFO XLEN XPENDING XRANGE XREAD* XREVRANGE XSETID XTRIM",
-        "bitmaps": "BIT* GETBIT SETBIT",
+        "expiry of fields": "HEXPIRE* HPERSIST HPEXPIRE* HPTTL HTTL HGETEX HSETEX",
+        "SORT": "SORT SORT_RO",
+        "such command for collections": "ZUNION ZINTER ZINTERCARD ZDIFF* ZRANGESTORE HGETDEL XINFO XSETID",
+        "geospatial indexes": "GEO*",
+        "consumer groups": "XACK XAUTOCLAIM XCLAIM XGROUP XPENDING XREADGROUP",
+        "bitmaps": "BITCOUNT BITOP BITPOS GETBIT SETBIT",
         "HyperLogLogs": "PFADD PFCOUNT PFMERGE",
-        "channels": "PUBLISH PUBSUB PSUBSCRIBE PUNSUBSCRIBE SPUBLISH SSUBSCRIBE SUNSUBSCRIBE",
+        "sharded channels": "SPUBLISH SSUBSCRIBE SUNSUBSCRIBE",
         "functions": "FUNCTION FCALL*",
         "way to swap databases": "SWAPDB",
     ]

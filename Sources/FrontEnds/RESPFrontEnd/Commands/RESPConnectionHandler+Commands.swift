@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+import NIOCore
 import SynclineCatalogue
+import SynclineCollectionCommands
 import SynclineRESP
 import SynclineServices
 
@@ -45,6 +47,17 @@ extension RESPConnectionHandler {
         guard let description = table.find(command.text(2)) else { return writeError("ERR Invalid command specified") }
         guard description.accepts(count: command.count - 2) else {
             return writeError("ERR Invalid number of arguments specified for command")
+        }
+        if description.id.isOfCollections, description.flags.contains("movablekeys") {
+            let words = (3..<command.count).map { [UInt8](buffer: command.argument($0)) }
+            guard let keys = try? CommandTable.grammar(of: description.id).parse(words, seed: 0, now: 0).keys else {
+                return writeError("ERR Invalid arguments specified for command")
+            }
+            writer.array(keys.count)
+            // A program has its destination last.
+            let first = description.syntax.hasPrefix("destination") ? 1 : 0
+            for key in keys.suffix(first) + keys.dropLast(first) { writer.bulk(key) }
+            return
         }
         var positions = description.keys.positions(count: command.count - 2)
         if description.flags.contains("movablekeys") {

@@ -83,8 +83,18 @@ extension CommandTable {
         Row(.queueUnsubscribe, "QUEUE.UNSUBSCRIBE name", "pubsub")
             .does("Ends a subscription and returns how many are left. Its messages can still be settled.", .queue),
         Row(.subscribe, "SUBSCRIBE channel [channel …]", "pubsub noscript loading stale")
-            .does("Listens to __redis__:invalidate or to the channels of Sentinel, which begin with + or -."),
+            .does("Listens to channels, also to __redis__:invalidate and those of Sentinel."),
         Row(.unsubscribe, "UNSUBSCRIBE [channel …]", "pubsub noscript loading stale").does("Leaves channels."),
+        Row(.psubscribe, "PSUBSCRIBE pattern [pattern …]", "pubsub noscript loading stale").does(
+            "Listens to all channels that match."
+        ),
+        Row(.punsubscribe, "PUNSUBSCRIBE [pattern …]", "pubsub noscript loading stale").does("Leaves patterns."),
+        Row(.publish, "PUBLISH channel message", "pubsub fast").does(
+            "Sends a message to the subscribers at all nodes and returns their number."
+        ),
+        Row(.pubsub, "PUBSUB CHANNELS|NUMSUB|NUMPAT [name …]", "pubsub noscript").does(
+            "Lists or counts the subscriptions at all nodes."
+        ),
     ]
 
     static let values: [CommandDescription] = [
@@ -142,7 +152,15 @@ extension CommandTable {
         Row(.substr, "SUBSTR key start end", "readonly").does("Does what GETRANGE does."),
         Row(.setRange, "SETRANGE key offset value", "write denyoom")
             .does("Overwrites a part of a value and returns its length."),
-        Row(.type, "TYPE key", "readonly fast").does("Returns string, or none if the key does not exist."),
+        Row(
+            .bitField,
+            "BITFIELD key [GET type offset|SET type offset value|INCRBY type offset n|OVERFLOW mode …]",
+            "write denyoom"
+        ).does("Reads and changes integers of any width within a string."),
+        Row(.bitFieldReadOnly, "BITFIELD_RO key [GET type offset …]", "readonly fast").does("Reads such integers."),
+        Row(.type, "TYPE key", "readonly fast").does(
+            "Returns string, hash, set, zset, list or stream, or none if the key does not exist."
+        ),
         Row(.memory, "MEMORY USAGE key [SAMPLES count]", "readonly", arity: -2, keys: .second)
             .does("Returns the bytes that a key counts for in the store, or null."),
         Row(.object, "OBJECT ENCODING|REFCOUNT key", "readonly", arity: -2, keys: .second)

@@ -58,6 +58,7 @@ struct Ordering: Equatable {
         kind = .cache
         namespace = ""
         isExclusive = request.isAboutAll
+        if case .collections(let asked) = request { mayWait = asked.timeout != nil }
         bytes = CacheFlights.promisedBytes(request)
     }
 

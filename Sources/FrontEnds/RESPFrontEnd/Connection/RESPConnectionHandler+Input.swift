@@ -70,7 +70,7 @@ extension RESPConnectionHandler {
     func refusal(_ id: CommandID, count: Int) -> String? {
         guard table[id].accepts(count: count) else { return table[id].arityError }
         if isConfined, !Self.allowedWhileListening.contains(id) { return RedisError.confined(id).line }
-        if id.isCache { return cache == nil ? cacheRefusal : nil }
+        if id.isCache { return cache == nil ? cacheRefusal : id.isOfCollections ? cache?.lackOfCollections?.line : nil }
         return servesAll ? nil : services.configuration.filter.refusal(ServiceSet(family: table[id].family))?.line
     }
 

@@ -5,7 +5,7 @@ import SynclineRESP
 
 extension RESPConnectionHandler {
     /// Whether the channel has room, and nothing waits for it but `writer`.
-    var isWritable: Bool { !output.hasBacklog && context?.channel.isWritable ?? true }
+    var isWritable: Bool { !output.hasBacklog && socket?.isWritable ?? true }
 
     /// Whether the client has room for more answers. Those that it does not read must not bring more.
     var hasRoomForAnswers: Bool { writer.buffer.readableBytes <= services.configuration.outboundBytes && isWritable }
@@ -50,6 +50,7 @@ extension RESPConnectionHandler {
 
     private func takeOutput() -> ByteBuffer {
         output.resetAsked()
+        channels?.backlog = Reservation()
         let unsent = exchange(&writer.buffer, with: ByteBuffer())
         charge(sent: unsent.readableBytes)
         return unsent

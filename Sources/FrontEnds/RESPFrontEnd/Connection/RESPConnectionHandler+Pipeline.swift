@@ -157,7 +157,11 @@ extension RESPConnectionHandler {
     /// Runs a command of the connection itself, whose slot has just left the head of the queue: it may clear the queue.
     func startLocal(_ slot: Slot, _ command: RESPCommand) {
         var pending: EventLoopFuture<String>?
-        reply { pending = runLocal(slot.id, command) }
+        switch slot.id {
+        // Their confirmations are pushes, which CLIENT REPLY does not silence.
+        case .subscribe, .unsubscribe, .psubscribe, .punsubscribe: pending = runLocal(slot.id, command)
+        default: reply { pending = runLocal(slot.id, command) }
+        }
         guard let pending else { return finish(slot) }
         let number = replies.putBackInFlight(slot)
         pending.assumeIsolated().whenComplete { self.answer(number, SlotReply($0, to: slot.id)) }
@@ -249,13 +253,16 @@ extension RESPConnectionHandler {
         }
     }
 
-    func cancelWaiting(asTimeout: Bool = false) {
+    func cancelWaiting(asTimeout: Bool = false, failingPops: Bool = false) {
         // The queue changes when a wait is answered at once.
         let waiting = replies.waits
         replies.unblocksAsTimeout = asTimeout && !waiting.isEmpty
         for cancellable in waiting {
             switch cancellable {
             case .wait(let call): caller.cancel(call)
+            case .pop(let wait) where input.hasEnded: wait.abandon(mayStillRead: true)
+            case .pop(let wait):
+                wait.cancel(with: failingPops ? Problem(.unblocked, "client unblocked via CLIENT UNBLOCK") : nil)
             case .receive(let call, _): caller.cancel(call)
             }
         }

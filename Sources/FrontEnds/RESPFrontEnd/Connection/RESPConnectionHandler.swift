@@ -34,6 +34,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     let failover: FailoverBoard
     let table = CommandTable.shared
     var context: ChannelHandlerContext?
+    /// The context's channel, for which that would go through its pipeline each time.
+    private(set) var socket: (any Channel)?
     /// The connection in the node's list, or nil if it is not active or was refused.
     var entry: ClientEntry?
 
@@ -77,10 +79,10 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     // MARK: Pushes
 
     var tracker: KeyTracker?
-    /// The channels of `SUBSCRIBE`.
-    var channels: [String] = [] {
+    /// The channels and patterns, while it has any.
+    var channels: ChannelListener? {
         didSet {
-            isListening = !channels.isEmpty
+            isListening = channels != nil
             entry?.description.withLock { [isListening] in $0.isListening = isListening }
         }
     }
@@ -108,12 +110,14 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
 
     package func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
+        socket = context.channel
         if context.channel.isActive { begin(context) }
     }
 
     package func handlerRemoved(context: ChannelHandlerContext) {
         end()
         self.context = nil
+        socket = nil
     }
 
     package func channelActive(context: ChannelHandlerContext) {
@@ -156,7 +160,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         switch event {
         case ConnectionEvent.unblock(let withError):
-            cancelWaiting(asTimeout: !withError)
+            cancelWaiting(asTimeout: !withError, failingPops: withError)
         case ConnectionEvent.drain: close(afterError: nil)
         case ConnectionEvent.failover(let change): follow(change)
         case ConnectionEvent.invalidated(let key, let principal):
@@ -224,6 +228,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         for slot in replies.removeAll() {
             switch slot.state {
             case .inFlight(.wait(let call)): caller.cancel(call)
+            case .inFlight(.pop(let wait)): wait.abandon()
             case .inFlight(.receive(let call, _)): caller.cancel(call)
             // Delivered, and never sent.
             case .answered(.queue(.received(let messages), .receive(_, let queue))):

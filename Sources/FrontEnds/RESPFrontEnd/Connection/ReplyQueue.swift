@@ -88,11 +88,12 @@ struct ReplyQueue {
     // MARK: Starting
 
     /// Returns whether a command is certain to keep its order beside those in flight.
-    func admits(_ next: Ordering) -> Bool {
+    @inline(__always) func admits(_ next: Ordering) -> Bool {
         guard inFlight > 0 else { return true }
         guard let order, !order.mayWait, !order.isExclusive, order.kind == next.kind else { return false }
         if next.kind == .publish { return guesses.isEmpty || guesses[next.namespace] == nil }
-        return order.namespace == next.namespace && promisedBytes + next.bytes <= Self.maxPromisedBytes
+        return (next.kind == .cache || order.namespace == next.namespace)
+            && promisedBytes + next.bytes <= Self.maxPromisedBytes
     }
 
     /// Puts the first waiting command in flight. Without an order, no other may join it.
@@ -160,7 +161,7 @@ struct ReplyQueue {
         guard let index = index(of: number), case .inFlight(let cancellable) = slots[index].state else { return nil }
         inFlight -= 1
         switch cancellable {
-        case .wait, .receive(_, mayWait: true): slots[index].wasWait = true
+        case .wait, .pop, .receive(_, mayWait: true): slots[index].wasWait = true
         case .receive, nil: break
         }
         return (slots[index].id, slots[index].commands, slots[index].arrived, slots[index].wasWait)

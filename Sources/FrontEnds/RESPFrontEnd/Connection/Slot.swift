@@ -32,6 +32,7 @@ struct Slot {
     /// A request in flight whose answer somebody must be there to take. A change that is under way is not cancelled.
     enum Cancellable {
         case wait(LockCall)
+        case pop(CollectionWait)
         case receive(QueueCall, mayWait: Bool)
     }
 

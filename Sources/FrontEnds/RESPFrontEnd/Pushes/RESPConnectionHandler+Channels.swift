@@ -1,54 +1,108 @@
 // SPDX-License-Identifier: Apache-2.0
-import Synchronization
+import NIOCore
+import SynclineAccessCore
 import SynclineCatalogue
+import SynclineLoopSupport
 import SynclineRESP
+import SynclineServices
 
-// The channels of SUBSCRIBE, on which only the node itself publishes.
 extension RESPConnectionHandler {
-    private static let maxChannels = 128
-    private static let channelBytes = 128
-
     /// A RESP2 connection that listens could not tell a reply from a message, so little else is allowed to it.
     var isConfined: Bool { isListening && writer.version == .two }
 
-    func joinChannels(_ command: RESPCommand) {
-        let named = (1..<command.count).map { command.text($0) }
-        guard named.allSatisfy({ $0 == Self.invalidationChannel || $0.first == "+" || $0.first == "-" }) else {
-            return writeError(
-                "UNSUPPORTED the only channels that can be subscribed to are \(Self.invalidationChannel) and Sentinel's"
-            )
+    func listens(to channel: String) -> Bool { channels?.topics.contains(Topic(Array(channel.utf8))) == true }
+
+    func joinChannels(_ command: RESPCommand, as id: CommandID) {
+        guard let named = topics(in: command, as: id), let loop = context?.eventLoop else { return }
+        // Clients of Sentinel listen to all its events, which begin with a sign, and need no grant for that.
+        let permissions = named.filter { !$0.isOfNode && !"+-".utf8.contains($0.name.first ?? 0) }.map {
+            $0.isPattern ? Permission(.read, .channel, [], .some) : Permission(.read, .channel, $0.name)
         }
-        guard Set(channels + named).count <= Self.maxChannels, named.allSatisfy({ $0.utf8.count <= Self.channelBytes })
+        guard permissions.isEmpty || isAllowed(table[id].name, permissions) else { return }
+        if channels == nil {
+            let subscriber = Subscriber(as: caller.login, on: loop) { [weak self] in self?.receive($0, hasLoss: $1) }
+            channels = ChannelListener(subscriber, at: services.channels, budget: budget)
+        }
+        defer { if channels?.topics.isEmpty == true { channels = nil } }
+        for topic in named {
+            do { try channels?.add(topic) } catch { return writeError(error.line) }
+            confirm(id, topic: topic)
+        }
+    }
+
+    func leaveChannels(_ command: RESPCommand, as id: CommandID) {
+        guard var named = topics(in: command, as: id) else { return }
+        if named.isEmpty, let own = channels?.topics {
+            named = own.filter { $0.isPattern == (id == .punsubscribe) }.sorted {
+                $0.name.lexicographicallyPrecedes($1.name)
+            }
+        }
+        if named.isEmpty { confirm(id, topic: nil) }
+        for topic in named {
+            channels?.remove(topic)
+            confirm(id, topic: topic)
+        }
+        if channels?.topics.isEmpty == true { channels = nil }
+    }
+
+    /// Writes the error and returns nil if the names are too many or too long.
+    private func topics(in command: RESPCommand, as id: CommandID) -> [Topic]? {
+        guard command.count - 1 <= ChannelLimits.topics,
+            command.slots.allSatisfy({ $0.count <= ChannelLimits.nameBytes })
         else {
-            return writeError("LIMIT a connection may have \(Self.maxChannels) channels of \(Self.channelBytes) bytes")
+            writeError(
+                "LIMIT a connection may have \(ChannelLimits.topics) channels of \(ChannelLimits.nameBytes) bytes"
+            )
+            return nil
         }
-        for channel in named {
-            if !channels.contains(channel) { channels.append(channel) }
-            confirm("subscribe", channel: channel)
-        }
-    }
-
-    func leaveChannels(_ command: RESPCommand) {
-        let named = command.count > 1 ? (1..<command.count).map { command.text($0) } : channels
-        guard !named.isEmpty else { return confirm("unsubscribe", channel: nil) }
-        for channel in named {
-            channels.removeAll { $0 == channel }
-            confirm("unsubscribe", channel: channel)
+        return (1..<command.count).map {
+            Topic([UInt8](buffer: command.argument($0)), isPattern: id == .psubscribe || id == .punsubscribe)
         }
     }
 
-    func publish(_ text: String, on channel: String) {
-        guard channels.contains(channel) else { return }
-        push("messages") { writer in
-            writer.push(3)
-            for word in ["message", channel, text] { writer.bulk(word) }
-        }
-    }
-
-    private func confirm(_ word: String, channel: String?) {
+    private func confirm(_ id: CommandID, topic: Topic?) {
+        let before = writer.buffer.readableBytes
         writer.push(3)
-        writer.bulk(word)
-        writer.optional(channel)
-        writer.integer(channels.count)
+        writer.bulk(table[id].name.lowercased())
+        if let topic { writer.bulk(topic.name) } else { writer.null() }
+        writer.integer(channels?.topics.count ?? 0)
+        output.countAsked(writer.buffer.readableBytes - before)
+    }
+
+    // MARK: Messages
+
+    /// Begins a PUBLISH or a PUBSUB.
+    func startOnChannels(_ request: CacheRequest, as id: CommandID, slot: UInt64) {
+        cache?.perform(request, as: table[id].name, on: services.channels) { result in
+            self.flights.end(request)
+            self.answer(slot, .cache(result, .plain))
+        }
+    }
+
+    /// Tells this connection alone, in the name of the node.
+    func publish(_ text: String, on channel: String) {
+        receive([(ChannelMessage(channel: Array(channel.utf8), payload: Array(text.utf8)), nil)], hasLoss: false)
+    }
+
+    private func receive(_ deliveries: [Subscriber.Delivery], hasLoss: Bool) {
+        guard takesPushes, let channels else { return }
+        for (message, pattern) in deliveries
+        where channels.topics.contains(Topic(pattern ?? message.channel, isPattern: pattern != nil)) {
+            let behind = writer.buffer.readableBytes + message.bytes
+            guard behind <= ChannelLimits.backlogBytes, (try? channels.backlog.grow(to: behind, from: budget)) != nil
+            else {
+                return cutOff("is \(behind) bytes of messages behind, of \(ChannelLimits.backlogBytes) at most")
+            }
+            deliver { writer in
+                writer.push(pattern == nil ? 3 : 4)
+                writer.bulk(pattern == nil ? "message" : "pmessage")
+                if let pattern { writer.bulk(pattern) }
+                writer.bulk(message.channel)
+                writer.bulk(message.payload)
+            }
+        }
+        guard hasLoss else { return }
+        flush()
+        cutOff("may have missed messages")
     }
 }

@@ -62,7 +62,7 @@ extension RESPConnectionHandler {
         watches.unwatchAll(as: caller)
         endSubscriptions()
         endTracking()
-        channels = []
+        channels.take()?.end()
     }
 
     /// Writes something that the client has not asked for. `kind` names it if the client does not keep up.

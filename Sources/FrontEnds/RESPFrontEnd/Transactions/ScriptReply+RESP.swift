@@ -1,38 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineRESP
+import NIOCore
+import SynclineCollectionCommands
+package import SynclineRESP
 import SynclineScriptCore
-
-/// The answers of the cache go to a client's connection or to a script.
-protocol ReplySink {
-    mutating func simple(_ text: StaticString)
-    mutating func error(_ message: String)
-    mutating func integer(_ value: Int)
-    mutating func bulk(_ bytes: [UInt8])
-    mutating func null()
-    /// Begins an array, and `count` values must follow.
-    mutating func array(_ count: Int)
-}
 
 /// Gathers the answer to one command of a script.
 struct ScriptReplyBuilder: ReplySink {
+    let isRESP3: Bool
     private(set) var reply = ScriptReply.null
-    private var open: [(elements: [ScriptReply], count: Int)] = []
+    private var open: [(elements: [ScriptReply], count: Int, make: ([ScriptReply]) -> ScriptReply)] = []
+
+    init(isRESP3: Bool) { self.isRESP3 = isRESP3 }
 
     mutating func simple(_ text: StaticString) { add(.status(text.description)) }
     mutating func error(_ message: String) { add(.error(message)) }
     mutating func integer(_ value: Int) { add(.integer(Int64(value))) }
     mutating func bulk(_ bytes: [UInt8]) { add(.bulk(bytes)) }
     mutating func null() { add(.null) }
-    mutating func array(_ count: Int) { if count == 0 { add(.array([])) } else { open.append(([], count)) } }
+    mutating func nullArray() { add(.null) }
+    mutating func bulk(_ bytes: UnsafeRawBufferPointer) { add(.bulk(Array(bytes))) }
+    mutating func array(_ count: Int) { begin(count, as: ScriptReply.array) }
+    mutating func set(_ count: Int) { begin(count, as: ScriptReply.set) }
+    mutating func map(_ count: Int) { begin(2 * count, as: ScriptReply.map) }
+
+    mutating func double(digits: [UInt8]) {
+        add(isRESP3 ? .double(Double(String(decoding: digits, as: UTF8.self)) ?? .nan) : .bulk(digits))
+    }
+
+    private mutating func begin(_ count: Int, as make: @escaping ([ScriptReply]) -> ScriptReply) {
+        if count == 0 { add(make([])) } else { open.append(([], count, make)) }
+    }
 
     private mutating func add(_ value: ScriptReply) {
         guard let last = open.indices.last else { return reply = value }
         open[last].elements.append(value)
-        if open[last].elements.count == open[last].count { add(.array(open.removeLast().elements)) }
+        if open[last].elements.count == open[last].count, let full = open.popLast() { add(full.make(full.elements)) }
     }
 }
 
 extension RESPWriter: ReplySink {
+    package var isRESP3: Bool { version == .three }
+
+    package mutating func nullArray() { buffer.writeStaticString(isRESP3 ? "_\r\n" : "*-1\r\n") }
+
     mutating func write(_ reply: ScriptReply) { for element in begin(reply) { write(element) } }
 
     /// Writes the reply without its elements, and returns those.

@@ -10,6 +10,8 @@ import SynclineTelemetry
 /// Runs one script once on an overlay. It never waits: it returns what it needs, and `TransactionRun` gets that.
 final class ScriptRunner: ScriptRun {
     static let logLineBytes = 1_024
+    /// The most members that become one Lua table, which is made without a pause.
+    static let maxMembers = 131_072
 
     private let host: ScriptHost
     private let services: RESPServices
@@ -93,8 +95,14 @@ final class ScriptRunner: ScriptRun {
         if command.request.isAboutAllKeys { return .asks(command.request) }
         let missing = overlay.missing(for: command.request)
         guard missing.isEmpty else { return .needs(missing) }
+        if let question = overlay.consultation(for: command.request) { return .consults(question) }
         // The result only shares the overlay's values, so it is weighed before anything is copied or hashed.
         let result = overlay.perform(command.request, isUse: !isPendingLook)
+        if case .collected(let answers, _) = result, answers.reduce(0, { $0 + $1.memberCount }) > Self.maxMembers {
+            let text = "a command of a script may return \(Self.maxMembers) members, so scan them instead"
+            answer(.failed(Problem(.limit, text)), shape: command.shape)
+            return nil
+        }
         answer(result.weight <= CacheService.readBytes ? result : .failed(.tooManyReadBytes), shape: command.shape)
         return nil
     }
@@ -102,8 +110,8 @@ final class ScriptRunner: ScriptRun {
     func answer(_ result: CacheResult) { answer(result, shape: pending?.shape ?? .plain) }
 
     private func answer(_ result: CacheResult, shape: CacheShape) {
-        var builder = ScriptReplyBuilder()
-        let error = CacheEncoder(clock: services.wallClock).write(result, shape, into: &builder)
+        var builder = ScriptReplyBuilder(isRESP3: machine.respVersion == 3)
+        let error = services.encoder.write(result, shape, into: &builder)
         pending = nil
         machine.resume(with: error.map { .error($0) } ?? builder.reply)
     }
@@ -123,7 +131,7 @@ final class ScriptRunner: ScriptRun {
         }
         guard id.fitsTransaction, !id.isAboutScripts else { throw Self.notAllowed }
         guard let database else { throw .other(Problem.noDatabase.line) }
-        guard !isReadOnly || !table[id].flags.contains("write") else {
+        guard !isReadOnly || !table[id].flags.contains("write") && id != .publish else {
             throw .other("ERR Write commands are not allowed from read-only scripts.")
         }
         let command = try CacheCommandParser.parse(id, words, clock: services.wallClock, database: database)

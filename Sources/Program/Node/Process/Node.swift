@@ -142,6 +142,7 @@ struct Node: Sendable {
             logger: context.log,
             authenticator: authenticator,
             scripts: services.scripts,
+            channels: services.channels,
             requests: services.requests
         )
     }

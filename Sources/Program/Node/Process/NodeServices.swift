@@ -13,6 +13,7 @@ struct NodeServices {
     let context: NodeContext
     let slowLog: SlowLog
     let scripts: ScriptStore
+    let channels: ChannelHub
     let requests: AsyncRequests
 
     init(_ settings: Settings, _ context: NodeContext) async throws {
@@ -23,8 +24,10 @@ struct NodeServices {
             logger: context.log,
             counter: context.metrics.frontEnds.slowRequests
         )
-        scripts = ScriptStore(peers: ScriptRelay(context: context), metrics: context.metrics.scripts)
+        scripts = ScriptStore(peers: ServiceRelay.scripts(of: context), metrics: context.metrics.scripts)
         context.onScripts = { [scripts] in scripts.receive($0, from: $1) }
+        channels = ChannelHub(peers: ServiceRelay.channels(of: context), metrics: context.metrics.cache.collections)
+        context.onChannels = { [channels] in channels.receive($0, from: $1) }
         let encrypting = try await EncryptingPorts(settings, context)
         requests = AsyncRequests(
             loops: context.clientLoops,

@@ -121,6 +121,7 @@ struct LinearizabilityStates {
         switch effect {
         case .none: return view
         case .remove: return .absent
+        case .edit: invariantFailure("this history has only strings")
         case .store(let value, let expiresAt):
             var state = State.absent
             state.value = number(value)
@@ -191,8 +192,10 @@ extension CacheRefusal {
     /// Whether it came from where the operation was to be done and not from what stood under the key.
     var isOfPlace: Bool {
         switch self {
-        case .keyTooLong, .outOfMemory, .fenced, .tooDirty, .backingStoreDown: true
-        case .notInteger, .overflow, .notFloat, .notFinite, .tooLong: false
+        case .keyTooLong, .outOfMemory, .fenced, .tooDirty, .backingStoreDown, .answerTooLong, .operationTooLong,
+            .encrypted:
+            true
+        case .notInteger, .overflow, .notFloat, .notFinite, .tooLong, .wrongType: false
         }
     }
 }

@@ -190,6 +190,7 @@ private struct Pass {
             }
             switch effect {
             case .none: continue
+            case .edit: invariantFailure("this history has only strings")
             case .store(let value, _): current = CacheCurrent(value: value, version: member.version)
             case .remove: current = CacheCurrent(value: nil, version: member.version)
             }
@@ -253,11 +254,11 @@ extension CacheHistoryOperation {
     /// Whether the change, if it was carried out, may have left this value.
     fileprivate func canMake(_ value: [UInt8]) -> Bool {
         switch action {
-        case .read, .change(.remove): false
+        case .read, .change(.remove), .change(.collection), .change(.setCollection): false
         case .change(.set(let new, _, _, _)): new == value
         case .change(.append(let suffix)): value.suffix(suffix.count) == suffix[...]
         case .change(.add): StrictInteger.parse(value) != nil
-        case .change(.expire), .change(.addDecimal), .change(.setRange): true
+        case .change(.expire), .change(.addDecimal), .change(.setRange), .change(.bitField): true
         }
     }
 }

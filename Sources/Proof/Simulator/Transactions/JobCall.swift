@@ -22,6 +22,8 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     private let isLong: Bool
     /// What the script's last run has read.
     private var seen: [[Int]?] = []
+    /// What is left of a run on lists, which may have to wait before each request.
+    private var left: ArraySlice<(step: Int, request: CacheRequest)>?
 
     init(_ job: ClientJob, _ transactions: SimTransactions, hasOldNodes: Bool) {
         self.job = job
@@ -34,12 +36,12 @@ final class JobCall: ScriptRun, @unchecked Sendable {
 
     func makeRequest() -> CacheRequest {
         switch job.kind {
-        case .read: return .read(keys[0])
-        case .append: return .write(keys[0], .append(SerialOrder.value([number])), CacheWriteOptions())
+        case .read: return transactions.reading(job.steps[0].key)
+        case .append: return transactions.requests(.append(SerialOrder.value([number])), on: job.steps[0].key)[0]
         case .evict: return .evict(keys[0])
         case .flush: return .clear(DatabaseSet(only: keys[0].database))
         // Beside old nodes MGET may go key by key.
-        case .consistentRead where !hasOldNodes: return .readMany(keys)
+        case .consistentRead where !hasOldNodes && !transactions.swarm.hasCollections: return .readMany(keys)
         case .consistentRead, .transaction:
             var transaction = RequestTransaction(requests: job.steps.flatMap { requests(for: $0, having: nil) })
             transaction.readsOnlyValues = transactions.random.chance(3, in: 4)
@@ -79,26 +81,19 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     }
 
     private func requests(for step: SerialOrder.Step, having old: LineData?) -> [CacheRequest] {
-        let key = transactions.keys[step.key].key
-        return transactions.operations(step, of: number, old: old).map {
-            $0 == .get ? .read(key) : .write(key, $0, CacheWriteOptions())
-        }
+        transactions.operations(step, of: number, old: old).flatMap { transactions.requests($0, on: step.key) }
     }
 
     func outcome(of result: CacheResult) -> SerialOrder.Outcome {
         switch result {
-        case .read(let read): return .done(seen: [SerialOrder.list(read.value)])
+        case .read, .collected: return .done(seen: [result.seen])
         case .reads(let reads): return .done(seen: reads.map { SerialOrder.list($0.value) })
         case .written: return .done(seen: [])
         case .scripted: return .done(seen: seen)
         case .transacted where job.kind == .script: return .done(seen: seen)
         case .transacted(let done):
-            let lists: [[Int]?] = keys.map { key in
-                guard let place = done.requests.firstIndex(of: .read(key)), case .read(let read) = done.results[place]
-                else { return nil }
-                return SerialOrder.list(read.value)
-            }
-            return .done(seen: lists)
+            let places = job.steps.map { done.requests.firstIndex(of: transactions.reading($0.key)) }
+            return .done(seen: places.map { $0.flatMap { done.results[$0].seen } })
         case .failed(let problem) where problem.kind == .unknown: return .unknown
         default: return .notDone
         }
@@ -112,6 +107,7 @@ final class JobCall: ScriptRun, @unchecked Sendable {
     func advance(on overlay: inout TransactionOverlay) -> ScriptProgress {
         let missing = overlay.missing(for: .readMany(keys))
         guard missing.isEmpty else { return .needs(missing) }
+        if transactions.swarm.hasCollections { return advanceOnLists(&overlay) }
         runs += 1
         seen = []
         for (step, key) in zip(job.steps, keys) {
@@ -124,6 +120,40 @@ final class JobCall: ScriptRun, @unchecked Sendable {
                 _ = overlay.perform(request)
             }
         }
+        return .ended(.null)
+    }
+
+    /// Begins a run.
+    func started() -> JobCall {
+        left = nil
+        return self
+    }
+
+    /// Reads each key again after its change, and has seen nothing valid unless that shows the change.
+    private func advanceOnLists(_ overlay: inout TransactionOverlay) -> ScriptProgress {
+        if left == nil {
+            seen = job.steps.map { _ in nil }
+            left =
+                job.steps.enumerated().flatMap { place, step in
+                    let read = transactions.reading(step.key)
+                    return ([read] + requests(for: step, having: nil).drop { $0 == read } + [read]).map {
+                        (step: place, request: $0)
+                    }
+                }[...]
+        }
+        while let (place, request) = left?.first {
+            if let question = overlay.consultation(for: request) { return .consults(question) }
+            left?.removeFirst()
+            guard let list = overlay.perform(request).seen else { continue }
+            let step = job.steps[place]
+            if let before = seen[place] {
+                let kept = step.change == .append || step.change == .nothing ? before : []
+                if list != kept + (step.leavesNumber ? [number] : []) { seen[place] = [-1] }
+            } else {
+                seen[place] = list
+            }
+        }
+        runs += 1
         return .ended(.null)
     }
 

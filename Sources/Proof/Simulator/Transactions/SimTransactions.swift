@@ -29,6 +29,7 @@ final class SimTransactions {
         let durability: CacheDurability
         /// The log had this value when it last had one.
         var logged: [UInt8]?
+        var loggedVersion: CacheVersion?
     }
 
     struct Client {

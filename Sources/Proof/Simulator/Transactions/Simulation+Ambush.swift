@@ -19,6 +19,11 @@ extension Simulation {
     func delay(of message: PeerMessage, at receiver: Int) -> Interval? {
         if case .cacheNotice = message, receiver == 1 { return transactions?.swarm.lag }
         if case .reply(_, _, .answer(.cache(.peeked))) = message { probes.hit(.homePeeked) }
+        if case .request(let routed) = message, case .cache(.consult(let asked, _)) = routed.request, asked.copy != nil
+        {
+            probes.hit(.draftAtHome)
+        }
+        if case .reply(_, _, .answer(.cache(.consulted(nil)))) = message { probes.hit(.draftLost) }
         if case .reply(_, _, .answer(.cache(.commit(.confirmed)))) = message { probes.hit(.shareConfirmed) }
         guard case .request(let routed) = message, case .commit(let request) = routed.request else { return nil }
         return stall(before: request, to: routed.shard)

@@ -35,7 +35,9 @@ extension Simulation {
             guard let current = checkers.witnesses[shard].state.cache.current(transactions.keys[key].key) else {
                 continue
             }
-            observe(current.value, under: key, transactions)
+            let isKnown = exchange(&transactions.keys[key].loggedVersion, with: current.version) == current.version
+            if isKnown, current.collection != nil { continue }
+            observe(current.joined, under: key, transactions)
         }
     }
 
@@ -84,7 +86,7 @@ extension Simulation {
                 LineData(value: $0.value, version: $0.version, remaining: $0.remaining)
             }
             observe(
-                (state.current(key.key) ?? state.current(key.key, found: found, stamp: 0)).value,
+                (state.current(key.key) ?? state.current(key.key, found: found, stamp: 0)).joined,
                 under: number,
                 transactions
             )

@@ -51,7 +51,7 @@ extension Simulation {
             [options] _, script, host in
             // The script may have moved to another loop.
             options.plant(in: host.loop)
-            return calls.first { [$0.number] == SerialOrder.list(script.arguments[0]) } ?? call
+            return (calls.first { [$0.number] == SerialOrder.list(script.arguments[0]) } ?? call).started()
         }
         host.riders = riders.map(\.transaction)
         // A convoy's members share one write, in which the log shows each of them only if all append.
@@ -118,9 +118,12 @@ extension Simulation {
             for number in transactions.keys.indices {
                 let key = transactions.keys[number].key
                 node.process?.withLine(of: key, hash: key.hash) { _, version, value in
+                    let list = value.flatMap { transactions.isList(number) ? CacheCollection(line: $0) : nil }
+                    guard list?.isStub != true else { return }
+                    let current = CacheCurrent(value: value.map(Array.init), version: version, collection: list)
                     let call = transactions.order.begin([SerialOrder.Step(number, .nothing)])
                     note(node.index, "call \(call) of \(key): a hit at \(version)")
-                    transactions.order.end(call, .done(seen: [SerialOrder.list(value.map(Array.init))]))
+                    transactions.order.end(call, .done(seen: [SerialOrder.list(current.joined)]))
                 }
             }
         }

@@ -24,6 +24,8 @@ struct TransactionSwarm: Sendable {
     var hasConvoys = false
     /// Scripts declare few of their keys, and transactions have riders.
     var hasJobQueues = false
+    /// Whether most keys hold lists instead of strings.
+    var hasCollections = false
     /// The number of collects that differ after which a reader holds its keys, if it is not the usual one.
     var collects: Int?
     /// The longest time between two faults that are aimed at a transaction. Zero means that there are none.
@@ -48,6 +50,15 @@ struct TransactionSwarm: Sendable {
         if random.chance(1, in: 2) { swarm.lag = .milliseconds(10 << random.below(3)) }
         if random.chance(1, in: 4) { swarm.weights[ClientJob.Kind.flush.rawValue] = 1 }
         return swarm
+    }
+
+    mutating func useCollections(_ random: inout SeededRandom) {
+        hasCollections = true
+        volatile = 0
+        weights = [25, 15, 25, 40, 10, 3, 0]
+        hasConvoys = random.chance(1, in: 2)
+        hasJobQueues = hasConvoys
+        if hasConvoys { mortal = 0 }
     }
 }
 
@@ -127,6 +138,25 @@ extension Scenario {
             transactions.weights = [5, 35, 15, 3, 45, 1, 0]
             swarm.hasRedis = random.chance(1, in: 4)
             swarm.chaos = .milliseconds(3_000)
+        },
+        transactions("collections", "lists of all sizes are read and changed, also at nodes without their replicas") {
+            swarm,
+            transactions,
+            random in
+            transactions.useCollections(&random)
+            swarm.nodes = random.chance(1, in: 3) ? 3 : 5
+            swarm.ioThreads = Int(random.below(2))
+            swarm.chaos = .milliseconds(4_000)
+        },
+        growth("collections-moving", "shards with lists move while their edits are prepared") { swarm, growth, random in
+            var transactions = TransactionSwarm.mixed(&random)
+            transactions.useCollections(&random)
+            transactions.thinkMax = .milliseconds(300)
+            swarm.makeRoom(for: transactions, &random)
+            swarm.nodes = 4
+            swarm.faults += [.moveShard, .moveShard, .wipeNode]
+            swarm.calmMax = .milliseconds(1_000)
+            growth.script = [.joinNode]
         },
         growth("commits-moving", "shards move while commits are prepared in them") { swarm, growth, random in
             var transactions = TransactionSwarm.mixed(&random)

@@ -61,6 +61,18 @@ extension Scenario {
             swarm.segmentBytes = 8 << 10
             swarm.lastingFaults = [.drain]
         },
+        steady("blocking-pops", "workers wait for jobs in lists, give up and go, in calm or while nodes die") {
+            swarm,
+            random in
+            swarm.faults = random.chance(1, in: 2) ? [] : [.loss, .connectionReset, .transferLeadership, .kill, .pause]
+            swarm.hasListWorkers = true
+            swarm.clients = 1
+            swarm.queues.clients = 0
+            swarm.cache.clients = 0
+            swarm.cache.limitBytes = max(swarm.cache.limitBytes, 2 << 10)
+            swarm.ioThreads = Int(random.below(3))
+            swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
+        },
         steady("dead-waits", "nodes die while receives with long leases wait at them") { swarm, _ in
             (swarm.faults, swarm.checksDeadWaits) = ([.kill], true)
             (swarm.calmMin, swarm.calmMax) = (.milliseconds(3_000), .milliseconds(7_000))

@@ -26,6 +26,7 @@ extension Simulation {
             } else if isWitnessed, isAtRest() {
                 checkFinalStates()
                 sqsUsers?.checkNoneIsLost()
+                listWorkers?.checkNoneIsLost()
                 checkFinalCache()
                 checkFinalPlacement()
                 checkSpread(isAtRest: true)

@@ -77,6 +77,7 @@ package final class Simulation {
     var redis = SimRedis()
     private(set) var application: Application?
     private(set) var sqsUsers: SQSUsers?
+    private(set) var listWorkers: ListWorkers?
     var serviceCheck: ServiceCheck?
     /// Whether the witnesses know the history, which they do until the disks of all nodes go back.
     var isWitnessed = true
@@ -128,6 +129,7 @@ package final class Simulation {
         for index in 0..<swarm.nodes { addFounder(SimNode.firstID(at: index)) }
         if swarm.hasApplication { application = Application(in: self, seed: StableHash.combine(options.seed, 9)) }
         if swarm.hasSQSUsers { sqsUsers = SQSUsers(in: self, seed: StableHash.combine(options.seed, 10)) }
+        if swarm.hasListWorkers { listWorkers = ListWorkers(in: self, seed: StableHash.combine(options.seed, 11)) }
         for index in 0..<swarm.clients {
             clients.append(
                 SimClient(
@@ -208,6 +210,7 @@ package final class Simulation {
         wakeCacheClients()
         application?.act()
         sqsUsers?.act()
+        listWorkers?.begin()
         beginChaos()
         while violations.isClean, phase != .finished, let (time, event) = queue.next() {
             eventTime = time

@@ -48,6 +48,7 @@ package struct Swarm: Sendable {
     var isApplicationStrict = false
     /// Whether `SQSUsers` use the queues. `SQSRules` then take the place of the model of native queues.
     var hasSQSUsers = false
+    var hasListWorkers = false
     /// The faults that stay during that check, and the time that they get to show before it counts.
     var lastingFaults = FaultKind.lasting + [.slowDisks, .slowLinks, .slowLinks, .narrowLinks]
     var settling = Interval.zero

@@ -31,7 +31,12 @@ extension LoopCache {
                 )
             }
             let name = home.flatMap { context.map.name(of: $0) }
-            completion(.success(LineReport(shard: shard, home: name, epoch: epoch.term, nodes: nodes)))
+            var report = LineReport(shard: shard, home: name, epoch: epoch.term, nodes: nodes)
+            guard home.map({ found[$0] != nil }) == true else { return completion(.success(report)) }
+            self.findStub(of: key, timeout: Self.inspectionTime) {
+                report.collection = $0
+                completion(.success(report))
+            }
         }
         let ticket = inspections.begin(poll, on: loop)
         for node in members where node != context.node { loop.enqueue(.inspectLine(ticket: ticket, key), to: node) }
@@ -163,26 +168,40 @@ extension LoopCache {
         cursor: UInt64,
         count: Int,
         in database: CacheDatabase,
+        only type: KeyType?,
         completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     ) {
         guard database == .zero || hasDatabases else { return completion(.failure(.noDatabases)) }
-        guard let (shard, place) = ScanCursors(shards: cache.stripes.count).place(cursor) else {
+        let hasTypes = lackOfCollections == nil
+        guard hasTypes || type ?? .string == .string,
+            let (shard, place) = ScanCursors(shards: cache.stripes.count).place(cursor)
+        else {
             return completion(.success(CachePage(keys: [], next: 0)))
         }
         let wanted = UInt32(clamping: min(count, Int(CacheQuery.maxScanCount)))
-        scan(shard, database, from: place, wanted, CachePage(keys: [], next: cursor), completion)
+        scan(
+            shard,
+            database,
+            only: hasTypes ? type : nil,
+            from: place,
+            wanted,
+            CachePage(keys: [], next: cursor),
+            completion
+        )
     }
 
     /// - Parameter page: what the client's page has so far, and the cursor that it began with.
     private func scan(
         _ shard: ShardID,
         _ database: CacheDatabase,
+        only type: KeyType?,
         from place: UInt64,
         _ count: UInt32,
         _ page: CachePage,
         _ completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     ) {
-        loop.submit(.cache(.scan(cursor: place, count: count, in: database)), to: shard, timeout: nil) { response in
+        loop.submit(.cache(.scan(cursor: place, count: count, in: database, only: type)), to: shard, timeout: nil) {
+            response in
             guard case .cache(.page(let keys, let next)) = response else {
                 return completion(.failure(CacheFailure(response)))
             }
@@ -190,7 +209,9 @@ extension LoopCache {
             let after = next == 0 ? cursors.cursor(after: shard) : cursors.cursor(shard, next)
             let page = CachePage(keys: page.keys + keys, next: page.next)
             // The walk has not come far enough for a client's cursor to tell: it would begin there again.
-            if next != 0, after <= page.next { return self.scan(shard, database, from: next, count, page, completion) }
+            if next != 0, after <= page.next {
+                return self.scan(shard, database, only: type, from: next, count, page, completion)
+            }
             completion(.success(CachePage(keys: page.keys, next: after)))
         }
     }

@@ -31,17 +31,42 @@ extension LoopCache: CachePort {
     }
 
     func withHit(_ key: UnsafeRawBufferPointer, at now: Instant, isUse: Bool, _ body: (CacheHit) -> Void) -> Bool {
+        withLine(key, isCollection: false, at: now, isUse: isUse, body)
+    }
+
+    func withCollectionHit(
+        _ key: UnsafeRawBufferPointer,
+        at now: Instant,
+        isUse: Bool,
+        _ body: (CacheHit) -> Void
+    ) -> Bool {
+        hasMetCollection && withLine(key, isCollection: true, at: now, isUse: isUse, body)
+    }
+
+    @inline(__always)
+    private func withLine(
+        _ key: UnsafeRawBufferPointer,
+        isCollection: Bool,
+        at now: Instant,
+        isUse: Bool,
+        _ body: (CacheHit) -> Void
+    ) -> Bool {
         let hash = CacheKey.hash(of: key)
         let tick = hitTick
         let isHit = cache.stripe(hash).requestor.withLock { requestor in
             guard let slot = requestor.hit(hash, key, now: now) else { return false }
-            let end = requestor.lines.expiresAt(slot)
+            let line = requestor.lines.contents(slot)
+            guard line.flags.contains(.collection) == isCollection else {
+                hasMetCollection = true
+                return false
+            }
+            let end = line.expiresAt
             body(
                 CacheHit(
-                    value: requestor.lines.value(slot),
-                    exists: requestor.lines.exists(slot),
-                    version: requestor.lines.version(slot),
-                    state: requestor.lines.state(slot),
+                    value: line.value,
+                    exists: line.exists,
+                    version: line.version,
+                    state: line.state,
                     remaining: end == 0 ? nil : end - min(end, now.milliseconds)
                 )
             )
@@ -108,7 +133,7 @@ extension LoopCache: CachePort {
             return completion(.failed(CacheFailure(failure)))
         }
         counts.staleReads += 1
-        let data = LineData(value: current.value, version: current.version)
+        let data = LineData(value: current.value, version: current.version, collection: current.collection?.line)
         var read = CacheRead(data, .invalid)
         read.isStale = true
         completion(.found(read))
@@ -124,6 +149,7 @@ extension LoopCache: CachePort {
             return completion(.answered(.refused(refusal), version: .zero))
         }
         if let refusal = refusal(of: CollectionOfOne(key)) { return completion(.failed(refusal)) }
+        if let obstacle = obstacle(to: operation) { return completion(.failed(obstacle)) }
         // A write whose condition fails leaves no new version to tell of it.
         if cache.needsUses, operation.needsCurrent { noteUses(of: [key]) }
         guard let lock = options.lock else { return write(key, operation, options, token: 0, completion) }
@@ -148,7 +174,7 @@ extension LoopCache: CachePort {
         _ completion: @escaping (CacheWriteResult) -> Void
     ) {
         let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
-        let durability = cache.durability(options.durability, of: key)
+        let durability = operation.isOfCollection ? .replicated : cache.durability(options.durability, of: key)
         counts.writes += 1
         let begun = clock.now()
         let deadline = begun + (options.timeout ?? loop.router.configuration.requestTimeout)
@@ -232,12 +258,14 @@ extension LoopCache: CachePort {
         return loop.context.seals.refusal(of: Array(keys()))
     }
 
+    var hasDatabases: Bool { has(.databases, from: ClusterMap.databaseLevel) }
+
     /// The level follows within moments once every node has been met in a version that knows it.
-    var hasDatabases: Bool {
-        guard loop.map.level < ClusterMap.databaseLevel else { return true }
+    func has(_ feature: PeerFeature, from level: UInt64) -> Bool {
+        guard loop.map.level < level else { return true }
         return (loop.map.canGrow || loop.context.configuration.isNewCluster)
             && loop.map.nodes.allSatisfy {
-                $0.id == loop.context.node || loop.peerVersions.supports(.databases, at: $0.id)
+                $0.id == loop.context.node || loop.peerVersions.supports(feature, at: $0.id)
             }
     }
 
@@ -248,24 +276,22 @@ extension CacheAnswer {
     /// False: certainly nothing was changed.
     var mayHaveChanged: Bool {
         switch self {
-        case .notDone, .refused: false
-        case .value(_, let wasApplied): wasApplied
-        case .done, .count, .number: true
+        case .notDone, .refused, .stub: false
+        case .value(_, let wasApplied), .collection(_, let wasApplied): wasApplied
+        case .done, .count, .number, .numbers: true
         }
     }
 }
 
-extension CacheRead {
-    init(_ data: LineData, _ state: LineState) {
-        self.init(value: data.value, version: data.version, remaining: data.remaining, state: state)
-    }
-}
-
 extension CacheFailure {
-    static let noDatabases = unavailable(
-        reason: "databases other than 0 need all nodes at this version (syncline cluster upgrade), and in a new "
-            + "cluster all founders must have started once"
-    )
+    static let noDatabases = needsUpgrade(for: "databases other than 0")
+
+    static func needsUpgrade(for things: String) -> CacheFailure {
+        unavailable(
+            reason: "\(things) need all nodes at this version (syncline cluster upgrade), and in a new "
+                + "cluster all founders must have started once"
+        )
+    }
 
     init(_ failure: CacheCallFailure) {
         switch failure {

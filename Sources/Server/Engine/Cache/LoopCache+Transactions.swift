@@ -17,11 +17,20 @@ extension LoopCache {
         _ options: CacheWriteOptions,
         completion: @escaping (CacheTransactionResult) -> Void
     ) {
-        if let refusal = refusal(of: commit.steps.map(\.key)) {
+        var refusal = refusal(of: commit.steps.map(\.key))
+        for step in commit.steps {
+            for operation in step.operations where operation.needsCollectionLevel {
+                refusal = refusal ?? obstacle(to: operation)
+            }
+        }
+        if let refusal {
             if let hold { release(hold) }
             return completion(.failed(refusal))
         }
-        let durability = commit.steps.first.map { cache.durability(options.durability, of: $0.key) }
+        let durability = commit.steps.first.map { step in
+            step.operations.contains { $0.isOfCollection }
+                ? .replicated : cache.durability(options.durability, of: step.key)
+        }
         let deadline = deadline(after: options.timeout)
         counts.writes += UInt64(commit.steps.count(where: \.isWrite))
         begin(.commit(commit, durability ?? .replicated, through: hold), deadline) { result in
@@ -82,7 +91,7 @@ extension LoopCache {
         var bytes = 0
         for key in keys {
             guard bytes <= Self.lookedBytes, let (data, _) = line(of: key) else { return nil }
-            bytes += data.value?.count ?? 0
+            bytes += data.bytes
             guard loop.context.budget.hasRoom(for: bytes) else { return nil }
             values.append(data)
         }
@@ -100,13 +109,17 @@ extension LoopCache {
     func line(of key: CacheKey) -> (LineData, LineState)? {
         guard let read = held(key) else { return nil }
         counts.hits -= 1
-        return (LineData(value: read.value, version: read.version, remaining: read.remaining), read.state)
+        return (read.data, read.state)
     }
 
     private func countReads(_ keys: [CacheKey]) {
         let now = hitTime()
         for key in keys where !key.bytes.withUnsafeBytes({ withHit($0, at: now, isUse: false) { _ in } }) {
-            counts.misses += 1
+            if key.bytes.withUnsafeBytes({ stamp(ofHit: $0, at: now) }) == nil {
+                counts.misses += 1
+            } else {
+                counts.hits += 1
+            }
         }
     }
 
@@ -175,7 +188,7 @@ extension LoopCache {
     /// Hands the coordinator a result, or a failure in its place if the node has no room for both collects.
     private func complete(_ token: UInt64, _ result: CacheCallResult) {
         var result = result
-        if case .read(let data, _) = result, let bytes = data.value?.count, bytes >= Self.chargedBytes,
+        if case .read(let data, _) = result, case let bytes = data.bytes, bytes >= Self.chargedBytes,
             let (task, collected) = coordinator.collect(of: token)
         {
             // Values that fit once get through at an idle node, or their client would try again for ever.

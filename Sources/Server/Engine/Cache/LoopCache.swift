@@ -23,6 +23,8 @@ package final class LoopCache {
     package internal(set) var coordinator: TransactionCoordinator
     var transactionEffects = TransactionEffects()
     var transactionCallers = SlotTable<(TransactionResult) -> Void>()
+    /// Whether a read has found a collection's line. Until then a miss is spared the second look.
+    var hasMetCollection = false
     var isCoordinating = false
     var postponedReads: [(key: CacheKey, call: CacheCall)] = []
     /// The budget that the values of each task's collects take.
@@ -201,6 +203,7 @@ package final class LoopCache {
         tickLease(now)
         if now >= restsUntil {
             restsUntil = now + loop.context.configuration.tickInterval * 4
+            lendSpareRoom()
             for stripe in cache.stripes where owner(stripe.shard) === loop {
                 guard !stripe.requestor.withLock({ $0.isIdle }) else { continue }
                 restsUntil = .zero

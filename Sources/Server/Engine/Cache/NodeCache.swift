@@ -9,6 +9,8 @@ import SynclinePrimitives
 package final class CacheStripe: Sendable {
     let shard: ShardID
     package let requestor: Mutex<CacheRequestor>
+    /// What the node's replica leaves of its share of the store, which is negative if it has more.
+    let spareBytes = Atomic(0)
 
     init(shard: ShardID, configuration: RequestorConfiguration) {
         self.shard = shard

@@ -90,6 +90,20 @@ extension NodeAdministrator {
         case .memoryLimit: UInt64(context.memoryGuard.limit ?? 0)
         case .storeBytes: UInt64(memory.storeBytes)
         case .storeLimit: UInt64(memory.storeLimit)
+        case .stringKeys: UInt64(memory.types[.string].keys)
+        case .stringBytes: UInt64(memory.types[.string].bytes)
+        case .hashKeys: UInt64(memory.types[.hash].keys)
+        case .hashBytes: UInt64(memory.types[.hash].bytes)
+        case .setKeys: UInt64(memory.types[.set].keys)
+        case .setBytes: UInt64(memory.types[.set].bytes)
+        case .zsetKeys: UInt64(memory.types[.zset].keys)
+        case .zsetBytes: UInt64(memory.types[.zset].bytes)
+        case .listKeys: UInt64(memory.types[.list].keys)
+        case .listBytes: UInt64(memory.types[.list].bytes)
+        case .streamKeys: UInt64(memory.types[.stream].keys)
+        case .streamBytes: UInt64(memory.types[.stream].bytes)
+        case .waitingClients: UInt64(clamping: context.metrics.cache.collections.waiting.value)
+        case .channelMessages: context.metrics.cache.collections.published.value
         case .storeFull: UInt64(memory.fullestShare * 100)
         }
     }

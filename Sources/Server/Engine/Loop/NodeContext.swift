@@ -73,6 +73,8 @@ package final class NodeContext: @unchecked Sendable {
     package var cipher: ValueCipher?
     /// The receiver of what the script stores of other nodes send.
     package var onScripts: @Sendable ([UInt8], NodeID) -> Void = { _, _ in }
+    /// The receiver of the messages about channels, which is given nil for a new link.
+    package var onChannels: @Sendable ([UInt8]?, NodeID) -> Void = { _, _ in }
     private var loopOfOrigin: [UInt64: ShardLoop] = [:]
 
     init(_ configuration: EngineConfiguration, _ environment: NodeEnvironment, store: NodeStore) {
@@ -138,7 +140,8 @@ package final class NodeContext: @unchecked Sendable {
 
     func loop(for message: PeerMessage) -> ShardLoop? {
         switch message {
-        case .cacheView, .inspectLine, .flushLines, .question, .answer, .map, .report, .scripts, .health, .sealing,
+        case .cacheView, .inspectLine, .flushLines, .question, .answer, .map, .report, .scripts, .channels, .health,
+            .sealing,
             .pulse:
             loops.first
         case .lineInspected(let ticket, _), .linesFlushed(let ticket, _): loops[Int(ticket & 0xffff) % loops.count]

@@ -74,6 +74,7 @@ extension ShardLoop {
         case .question(let ticket, let payload): upkeep?.answerQuestion(payload, ticket: ticket, from: node)
         case .answer(let ticket, let payload): upkeep?.questions.finish(ticket, with: payload)
         case .scripts(let message): context.onScripts(message, node)
+        case .channels(let message): context.onChannels(message, node)
         case .watch(let shard, let isOn): subscribe(node, to: shard, isOn)
         case .events(let shard, let events):
             for loop in context.loops {

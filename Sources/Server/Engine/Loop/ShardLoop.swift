@@ -292,6 +292,7 @@ package final class ShardLoop: @unchecked Sendable {
     func peerConnected(_ node: NodeID, version: UInt16) {
         peerVersions[node] = version
         upkeep?.peerConnected(node, version: version)
+        if index == 0 { context.onChannels(nil, node) }
         for case .some(let replica) in hosted { step(replica.shard, .peerConnected(node, version: version)) }
         WatchTable.review(on: self)
         scheduleTurn()

@@ -58,6 +58,7 @@ package struct Engine: Sendable {
         context.writer.forgetWaiters()
         context.cache.journal.forgetWaiters()
         context.onScripts = { _, _ in }
+        context.onChannels = { _, _ in }
         for loop in context.loops { loop.dismantle() }
         context.adopt([])
     }

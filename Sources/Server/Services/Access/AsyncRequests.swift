@@ -48,7 +48,7 @@ package final class AsyncRequests: Sendable {
     /// Calls `body` on one of the loops: at once if the caller is on one, otherwise when `origin`, the caller's own
     /// loop, has looked at all its connections.
     func enter(from origin: (any EventLoop)?, _ body: @escaping Departure) {
-        if let loop = loops.first(where: { $0.inEventLoop }) { return body(loop) }
+        for loop in loops where loop.inEventLoop { return body(loop) }
         guard let origin else {
             let loop = nextLoop()
             return loop.execute { body(loop) }

@@ -62,6 +62,47 @@ package final class CacheCaller {
         }
     }
 
+    /// Begins a blocking command. Returns nil if it is refused.
+    package func wait(
+        _ request: CollectionRequest,
+        as name: String,
+        by host: ScriptHost,
+        completion: @escaping (CacheResult) -> Void
+    ) -> CollectionWait? {
+        if let problem = refusal(of: .collections(request), as: name) {
+            completion(.failed(problem))
+            return nil
+        }
+        let wait = CollectionWait(request, by: host, service: service, completion: completion)
+        wait.begin()
+        return wait
+    }
+
+    /// Carries out a request about channels.
+    package func perform(
+        _ request: CacheRequest,
+        as name: String,
+        on hub: ChannelHub,
+        completion: @escaping (CacheResult) -> Void
+    ) {
+        if let problem = refusal(of: request, as: name) { return completion(.failed(problem)) }
+        switch request {
+        case .publish(let message): hub.publish(message, on: service.loop, completion: completion)
+        case .subscriptions(let question):
+            hub.ask(question, for: accessContext.login, on: service.loop, completion: completion)
+        default: completion(.failed(.unanswered))
+        }
+    }
+
+    private func refusal(of request: CacheRequest, as name: String) -> Problem? {
+        guard isChecked else { return nil }
+        do { try accessContext.require(request.permissions(of: accessContext.login), for: name) } catch { return error }
+        return nil
+    }
+
+    /// Why the cluster can have no collections, if it cannot.
+    package var lackOfCollections: Problem? { port.lackOfCollections.map { Problem($0) } }
+
     /// Returns false, and does nothing, where callers are checked. Their writes go through `perform`.
     package func writeUnchecked(
         _ key: CacheKey,
@@ -127,6 +168,23 @@ package final class CacheCaller {
             guard login?.may(.write, key: key, in: database.number) != false else { return false }
             guard database.needsMark(key) else { return port.setHit(key, value, mode) }
             return database.withMark(key) { port.setHit($0, value, mode) }
+        }
+
+        /// Lends a field of a small hash, or nil if the hash lacks it.
+        package func field(
+            _ name: UnsafeRawBufferPointer,
+            of key: UnsafeRawBufferPointer,
+            _ body: (UnsafeRawBufferPointer?) -> Void
+        ) -> Bool {
+            guard login?.may(.read, key: key, in: database.number) != false else { return false }
+            var isAnswered = false
+            func look(_ stored: UnsafeRawBufferPointer) -> Bool {
+                port.withCollectionHit(stored, at: now, isUse: true) {
+                    isAnswered = CacheCollection.withField(name, inLine: $0.value, body)
+                }
+            }
+            if database.needsMark(key) ? database.withMark(key, look) : look(key), !isAnswered { discount(1) }
+            return isAnswered
         }
 
         package var sharesLines: Bool { port.sharesLines }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineAccessCore
 package import SynclineCacheCore
+import SynclineCollectionCore
 import SynclineLockCore
 import SynclinePorts
 package import SynclinePrimitives
@@ -141,6 +142,11 @@ extension CacheRequest {
         case .replicate(let database): [.someKey(login, in: database)]
         case .transaction(let transaction): transaction.permissions(of: login)
         case .evict(let key): [.cache(.write, key)]
+        case .collections(let request):
+            request.sources.map { .cache(.read, $0) } + writtenKeys.map { .cache(.write, $0) }
+        case .publish(let message): [Permission(.write, .channel, message.channel)]
+        case .subscriptions(.subscribers(let channels)): channels.map { Permission(.read, .channel, $0) }
+        case .subscriptions: [Permission(.read, .channel, [], .some)]
         case .scan(let scan): [.cache(.read, .some, in: scan.database)]
         case .keys(_, let database), .randomKey(let database): [.cache(.read, .some, in: database)]
         case .clear(let databases): databases.members.map { .cache(.admin, .every, in: $0) }
@@ -156,7 +162,7 @@ extension RequestTransaction {
         let permissions = requests.flatMap { $0.permissions(of: login) }
         guard !checks.isEmpty else { return permissions }
         let written = Set(
-            permissions.lazy.filter { $0.verb == .write && $0.extent == .exact }
+            permissions.lazy.filter { $0.verb == .write && $0.service == .cache && $0.extent == .exact }
                 .map { CacheKey($0.name, in: CacheDatabase($0.database ?? 0) ?? .zero) }
         )
         let reads = checks.filter { $0.condition.compared != nil || !written.contains($0.key) }
@@ -175,7 +181,9 @@ extension CacheOperation {
                 case .always, .absent, .present, .version: wantsOld
                 }
             case .expire(_, _, let wantsValue): wantsValue
-            case .add, .addDecimal, .append, .setRange: true
+            case .add, .addDecimal, .append, .setRange, .bitField: true
+            case .collection(let operation): operation.showsContent
+            case .setCollection: false
             }
         return reads ? [.cache(.write, key), .cache(.read, key)] : [.cache(.write, key)]
     }
@@ -184,5 +192,5 @@ extension CacheOperation {
 extension BackupStep {
     /// A backup shows everything, and it delays everybody's writes for a moment.
     package static let permissions =
-        [Permission.node(.admin)] + Service.allCases.map { Permission(.read, $0, [], .every) }
+        [Permission.node(.admin)] + [Service.cache, .queue, .lock, .node].map { Permission(.read, $0, [], .every) }
 }

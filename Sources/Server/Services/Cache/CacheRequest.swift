@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
+package import SynclineCollectionCore
 package import SynclinePorts
 package import SynclinePrimitives
 package import SynclineScriptCore
@@ -20,6 +21,10 @@ package enum CacheRequest: Sendable, Equatable {
     indirect case script(ScriptCall)
     indirect case transaction(RequestTransaction)
     case scan(CacheScan)
+    /// A read of a collection, or a command for several keys, which may be answered with `transacted`.
+    indirect case collections(CollectionRequest)
+    indirect case publish(ChannelMessage)
+    indirect case subscriptions(ChannelQuestion)
     /// A request for all keys that match, as far as the bound allows.
     case keys(KeyPattern, in: CacheDatabase = .zero)
     case randomKey(CacheDatabase)
@@ -39,8 +44,9 @@ package enum CacheRequest: Sendable, Equatable {
     /// It may look at or change more than the keys it names, so nothing of the same client may be in flight beside it.
     package var isAboutAll: Bool {
         switch self {
-        case .read, .readMany, .watch, .write, .writeMany, .setAll: false
-        case .move, .script, .transaction: true
+        case .read, .readMany, .watch, .write, .writeMany, .setAll, .publish: false
+        case .collections(let request): request.loneRead == nil
+        case .move, .script, .transaction, .subscriptions: true
         case .scan, .keys, .randomKey, .count, .removeAll, .clear, .replicate, .inspect, .statistics, .flush, .evict,
             .reseal:
             true
@@ -64,6 +70,7 @@ package enum CacheRequest: Sendable, Equatable {
         switch self {
         case .read(let key): [key]
         case .readMany(let keys): keys
+        case .collections(let request) where request.writtenKeys.isEmpty: request.keys
         default: []
         }
     }
@@ -74,6 +81,7 @@ package enum CacheRequest: Sendable, Equatable {
         case .write(let key, _, _): [key]
         case .writeMany(let writes), .setAll(let writes, _): writes.map(\.key)
         case .move(let move): move.keepsSource ? [move.target] : [move.source, move.target]
+        case .collections(let request): request.writtenKeys
         case .script(let call): call.isReadOnly ? [] : call.declaredKeys
         case .transaction(let transaction): transaction.requests.flatMap(\.writtenKeys)
         default: []
@@ -100,7 +108,8 @@ package struct CacheScan: Sendable, Equatable {
     package var count = CacheScan.defaultCount
     /// Without a pattern, every key matches.
     package var pattern: KeyPattern?
-    /// The scan asks for a type that no value of the cache has, so nothing matches.
+    package var type: KeyType?
+    /// Whether the scan asks for a type that the cache does not know, so that nothing matches.
     package var isNothing = false
 
     package init(cursor: UInt64, in database: CacheDatabase = .zero) {
@@ -123,6 +132,10 @@ package enum CacheResult: Sendable, Equatable {
     case reads([CacheRead])
     case written(CacheAnswer, version: CacheVersion)
     case writes([CacheWritten])
+    /// What a `CollectionProgram` has returned for these keys.
+    case collected([CollectionAnswer], keys: [CacheKey])
+    /// A message on this channel, which leaves when its transaction has committed.
+    case announced(channel: [UInt8])
     indirect case transacted(CacheTransacted)
     /// The results of a transaction and of as many of `ScriptHost.riders` as have shared its commit.
     case convoyed([CacheResult])
@@ -154,6 +167,8 @@ package enum CacheResult: Sendable, Equatable {
         case .read(let read): read.value?.count ?? 0
         case .reads(let reads): reads.reduce(0) { $0 + ($1.value?.count ?? 0) }
         case .written(.value(let value, _), _): value?.count ?? 0
+        case .written(.collection(let answer, _), _): answer.weight
+        case .collected(let answers, _): answers.reduce(0) { $0 + $1.weight }
         case .transacted(let done): done.results.reduce(0) { $0 + $1.weight }
         case .scripted(let reply): reply.weight
         case .page(let page): page.keys.reduce(0) { $0 + $1.bytes.count }
@@ -167,10 +182,10 @@ extension CacheAnswer {
     /// Returns false when nothing was changed for certain. A count of zero may be INCR's, so it says nothing.
     package var mayHaveChanged: Bool {
         switch self {
-        case .done, .number: true
+        case .done, .number, .numbers: true
         case .count(let count): count != 0
-        case .value(_, let wasApplied): wasApplied
-        case .notDone, .refused: false
+        case .value(_, let wasApplied), .collection(_, let wasApplied): wasApplied
+        case .notDone, .refused, .stub: false
         }
     }
 }

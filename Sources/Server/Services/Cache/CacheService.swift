@@ -70,6 +70,9 @@ package final class CacheService {
         case .transaction(let transaction): run(transaction, host, isUse: isUse, completion)
         case .writeMany(let writes): CacheWriteBatch(writes, self, completion).begin()
         case .scan(let scan): page(scan, isShown, completion)
+        case .collections(let asked): perform(asked, by: host, isUse: isUse, completion: completion)
+        case .publish, .subscriptions:
+            completion(.failed(Problem(.invalid, "channels are served only to Redis clients")))
         case .keys(let pattern, let database): KeyWalk(self, database, KeyFilter(pattern, isShown), completion).next(0)
         case .randomKey(let database): anyKey(CacheScan(cursor: port.randomCursor(), in: database), isShown, completion)
         case .count(let database): port.count(in: database) { completion(Self.result($0) { .count($0) }) }
@@ -107,7 +110,7 @@ package final class CacheService {
         port.write(key, operation, options, completion: completion)
     }
 
-    private func run(
+    func run(
         _ transaction: RequestTransaction,
         _ host: ScriptHost?,
         isUse: Bool = false,
@@ -129,9 +132,7 @@ package final class CacheService {
             case .failed(let failure): completion(.failed(Problem(failure)))
             case .found(let data, _):
                 let reads = CacheResult.reads(
-                    data.map {
-                        CacheRead(value: $0.value, version: $0.version, remaining: $0.remaining, state: .invalid)
-                    }
+                    data.map { CacheRead($0, .invalid) }
                 )
                 completion(reads.weight <= Self.readBytes ? reads : .failed(.tooManyReadBytes))
             }
@@ -158,7 +159,7 @@ package final class CacheService {
         _ isShown: @escaping (CacheKey) -> Bool,
         _ completion: @escaping (CacheResult) -> Void
     ) {
-        port.scan(cursor: scan.cursor, count: scan.count, in: scan.database) { result in
+        port.scan(cursor: scan.cursor, count: scan.count, in: scan.database, only: scan.type) { result in
             guard case .success(let page) = result else { return completion(Self.result(result) { .page($0) }) }
             KeyFilter(scan.pattern, isShown).apply(to: scan.isNothing ? [] : page.keys[...], self) {
                 completion(.page(CachePage(keys: $0, next: page.next)))

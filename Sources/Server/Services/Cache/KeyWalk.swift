@@ -33,7 +33,7 @@ final class KeyWalk {
     }
 
     func next(_ cursor: UInt64) {
-        service.port.scan(cursor: cursor, count: LoopTurns.items, in: database) { [self] result in
+        service.port.scan(cursor: cursor, count: LoopTurns.items, in: database, only: nil) { [self] result in
             switch result {
             case .failure(let failure): completion(.failed(Problem(failure)))
             case .success(let page):

@@ -55,7 +55,8 @@ final class ReadBatch {
         switch result {
         case .failed(let failure): return end(.failed(Problem(failure)))
         case .found(var read):
-            slice.count(bytes: read.value?.count ?? 0)
+            slice.count(bytes: read.data.bytes)
+            read.collection = read.collection?.stub
             if !keepsValues, read.value != nil { read.value = [] }
             bytes += read.value?.count ?? 0
             guard bytes <= CacheService.readBytes else { return end(.failed(.tooManyReadBytes)) }

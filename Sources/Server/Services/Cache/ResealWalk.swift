@@ -44,7 +44,7 @@ final class ResealWalk {
         }
         let (number, place) = cursor.quotientAndRemainder(dividingBy: Self.databaseUnit)
         guard let database = CacheDatabase(number) else { return completion(.resealed(page)) }
-        port.scan(cursor: place, count: count, in: database) { [self] result in
+        port.scan(cursor: place, count: count, in: database, only: nil) { [self] result in
             switch result {
             case .failure(let failure): obstacle = Problem(failure)
             case .success(let found):
@@ -74,6 +74,7 @@ final class ResealWalk {
         switch result {
         case .failed(.keyMissing(let reason)), .failed(.badSeal(let reason)): fail(reason)
         case .answered(.refused(.tooLong), _): fail("the value of \(KeyList.text([key])) is too long to be sealed")
+        case .answered(.refused(.wrongType), _): fail("\(KeyList.text([key])) has a collection, which cannot be sealed")
         case .answered(.refused(let refusal), _): obstacle = obstacle ?? Problem(refusal)
         case .failed(let failure): if obstacle?.kind != .unknown { obstacle = Problem(failure) }
         case .answered(let answer, _): if answer == .done { page.resealed += 1 }

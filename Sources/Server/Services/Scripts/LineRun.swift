@@ -42,6 +42,7 @@ struct LineRun {
             case .worked(let steps):
                 work += steps + runner.takeUsedSteps() + overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep
             case .needs(let keys): guard learn(keys) else { return nil }
+            case .consults: return nil
             case .ended, .asks: work = .max
             }
         }
@@ -56,7 +57,7 @@ struct LineRun {
                 let read = port.held(key, maxBytes: RequestBudget.unit)
             else { return false }
             hits += 1
-            overlay.learn(key, LineData(value: read.value, version: read.version, remaining: read.remaining))
+            overlay.learn(key, read.data)
             guard overlay.bytes <= RequestBudget.unit else { return false }
         }
         return true

@@ -8,6 +8,7 @@ package final class ScriptLoop {
     static let idleMachines = 8
 
     let convoys = Convoys()
+    let waitingRoom = WaitingRoom()
     private let turns: LoopTurns
     private var machines: [ScriptMachine] = []
     private var seed = UInt64.random(in: 0 ... .max)

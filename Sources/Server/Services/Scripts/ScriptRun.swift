@@ -23,6 +23,8 @@ package enum ScriptProgress {
     case needs([CacheKey])
     /// The script goes on when it was given the `answer` to this request, which is about all keys.
     case asks(CacheRequest)
+    /// The overlay must be given the finding about a stub.
+    indirect case consults(Consultation)
 
     /// The number of steps that a call is taken to cost, with one more for every so many bytes.
     package static let stepsPerCall = 100

@@ -61,7 +61,7 @@ package final class ScriptStore: Sendable {
         }
     }
 
-    let peers: (any ScriptPeers)?
+    let peers: (any RelayPeers)?
     package let metrics: ScriptMetrics
     /// The share of the node's budget that waiting and paused runs have.
     package let runningBytes = Atomic<Int>(0)
@@ -76,7 +76,7 @@ package final class ScriptStore: Sendable {
     private let readers = Mutex<Set<ObjectIdentifier>>([])
     private let loops = Mutex<[ObjectIdentifier: NIOLoopBound<ScriptLoop>]>([:])
 
-    package init(peers: (any ScriptPeers)? = nil, metrics: ScriptMetrics = ScriptMetrics()) {
+    package init(peers: (any RelayPeers)? = nil, metrics: ScriptMetrics = ScriptMetrics()) {
         self.peers = peers
         self.metrics = metrics
     }

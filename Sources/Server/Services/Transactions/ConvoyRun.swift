@@ -129,24 +129,34 @@ final class ConvoyRun {
             overlay.beginMember()
             failed = body.failedCheck(on: &overlay)
         }
+        // One copy serves all steps.
+        let convoy = convoy
         while failed == nil, !body.isDone {
             if let fate = convoy.dismissal(for: load(of: body)) { return dismiss(body, fate) }
             let running = body.runner
             let wait = body.step(on: &overlay, knowsKeys: false)
             body.work += running?.takeUsedSteps() ?? 0
             if case .needs(let keys) = wait { return supply(keys, to: body) }
+            if case .consults(let question) = wait { return consult(question, for: body) }
             guard wait == nil else { return dismiss(body, .alone) }
         }
-        if let fate = convoy.dismissal(for: load(of: body, needing: overlay.needed)) { return dismiss(body, fate) }
-        guard !overlay.undoesCreation else { return dismiss(body, .later) }
-        let lines = overlay.ownLines
-        guard !lines.contains(where: { $0.draft.isChanged && delaysOthers($0.key) }) else {
-            return dismiss(body, .alone)
-        }
-        let answer = failed ?? body.summary(of: overlay)
-        convoys.noteEnd(of: body, on: overlay)
-        keep(Member(body: body, keys: lines.map { $0.key }) { _ in answer }, using: overlay.usedKeys)
+        if let fate = conclude(body, failed: failed, on: &overlay) { dismiss(body, fate) }
+    }
+
+    /// Keeps a member that has run to its end, or returns why it has to leave. Each look at the property would copy the
+    /// overlay.
+    @inline(never)
+    private func conclude(_ body: TransactionBody, failed: CacheResult?, on overlay: inout TransactionOverlay)
+        -> ConvoyFate?
+    {
+        if let fate = convoy.dismissal(for: load(of: body, needing: overlay.needed)) { return fate }
+        guard !overlay.undoesCreation else { return .later }
+        guard !overlay.hasOwnLine(where: { $0.draft.isChanged && delaysOthers($0.key) }) else { return .alone }
+        let answer = failed ?? body.summary(of: &overlay)
+        convoys.noteEnd(of: body, on: &overlay)
+        keep(Member(body: body, keys: overlay.ownKeys { _ in true }) { _ in answer }, using: overlay.usedKeys)
         overlay.keepMember()
+        return nil
     }
 
     /// Puts the operations behind those of the earlier members.
@@ -168,7 +178,7 @@ final class ConvoyRun {
             #endif
             own.take(share.outcomes(of: outcomes), of: steps)
             body.replay(body.results.indices, on: &own)
-            return body.summary(of: own)
+            return body.summary(of: &own)
         }
         keep(member, using: own.usedKeys)
     }
@@ -216,6 +226,22 @@ final class ConvoyRun {
         if hasRoom, now < closesAt { peek(keys) } else { dismiss(body, convoy.overflow) }
     }
 
+    private func consult(_ question: Consultation, for body: TransactionBody) {
+        guard unpeeked[question.key] == nil else { return supply([question.key], to: body) }
+        guard now < closesAt else { return dismiss(body, convoy.overflow) }
+        let end = now + convoy.patience
+        isPeeking = true
+        service.port.consult(question, timeout: convoy.patience) { [self] found in
+            if let found {
+                overlay.consultations.findings.append(found)
+            } else {
+                unpeeked[question.key] = now < end ? .again : .alone
+            }
+            isPeeking = false
+            advance()
+        }
+    }
+
     private func peek(_ keys: [CacheKey]) {
         guard !keys.isEmpty else { return }
         let end = now + convoy.patience
@@ -228,7 +254,7 @@ final class ConvoyRun {
                     continue
                 }
                 overlay.learn(key, data)
-                peekRoom = max(0, peekRoom - (data.value?.count ?? 0))
+                peekRoom = max(0, peekRoom - data.bytes)
                 convoy.needsConfirmation = true
             }
             if (try? reservation.grow(to: overlay.bytes, from: service.budget)) == nil { closesAt = .zero }

@@ -54,9 +54,9 @@ final class Convoys {
         if let script = body.script?.sha { lostKeys.keep(of: script) { _ in false } }
     }
 
-    func noteEnd(of body: TransactionBody, on overlay: TransactionOverlay) {
+    @inline(never) func noteEnd(of body: TransactionBody, on overlay: inout TransactionOverlay) {
         guard !lostKeys.isEmpty, let script = body.script?.sha else { return }
-        lostKeys.keep(of: script) { key in overlay.ownLines.contains { $0.key == key && $0.isNeeded } }
+        lostKeys.keep(of: script) { key in overlay.hasOwnLine { $0.key == key && $0.isNeeded } }
     }
 }
 

@@ -40,7 +40,10 @@ package struct CacheCheck: Sendable, Equatable {
     /// - Parameter isFirst: Later attempts ignore an absent key's version, which rises when a neighbour is removed.
     func holds(of read: LineData, isFirst: Bool) -> Bool {
         let probe = CacheOperation.set(value: [], expiry: .never, condition: condition, wantsOld: false)
-        return probe.evaluate(CacheCurrent(value: read.value, version: read.version), now: 0).answer == .done
+        return probe.evaluate(
+            CacheCurrent(value: read.value, version: read.version, collection: read.collection),
+            now: 0
+        ).answer == .done
             && (!isFirst || absentAt ?? read.version == read.version)
     }
 }
@@ -72,6 +75,8 @@ package struct CacheTransacted: Sendable, Equatable {
     package var shown: [Shown] = []
     /// The number of calls that scripts made, which count against the caller's rate.
     package var calls = 0
+    /// The messages to publish now that it has committed.
+    package var messages: [ChannelMessage] = []
 
     package struct Shown: Equatable {
         package let key: CacheKey

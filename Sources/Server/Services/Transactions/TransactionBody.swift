@@ -107,16 +107,23 @@ final class TransactionBody {
             return nil
         }
         if !knowsKeys, case let missing = overlay.missing(for: request), !missing.isEmpty { return .needs(missing) }
+        if let question = overlay.consultation(for: request) { return .consults(question) }
         add(overlay.perform(request, isUse: !transaction.looks.contains(results.count)))
         return nil
     }
 
     /// Performs the requests again, now with the answers of the homes.
     func replay(_ places: Range<Int>, on overlay: inout TransactionOverlay) {
-        for place in places { results[place] = overlay.perform(transaction.requests[place], isUse: false) }
+        for place in places {
+            if case .announced = results[place] { continue }
+            // The answer from behind a stub cannot be had again.
+            if let key = transaction.requests[place].loneCollectionOperation?.key, !overlay.forwards(key) { continue }
+            results[place] = overlay.perform(transaction.requests[place], isUse: false)
+        }
     }
 
-    func summary(of overlay: TransactionOverlay) -> CacheResult {
+    /// The overlay is inout only so that it is not copied.
+    @inline(never) func summary(of overlay: inout TransactionOverlay) -> CacheResult {
         .transacted(overlay.summary(transaction.requests, results, calls: calls))
     }
 

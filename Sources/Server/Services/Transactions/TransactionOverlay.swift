@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
+import SynclineCollectionCore
 import SynclineEncryption
 import SynclinePorts
 import SynclinePrimitives
@@ -31,13 +32,13 @@ package struct TransactionOverlay {
 
         /// Whether the key is a part of the commit, and its bytes if so.
         var isNeeded: Bool { isSeen || draft.isChanged }
-        var neededBytes: Int { isNeeded ? (base?.value?.count ?? 0) + weight(draft) : 0 }
+        @inline(__always) var neededBytes: Int { isNeeded ? (base?.bytes ?? 0) + draft.changedBytes : 0 }
 
         /// The line's operations in the `CacheTransaction`.
         var operations: [CacheOperation] {
             if let forwarded { return forwarded }
             let staysAbsent = isSeen && base?.value == nil && draft.current.value == nil
-            return draft.isChanged && !staysAbsent ? [draft.summary(if: .always)] : []
+            return draft.isChanged && !staysAbsent ? draft.operations : []
         }
     }
 
@@ -60,14 +61,34 @@ package struct TransactionOverlay {
     /// Whether any request has written.
     private(set) var hasBeenWritten = false
     private let encryption: EncryptingCachePort?
+    /// The messages that leave after the commit, and their number at the savepoint.
+    private var messages: [ChannelMessage] = []
+    private var savedMessages = 0
+    var consultations = Consultations()
+    /// Whether a request has been given the members of a collection, which may be the names of keys.
+    var hasListedMembers = false
 
     init(encryption: EncryptingCachePort?) { self.encryption = encryption }
 
     var keys: [CacheKey] { places.keys }
-    var usedKeys: [CacheKey] { ownLines.compactMap { $0.isUsed ? $0.key : nil } }
+    var usedKeys: [CacheKey] { ownKeys { $0.isUsed } }
 
-    /// The lines of the transaction, without those that only other members of its convoy have used.
-    var ownLines: [Line] { journal?.map { lines[$0.place] } ?? lines }
+    /// Shows the places of the transaction's lines, without those that only other members of its convoy have used.
+    @inline(__always) private func visitOwnPlaces(_ body: (Int) -> Void) {
+        for number in 0..<(journal?.count ?? lines.count) { body(journal?[number].place ?? number) }
+    }
+
+    @inline(__always) func ownKeys(where isWanted: (Line) -> Bool) -> [CacheKey] {
+        var found: [CacheKey] = []
+        visitOwnPlaces { if isWanted(lines[$0]) { found.append(lines[$0].key) } }
+        return found
+    }
+
+    @inline(__always) func hasOwnLine(where isWanted: (Line) -> Bool) -> Bool {
+        var isFound = false
+        visitOwnPlaces { if !isFound { isFound = isWanted(lines[$0]) } }
+        return isFound
+    }
 
     // MARK: What is known
 
@@ -88,8 +109,10 @@ package struct TransactionOverlay {
     }
 
     func knows(_ key: CacheKey) -> Bool {
-        places[key].map { lines[$0].base != nil || lines[$0].draft.isChanged } ?? false
+        places[key].map { lines[$0].base?.version != nil || lines[$0].draft.isChanged } ?? false
     }
+
+    func forwards(_ key: CacheKey) -> Bool { places[key].flatMap { lines[$0].forwarded } != nil }
 
     mutating func learn(_ keys: [CacheKey], _ reads: [LineData]) {
         for (key, read) in zip(keys, reads) { learn(key, read) }
@@ -97,9 +120,15 @@ package struct TransactionOverlay {
 
     mutating func learn(_ key: CacheKey, _ read: LineData) {
         let place = place(key)
-        bytes += read.value?.count ?? 0
+        bytes += read.bytes
+        if read.collection?.isStub == true { consultations.hasStubs = true }
         lines[place].base = read
-        lines[place].draft = KeyDraft(value: read.value, version: read.version, remaining: read.remaining)
+        lines[place].draft = KeyDraft(
+            value: read.value,
+            version: read.version,
+            remaining: read.remaining,
+            collection: read.collection
+        )
         if sweep?.isRemoved(key) == true { lines[place].draft = KeyDraft() }
         // A rollback must not bring back the draft from before the key was known.
         if saved?.isEmpty == false { saved?[place] = nil }
@@ -117,6 +146,34 @@ package struct TransactionOverlay {
             if isRemoval, sweep?.isListed(key) == true { return false }
             return !knows(key)
         }.distinct
+    }
+
+    /// Returns what has to be found out about a stub before the request can be performed.
+    @inline(__always) package func consultation(for request: CacheRequest) -> Consultation? {
+        consultations.hasStubs ? firstQuestion(of: request) : nil
+    }
+
+    @inline(never) private func firstQuestion(of request: CacheRequest) -> Consultation? {
+        if let (key, operation) = request.loneCollectionOperation {
+            guard consultations.findings.isEmpty, let place = places[key], lines[place].forwarded == nil,
+                CacheOperation.collection(operation).validate(key: key) == nil,
+                encryption?.covers(key) != true || !operation.addsContent
+            else { return nil }
+            return lines[place].draft.consultation(for: operation, of: key)
+        }
+        switch request {
+        case .collections, .move:
+            guard
+                request.consultedKeys.contains(where: {
+                    places[$0].flatMap { lines[$0].draft.current.collection }?.isStub == true
+                })
+            else { return nil }
+            // A request cannot pause, so it is tried on a copy until it has all its answers.
+            var trial = self
+            _ = trial.perform(request)
+            return trial.consultations.unanswered.first
+        default: return nil
+        }
     }
 
     /// A key that an earlier member of a convoy has changed is no longer as it was watched.
@@ -152,22 +209,29 @@ package struct TransactionOverlay {
 
     // MARK: Savepoints
 
-    mutating func save() { saved = [:] }
+    mutating func save() {
+        saved = [:]
+        savedMessages = messages.count
+    }
 
     /// What was seen since the savepoint stays a condition, because the error that follows depends on it.
     package mutating func rollBack() {
         for (place, draft) in saved ?? [:] {
-            bytes += Self.weight(draft) - Self.weight(lines[place].draft)
+            bytes += draft.changedBytes - lines[place].draft.changedBytes
             lines[place].draft = draft
         }
         (saved, sweep) = (nil, nil)
+        messages.removeLast(messages.count - savedMessages)
+        consultations.findings = []
     }
-
-    private static func weight(_ draft: KeyDraft) -> Int { draft.isChanged ? draft.current.value?.count ?? 0 : 0 }
 
     // MARK: Convoys
 
-    mutating func beginMember() { journal = [] }
+    mutating func beginMember() {
+        journal = []
+        messages = []
+        consultations.findings = []
+    }
 
     /// The keys and the bytes that the members so far need.
     var needed: (keys: Int, bytes: Int) {
@@ -197,7 +261,7 @@ package struct TransactionOverlay {
 
     mutating func undoMember() {
         for (place, before) in journal.take() ?? [] {
-            bytes += Self.weight(before.draft) - Self.weight(lines[place].draft)
+            bytes += before.draft.changedBytes - lines[place].draft.changedBytes
             lines[place] = before
         }
     }
@@ -218,6 +282,12 @@ package struct TransactionOverlay {
             if !isRefused { for one in writes { _ = write(one.key, one.operation) } }
             return .written(isRefused ? .notDone : .done, version: .zero)
         case .move(let move): return perform(move)
+        case .collections(let asked): return perform(asked)
+        case .publish(let message):
+            messages.append(message)
+            bytes += message.bytes
+            hasBeenWritten = true
+            return .announced(channel: message.channel)
         default: return .failed(Problem(.invalid, "this request cannot be a part of a transaction"))
         }
     }
@@ -237,8 +307,18 @@ package struct TransactionOverlay {
             return .written(source.value != nil && move.replacesTarget ? .done : .notDone, version: .zero)
         }
         let expiry = source.remaining.map { ExpiryChange.after(Int64(clamping: $0)) } ?? .never
-        let condition: CacheCondition = move.replacesTarget ? .always : .absent
-        let written = write(move.target, .set(value: value, expiry: expiry, condition: condition, wantsOld: false))
+        var operation = CacheOperation.set(value: value, expiry: expiry, condition: .always, wantsOld: false)
+        guard move.replacesTarget || look(move.target).value == nil else { return .written(.notDone, version: .zero) }
+        if let collection = source.collection {
+            guard collection.bytes <= CollectionLimits().writeBytes else {
+                return .failed(Problem(CacheRefusal.operationTooLong))
+            }
+            let place = touch(move.source)
+            _ = consultations.settle(nil, of: move.source, in: &lines[place].draft)
+            guard let whole = lines[place].draft.current.collection, !whole.isStub else { return .failed(.unanswered) }
+            operation = .setCollection(whole.value, expiry: expiry)
+        }
+        let written = write(move.target, operation)
         if written.answer == .done, !move.keepsSource {
             _ = write(move.source, .remove(condition: .always, wantsOld: false))
         }
@@ -266,6 +346,9 @@ package struct TransactionOverlay {
         if isUse { lines[place].isUsed = true }
         guard lines[place].forwarded == nil else {
             let written = forward(.get, place)
+            if case .stub(let stub) = written.answer {
+                return CacheRead(LineData(value: [], version: written.version, collection: stub), .invalid)
+            }
             let value = if case .value(let value, _) = written.answer { value } else { [UInt8]?.none }
             return CacheRead(value: value, version: written.version, remaining: nil, state: .invalid)
         }
@@ -273,10 +356,17 @@ package struct TransactionOverlay {
         let current = lines[place].draft.current
         touchedBytes += current.value?.count ?? 0
         let remaining = current.expiresAt == 0 ? nil : current.expiresAt
-        return CacheRead(value: current.value, version: current.version, remaining: remaining, state: .invalid)
+        return CacheRead(
+            value: current.value,
+            version: current.version,
+            remaining: remaining,
+            state: .invalid,
+            collection: current.collection
+        )
     }
 
-    private mutating func write(_ key: CacheKey, _ operation: CacheOperation) -> CacheWritten {
+    mutating func write(_ key: CacheKey, _ operation: CacheOperation) -> CacheWritten {
+        if encryption?.covers(key) == true, operation.addsMembers { return CacheWritten(.refused(.encrypted), .zero) }
         if let refusal = operation.validate(key: key) ?? (operation.storedBytes > valueBytes(key) ? .tooLong : nil) {
             return CacheWritten(.refused(refusal), .zero)
         }
@@ -284,16 +374,29 @@ package struct TransactionOverlay {
             return CacheWritten(answer, .zero)
         }
         let place = touch(key)
-        hasBeenWritten = true
+        let inner = if case .collection(let inner) = operation { inner } else { CollectionOperation?.none }
+        if inner?.isWrite == false { lines[place].isShown = true } else { hasBeenWritten = true }
         if isUse { lines[place].isUsed = true }
         guard lines[place].forwarded == nil else { return forward(operation, place) }
-        let before = lines[place].draft
-        if operation.needsCurrent, !before.isChanged { lines[place].isSeen = true }
-        if saved != nil, saved?[place] == nil { saved?[place] = before }
-        let answer = lines[place].draft.carryOut(operation, valueBytes: valueBytes(key)).answer
-        bytes += Self.weight(lines[place].draft) - Self.weight(before)
-        touchedBytes += Self.weight(lines[place].draft)
-        return CacheWritten(answer, before.current.version)
+        let before = lines[place].draft.changedBytes
+        if operation.needsCurrent, !lines[place].draft.isChanged { lines[place].isSeen = true }
+        #if PLANTED_BUGS
+            if inner != nil, PlantedServiceBug.current == .membersAreNoCondition { lines[place].isSeen = false }
+        #endif
+        if saved != nil, saved?[place] == nil { saved?.updateValue(lines[place].draft, forKey: place) }
+        let answer: CacheAnswer
+        if let inner, let told = consultations.settle(inner, of: key, in: &lines[place].draft) {
+            answer = told
+        } else {
+            answer = lines[place].draft.carryOut(operation, valueBytes: valueBytes(key)).answer
+        }
+        bytes += lines[place].draft.changedBytes - before
+        touchedBytes += lines[place].draft.current.value?.count ?? 0
+        if let inner, case .collection(let found, _) = answer {
+            touchedBytes += inner.work(answering: found, on: lines[place].draft.current.collection)
+            if inner.returnsMembers { hasListedMembers = true }
+        }
+        return CacheWritten(answer, lines[place].draft.current.version)
     }
 
     private mutating func forward(_ operation: CacheOperation, _ place: Int) -> CacheWritten {
@@ -310,6 +413,13 @@ package struct TransactionOverlay {
     // MARK: Committing
 
     var hasWrites: Bool { hasBeenWritten && lines.contains { !$0.operations.isEmpty } }
+
+    /// Returns nil if nothing has to be committed. It is mutating only so that the overlay is not copied.
+    mutating func steps(evenWithoutWrites: Bool) -> [TransactionStep]? {
+        guard hasBeenWritten || evenWithoutWrites else { return nil }
+        let all = steps
+        return evenWithoutWrites || all.contains { !$0.operations.isEmpty } ? all : nil
+    }
 
     var steps: [TransactionStep] {
         lines.compactMap { line in
@@ -330,13 +440,19 @@ package struct TransactionOverlay {
     }
 
     func summary(_ requests: [CacheRequest], _ results: [CacheResult], calls: Int) -> CacheTransacted {
-        var summary = CacheTransacted(requests: requests, results: results, unchanged: unchanged, calls: calls)
-        if lines.first?.outcome != nil { summary.versions.reserveCapacity(lines.count) }
-        for line in ownLines {
-            if let outcome = line.outcome { summary.versions[line.key] = outcome.version }
-            guard line.isShown else { continue }
-            let isWritten = line.outcome != nil || hasBeenWritten && !line.operations.isEmpty
-            summary.shown.append(.init(key: line.key, version: isWritten ? nil : line.base?.version))
+        var summary = CacheTransacted(
+            requests: requests,
+            results: results,
+            unchanged: unchanged,
+            calls: calls,
+            messages: messages
+        )
+        if !lines.isEmpty, lines[0].outcome?.version != nil { summary.versions.reserveCapacity(lines.count) }
+        visitOwnPlaces { place in
+            if let version = lines[place].outcome?.version { summary.versions[lines[place].key] = version }
+            guard lines[place].isShown else { return }
+            let isWritten = lines[place].outcome?.version != nil || hasBeenWritten && !lines[place].operations.isEmpty
+            summary.shown.append(.init(key: lines[place].key, version: isWritten ? nil : lines[place].base?.version))
         }
         return summary
     }

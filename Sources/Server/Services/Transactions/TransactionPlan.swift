@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclineCollectionCore
 import SynclineEncryption
 
 /// The choice of which keys of a transaction the node reads, and whose operations it forwards to their homes.
@@ -77,6 +78,8 @@ struct TransactionPlan {
         mutating func add(_ request: CacheRequest, mayUse: (CacheKey) -> Bool) {
             switch request {
             case .read(let key): add(read: key)
+            case .collections(let asked) where asked.loneRead != nil: add(read: asked.keys[0])
+            case .publish: break
             case .readMany(let keys): for key in keys where !isTooLarge { add(read: key) }
             case .write(let key, let operation, _): add(key, operation, isConsulted: operation.needsCurrent)
             case .writeMany(let writes):
@@ -139,6 +142,7 @@ extension CacheRequest {
         case .writeMany(let writes): writes.filter(\.operation.needsCurrent).map(\.key)
         case .setAll(let writes, let onlyIfNew): onlyIfNew ? writes.map(\.key) : []
         case .move(let move): move.replacesTarget ? [move.source] : [move.source, move.target]
+        case .collections(let request): request.keys
         default: readKeys
         }
     }
@@ -148,7 +152,7 @@ extension CacheOperation {
     fileprivate var returnsValue: Bool {
         switch self {
         case .set(_, _, _, let wants), .remove(_, let wants), .expire(_, _, let wants): wants
-        case .add, .addDecimal, .append, .setRange: false
+        case .add, .addDecimal, .append, .setRange, .bitField, .collection, .setCollection: false
         }
     }
 }

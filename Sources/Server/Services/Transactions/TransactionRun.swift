@@ -144,7 +144,7 @@ final class TransactionRun {
         body.restart()
         if !used.isEmpty || isSweeping { overlay = TransactionOverlay(encryption: service.encryption) }
         hasPeeked = false
-        if isSweeping { overlay.sweep = KeySweep() }
+        if isSweeping { overlay.sweep = KeySweep(coversAll: listings == 0) }
         if joinConvoy(having: used) { return }
         overlay.forward(body.plan.forwarded)
         isOneMoment = attempts < ConvoyTable.heldAttempt
@@ -186,9 +186,24 @@ final class TransactionRun {
             guard heldBytes <= Self.maxBytes else { return end(.failed(.tooManyValues)) }
             guard !body.isDone else { return commit() }
             if body.work >= ScriptLimits.stepsPerSlice, let host { return pause(host) }
-            guard let wait = body.step(on: &overlay), let host else { continue }
+            guard let wait = body.step(on: &overlay) else { continue }
+            if case .consults(let question) = wait { return consult(question) }
+            guard let host else { continue }
             if case .needs(let keys) = wait { return fetch(keys, host) }
             if case .asks(let request) = wait, let runner = body.runner { return ask(request, for: runner, host) }
+        }
+    }
+
+    private func consult(_ question: Consultation) {
+        guard host.map(mayWait) != false else { return }
+        service.port.consult(question, timeout: stepTime) { [self] found in
+            guard let found else {
+                release()
+                return lose(at: question.key)
+            }
+            overlay.consultations.findings.append(found)
+            body.work += ScriptProgress.stepsPerCall * overlay.consultations.findings.count
+            go(.performing)
         }
     }
 
@@ -275,9 +290,8 @@ final class TransactionRun {
     // MARK: Committing
 
     private func commit() {
-        guard overlay.hasWrites || !isOneMoment else { return succeed() }
-        let steps = overlay.steps
-        guard !isSweeping || steps.allSatisfy({ !$0.isWrite || $0.operations == [.delete] }) else {
+        guard let steps = overlay.steps(evenWithoutWrites: !isOneMoment) else { return succeed() }
+        guard !isSweeping || steps.allSatisfy({ !$0.isWrite || $0.operations.allSatisfy(\.onlyRemoves) }) else {
             return end(.failed(.tooLargeTransaction))
         }
         var written =
@@ -335,8 +349,8 @@ final class TransactionRun {
     }
 
     private func succeed() {
-        let done = body.summary(of: overlay)
-        convoys?.noteEnd(of: body, on: overlay)
+        let done = body.summary(of: &overlay)
+        convoys?.noteEnd(of: body, on: &overlay)
         if !overlay.hasBeenWritten, !body.hasPaused, heldBytes <= RequestBudget.unit,
             overlay.lines.count <= ConvoyLimits.memberKeys, let script = body.script
         {
@@ -351,7 +365,8 @@ final class TransactionRun {
         if body.isUse { service.port.noteUses(of: overlay.usedKeys) }
         body.endScript()
         release()
-        guard listings > 0, !isSweeping, case .failed(let problem) = result, problem.kind == .tooLarge,
+        guard listings > 0 || overlay.hasListedMembers && body.script != nil, !isSweeping,
+            case .failed(let problem) = result, problem.kind == .tooLarge,
             body.transaction.requests.count == 1, body.transaction.checks.isEmpty
         else { return completion(result) }
         (isSweeping, attempts, convoys) = (true, 0, nil)

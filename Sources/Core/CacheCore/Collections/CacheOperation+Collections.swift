@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
+
+extension CacheOperation {
+    package var isOfCollection: Bool {
+        switch self {
+        case .collection, .setCollection: true
+        default: false
+        }
+    }
+
+    /// Whether only nodes of feature level 6 can read it.
+    package var needsCollectionLevel: Bool { if case .bitField = self { true } else { isOfCollection } }
+
+    package var addsMembers: Bool {
+        if case .collection(let operation) = self { operation.addsContent } else { isOfCollection }
+    }
+
+    /// The members that it handles one by one, beyond the first.
+    var furtherMembers: Int {
+        if case .collection(let operation) = self { max(0, operation.size.members - 1) } else { 0 }
+    }
+
+    /// Returns the refusal of an operation that needs a string, or nil if it works on a key of any type.
+    func mismatch(with collection: CacheCollection) -> CacheAnswer? {
+        switch self {
+        case .collection, .setCollection, .expire(_, _, wantsValue: false): nil
+        case .expire(.keep, _, _): .stub(collection.stub)
+        case .set(_, _, let condition, let wantsOld), .remove(let condition, let wantsOld):
+            wantsOld || condition.comparesValue ? .refused(.wrongType) : nil
+        case .expire, .add, .addDecimal, .append, .setRange, .bitField: .refused(.wrongType)
+        }
+    }
+}
+
+extension WritePayload {
+    var hasCollections: Bool { operation.isOfCollection || earlier.contains { $0.isOfCollection } }
+}
+
+extension CollectionOperation {
+    /// - Parameter collection: The key's collection, or nil if the key is absent.
+    func change(of collection: CacheCollection?, expiresAt: UInt64) -> CacheChange {
+        let (answer, edits) = evaluate(on: collection?.value)
+        // The answer has to fit into a message.
+        guard answer.bytes <= CollectionLimits().writeBytes else { return CacheChange(.refused(.answerTooLong)) }
+        guard !edits.isEmpty else { return CacheChange(.collection(answer, isChange: false)) }
+        let change = CollectionChange(
+            base: collection == nil ? CollectionValue(type) : nil,
+            edits: edits,
+            expiresAt: expiresAt
+        )
+        return CacheChange(.collection(answer, isChange: true), .edit(change))
+    }
+}

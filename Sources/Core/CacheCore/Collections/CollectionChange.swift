@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
+package import SynclinePrimitives
+
+/// What becomes of a key that has a collection afterwards. Snapshots hold these, so it keeps edits and not a result.
+package struct CollectionChange: Sendable, Equatable {
+    /// What the edits begin with, or nil for the key's own collection.
+    var base: CollectionValue?
+    var edits: [CollectionEdit] = []
+    var expiresAt: UInt64
+    /// What the edits have come to, which spares a second pass. A change from a snapshot lacks it.
+    var result: CacheCollection?
+
+    var bytes: Int { edits.reduce(base?.bytes ?? 0) { $0 + $1.bytes + 64 } }
+
+    /// Returns nil if the key has no collection to begin with.
+    func outcome(on stored: @autoclosure () -> CacheCollection?) -> CacheCollection? {
+        if let result { return result }
+        var changed = base.map(CacheCollection.init) ?? stored()
+        for edit in edits { _ = changed?.apply(edit) }
+        return changed
+    }
+
+    /// Makes it the sum of itself and a later change.
+    mutating func append(_ later: CollectionChange) {
+        guard later.base == nil else { return self = later }
+        edits += later.edits
+        expiresAt = later.expiresAt
+    }
+}
+
+extension CollectionChange: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(base, edits, expiresAt) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(base: reader.read(), edits: reader.elements(), expiresAt: reader.read())
+    }
+}
+
+extension CacheCurrent {
+    /// Changes the tree in place. A collection that has lost its last member is gone.
+    mutating func apply(_ change: CollectionChange) {
+        if let base = change.base { collection = CacheCollection(base) }
+        for edit in change.edits { _ = collection?.apply(edit) }
+        if collection?.isStub == false, collection?.exists == false { collection = nil }
+        value = collection == nil ? nil : []
+        expiresAt = collection == nil ? 0 : change.expiresAt
+    }
+
+    /// Returns the effect that brings this back after the other one.
+    func undoing(_ effect: CacheEffect) -> CacheEffect {
+        guard var collection else { return value.map { .store($0, expiresAt: expiresAt) } ?? .remove }
+        guard let change = effect.relativeChange else {
+            return .edit(CollectionChange(base: collection.value, expiresAt: expiresAt))
+        }
+        return .edit(
+            CollectionChange(edits: change.edits.map { collection.apply($0) }.reversed(), expiresAt: expiresAt)
+        )
+    }
+}
+
+extension CacheEffect {
+    /// The change, if it has a meaning only for the collection that it was made for.
+    var relativeChange: CollectionChange? {
+        if case .edit(let change) = self, change.base == nil { change } else { nil }
+    }
+
+    var expiresAt: UInt64 {
+        switch self {
+        case .none, .remove: 0
+        case .store(_, let end): end
+        case .edit(let change): change.expiresAt
+        }
+    }
+
+    var bytes: Int {
+        switch self {
+        case .none, .remove: 0
+        case .store(let value, _): value.count
+        case .edit(let change): change.bytes
+        }
+    }
+}

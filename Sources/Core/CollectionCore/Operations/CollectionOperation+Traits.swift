@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+
+/// What can be said of an operation without its collection.
+extension CollectionOperation {
+    /// The members that it names or draws, and its bytes in a message.
+    package var size: (members: Int, bytes: Int) {
+        switch action {
+        case .push(let elements, _, _):
+            (1 + (elements.count - 1) / CollectionLimits.pushesPerMember, elements.reduce(0) { $0 + $1.count + 2 })
+        case .values(let names), .lengths(let names), .delete(let names):
+            (names.count, names.reduce(0) { $0 + $1.count + 2 })
+        case .put(let members, _), .score(let members, _):
+            (members.count, members.reduce(0) { $0 + $1.name.count + $1.value.count + 4 })
+        case .add(_, let bytes), .rank(let bytes, _), .replace(_, let bytes), .append(let bytes, _, _, _):
+            (1, bytes.count + 16)
+        case .addDecimal(let one, let other), .insert(let one, let other, _): (1, one.count + other.count + 4)
+        case .positions(let search), .removeEqual(let search): (1, search.element.count)
+        case .read(let selection), .countSelected(let selection), .remove(let selection, _):
+            switch selection.bounds {
+            case .ranks: (1, 0)
+            case .keys(let start, let end), .names(let start, let end): (1, (start?.count ?? 0) + (end?.count ?? 0))
+            }
+        case .scan(_, _, let pattern): (1, pattern?.bytes.count ?? 0)
+        case .sample(let count, _, _): (max(1, min(count, CollectionLimits.handledMembers)), 0)
+        case .count, .trim, .shorten, .lastID: (1, 0)
+        }
+    }
+
+    package var addsContent: Bool {
+        switch action {
+        case .put, .add, .addDecimal, .score, .push, .replace, .insert, .append: true
+        default: false
+        }
+    }
+
+    /// Whether its answer may be as long as a member.
+    package var returnsMembers: Bool {
+        switch action {
+        case .read, .values, .scan, .sample, .positions, .remove(_, returnsMembers: true): true
+        default: false
+        }
+    }
+
+    /// Whether its answer tells more of the content than a count of changes does.
+    package var showsContent: Bool {
+        switch action {
+        case .add, .addDecimal: true
+        case .score(_, let options): options.contains(.increments)
+        default: returnsMembers || !isWrite
+        }
+    }
+
+    /// Whether programs use it to point others at data under other keys.
+    package var announces: Bool {
+        switch action {
+        case .push, .score, .append: true
+        case .put: type == .set
+        default: false
+        }
+    }
+
+    /// Returns the operation that puts back what this pop has returned.
+    package func restoring(_ members: Members) -> CollectionOperation? {
+        guard case .remove(let end, _) = action else { return nil }
+        guard type == .list else { return Self(type, .score(members.all, .onlyNew), isMove: true) }
+        return Self(
+            type,
+            .push(members.all.reversed().map(\.name), atHead: !end.isReversed, creates: true),
+            isMove: true
+        )
+    }
+}

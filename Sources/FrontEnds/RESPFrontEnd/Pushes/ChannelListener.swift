@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineLoopSupport
+import SynclinePrimitives
+import SynclineServices
+
+/// The channels and patterns of one connection.
+final class ChannelListener {
+    /// What a subscription takes beyond its name, here and in the hub.
+    private static let topicBytes = 320
+
+    private(set) var topics: Set<Topic> = []
+    /// The budget for the messages that the client has not taken.
+    var backlog = Reservation()
+    private let subscriber: Subscriber
+    private let hub: ChannelHub
+    private let budget: RequestBudget
+    private var bytes = 0
+    private var reservation = Reservation()
+
+    init(_ subscriber: Subscriber, at hub: ChannelHub, budget: RequestBudget) {
+        self.subscriber = subscriber
+        self.hub = hub
+        self.budget = budget
+    }
+
+    func add(_ topic: Topic) throws(Problem) {
+        guard !topics.contains(topic) else { return }
+        guard topics.count < ChannelLimits.topics else {
+            throw Problem(.limit, "a connection may have \(ChannelLimits.topics) channels and patterns")
+        }
+        do { try reservation.grow(to: bytes, from: budget) } catch { throw Problem(error) }
+        guard topic.isOfNode || hub.add(subscriber, to: topic) else {
+            throw Problem(.limit, "the patterns of a node may have \(ChannelLimits.patternBytes) bytes together")
+        }
+        topics.insert(topic)
+        bytes += topic.name.count + Self.topicBytes
+    }
+
+    func remove(_ topic: Topic) {
+        guard topics.remove(topic) != nil else { return }
+        hub.remove(subscriber, from: topic)
+        bytes -= topic.name.count + Self.topicBytes
+        guard bytes < reservation.bytes / 4 else { return }
+        topics = Set(Array(topics))
+        reservation = Reservation()
+        try? reservation.grow(to: bytes, from: budget)
+    }
+
+    func end() {
+        for topic in exchange(&topics, with: []) { hub.remove(subscriber, from: topic) }
+    }
+}
+
+extension Topic {
+    /// Whether only the node itself publishes on it.
+    var isOfNode: Bool {
+        !isPattern
+            && (name.elementsEqual(RESPConnectionHandler.invalidationChannel.utf8)
+                || name.elementsEqual("+switch-master".utf8))
+    }
+}

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclineCollectionCore
+import SynclineEngine
+import SynclinePorts
+import SynclinePrimitives
+import SynclineReplica
+import SynclineServices
+
+/// Producers and workers with blocking pops. No job comes twice, none is lost but with an answer, and in calm none
+/// lies in a list for which a worker waits.
+final class ListWorkers {
+    private static let timeout = Interval.milliseconds(5_000)
+
+    private unowned let world: Simulation
+    private var random: SeededRandom
+    private let lists = ["urgent", "usual", "taken"].map { CacheKey($0) }
+    private var lastJob = 0
+    /// The jobs that were confirmed and have not come out.
+    private var open = OrderedMap<Int, (list: CacheKey, since: WorldTime)>()
+    private var delivered = LookupTable<Int, Bool>()
+    /// The pops that have no certain answer, each of which may have taken a job.
+    private var doubtful = 0
+
+    init(in world: Simulation, seed: UInt64) {
+        self.world = world
+        random = SeededRandom(seed: seed)
+    }
+
+    func begin() {
+        produce()
+        for _ in 0...random.below(4) { work() }
+    }
+
+    /// Calls `body` soon at some node, and `again` if there is none.
+    private func connect(
+        within pause: UInt64,
+        again: @escaping () -> Void,
+        _ body: @escaping (SimProcess, SimProcess.Connection) -> Void
+    ) {
+        world.after(random.interval(from: .microseconds(10), to: .milliseconds(pause))) { [unowned self] in
+            guard world.phase == .chaos else { return }
+            guard let process = world.nodes[Int(random.below(UInt64(world.nodes.count)))].process else {
+                return again()
+            }
+            process.accept(client: Int(random.below(6)), timeout: Self.timeout) { body(process, $0) }
+        }
+    }
+
+    private func produce() {
+        world.after(.milliseconds(random.chance(1, in: 12) ? 1_200 : random.below(12))) { [unowned self] in
+            if world.phase == .chaos { produce() }
+        }
+        connect(within: 1, again: {}) { [unowned self] process, connection in
+            lastJob += 1
+            let list = lists[Int(random.below(2))]
+            let push = CollectionOperation(.list, .push([SerialOrder.value([lastJob])], atHead: false, creates: true))
+            let answered = process.whileAlive { [unowned self, job = lastJob] (result: CacheResult) in
+                if case .written = result, delivered[job] == nil { open[job] = (list, world.now) }
+            }
+            connection.caller.cache.perform(
+                .write(list, .collection(push), CacheWriteOptions()),
+                as: "RPUSH",
+                completion: answered
+            )
+        }
+    }
+
+    private func work() {
+        // A worker whose node has died comes back too.
+        var hasEnded = false
+        let again = { [unowned self] in if !exchange(&hasEnded, with: true) { work() } }
+        if world.phase == .chaos { world.after(.milliseconds(2_000), again) }
+        connect(within: 3, again: again) { [unowned self] process, connection in
+            guard let budget = process.engine?.context.budget else { return }
+            let shared = process.scripts.loop(connection.port.loop, budget)
+            let host = ScriptHost(process.scripts, loop: shared, accessContext: connection.caller.accessContext) {
+                _,
+                _,
+                _ in invariantFailure("a pop runs no script")
+            }
+            let moves = random.chance(1, in: 5)
+            let pop = CollectionOperation(.list, .remove(Selection(limit: 1), returnsMembers: true))
+            var request = CollectionRequest(
+                keys: [lists[0], lists[moves ? 2 : 1]],
+                program: moves ? .moveElement(fromHead: true, toHead: false) : .popFirst(pop)
+            )
+            request.timeout = random.chance(1, in: 2) ? 1 + random.below(20) : 1_000
+            // A move keeps its job, whatever becomes of the answer.
+            if !moves { doubtful += 1 }
+            let answered = process.whileAlive { [unowned self, request, began = world.now] (result: CacheResult) in
+                if !moves, case .collected = result { doubtful -= 1 }
+                judge(result, of: request, since: began)
+                again()
+            }
+            let wait = connection.caller.cache.wait(request, as: "BLPOP", by: host, completion: answered)
+            guard random.chance(1, in: 8) else { return }
+            world.probes.hit(.popAbandoned)
+            wait?.abandon()
+        }
+    }
+
+    private func judge(_ result: CacheResult, of request: CollectionRequest, since began: WorldTime) {
+        guard let jobs = result.seen else { return }
+        for job in jobs {
+            world.violations.expect(delivered[job] == nil, .exactlyOnce, "job \(job) has come out twice")
+            delivered[job] = true
+            open[job] = nil
+            if began + .milliseconds(200) < world.now { world.probes.hit(.popWaited) }
+        }
+        guard jobs.isEmpty, world.swarm.faults.isEmpty, began > .zero + .milliseconds(3_000) else { return }
+        for (job, place) in open
+        where request.keys.contains(place.list) && max(place.since, began) + .milliseconds(600) < world.now {
+            world.violations.expect(
+                !stored(in: place.list).contains(job),
+                .liveness,
+                "a worker has slept beside job \(job)"
+            )
+        }
+    }
+
+    private func stored(in list: CacheKey) -> [Int] {
+        let shard = CacheKey.shard(hash: list.hash, count: world.swarm.shards)
+        return SerialOrder.list(world.checkers.witnesses[Int(shard.rawValue)].state.cache.current(list)?.joined)
+    }
+
+    func checkNoneIsLost() {
+        let kept = lists.flatMap(stored)
+        let lost = open.keys.filter { !kept.contains($0) }
+        world.violations.expect(
+            lost.count <= doubtful,
+            .cacheDurability,
+            "jobs \(lost) are lost, but only \(doubtful) answers"
+        )
+        world.violations.expect(Set(kept).count == kept.count, .exactlyOnce, "a job is in the lists twice")
+    }
+}

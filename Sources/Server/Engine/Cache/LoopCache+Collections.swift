@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import Synchronization
+import SynclineCacheCore
+import SynclineCollectionCore
+import SynclinePlacementCore
+import SynclinePorts
+import SynclinePrimitives
+import SynclineReplica
+import SynclineStorage
+import SynclineTelemetry
+
+extension LoopCache {
+    var lackOfCollections: CacheFailure? {
+        guard loop.backingStore == nil else {
+            return .unsupported(reason: "Syncline has no collections while Redis is its backing store")
+        }
+        return lackOfLevel
+    }
+
+    private var lackOfLevel: CacheFailure? {
+        has(.collections, from: ClusterMap.collectionLevel) ? nil : .needsUpgrade(for: "collections and BITFIELD")
+    }
+
+    /// Returns why the operation must not be sent to any home.
+    func obstacle(to operation: CacheOperation) -> CacheFailure? {
+        guard operation.needsCollectionLevel else { return nil }
+        return operation.isOfCollection ? lackOfCollections : lackOfLevel
+    }
+
+    func consult(_ question: Consultation, timeout: Interval, completion: @escaping (Finding?) -> Void) {
+        let shard = cache.stripe(question.key.hash).shard
+        guard owner(shard) === loop else {
+            let caller = NIOLoopBound(completion, eventLoop: loop.loop)
+            return loop.handOver(to: owner(shard)) { [home = loop] owner in
+                owner.cache.consult(question, timeout: timeout) { found in
+                    owner.handOver(to: home) { _ in caller.value(found) }
+                }
+            }
+        }
+        let own = loop.trusted(shard)
+        if let whole = own?.replica.state.cache.collection(question.key, at: question.version) {
+            loop.context.metrics.cache.collections.replicaLooks.increment()
+            return completion(.whole(whole))
+        }
+        let isBehind = own.map { $0.replica.state.applied.rawValue < question.version.index } ?? false
+        askHome(question, isBehind: isBehind, until: clock.now() + timeout, completion: completion)
+    }
+
+    /// - Parameter earlier: The pages of the answer that have come.
+    private func askHome(
+        _ question: Consultation,
+        isBehind: Bool = false,
+        after earlier: Members? = nil,
+        until deadline: Instant,
+        completion: @escaping (Finding?) -> Void
+    ) {
+        loop.context.metrics.cache.collections.homeLooks.increment()
+        let shard = cache.stripe(question.key.hash).shard
+        loop.submit(.cache(.consult(question, isBehind: isBehind)), to: shard, timeout: deadline.since(clock.now())) {
+            guard case .cache(.consulted(var found?)) = $0 else { return completion(nil) }
+            guard case .members(let page) = found.answer else { return completion(.fromHome(found)) }
+            var members = earlier ?? page
+            if earlier != nil { members.append(page) }
+            found.answer = .members(members)
+            guard found.hasMore else { return completion(.fromHome(found)) }
+            var next = question
+            next.copy = found.copy
+            next.skipped = members.count
+            self.askHome(next, after: members, until: deadline, completion: completion)
+        }
+    }
+
+    /// Finds the key's stub for a report, and changes no line.
+    func findStub(of key: CacheKey, timeout: Interval, completion: @escaping (CacheCollection?) -> Void) {
+        guard lackOfCollections == nil else { return completion(nil) }
+        loop.submit(.cache(.peek([key], maxBytes: 64 << 10)), to: cache.stripe(key.hash).shard, timeout: timeout) {
+            guard case .cache(.peeked(let found)) = $0 else { return completion(nil) }
+            completion(found.first??.collection?.stub)
+        }
+    }
+
+    /// Tells each replica what the node's others leave of their shares of the store.
+    func lendSpareRoom() {
+        for stripe in cache.stripes where owner(stripe.shard) === loop {
+            let spare = loop.hosted[Int(stripe.shard.rawValue)].map {
+                loop.storeShare(of: $0) - $0.replica.state.cache.store.bytes
+            }
+            stripe.spareBytes.store(spare ?? 0, ordering: .relaxed)
+        }
+        let total = cache.stripes.reduce(0) { $0 + $1.spareBytes.load(ordering: .relaxed) }
+        for case let hosted? in loop.hosted {
+            let own = cache.stripes[Int(hosted.shard.rawValue)].spareBytes.load(ordering: .relaxed)
+            hosted.replica.lend(spareBytes: max(0, total - own))
+        }
+    }
+}

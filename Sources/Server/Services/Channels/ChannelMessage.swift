@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
+
+package struct ChannelMessage: Sendable, Equatable {
+    package let channel: [UInt8]
+    package let payload: [UInt8]
+
+    package init(channel: [UInt8], payload: [UInt8]) {
+        self.channel = channel
+        self.payload = payload
+    }
+
+    package var bytes: Int { channel.count + payload.count + 64 }
+}
+
+/// What PUBSUB asks of every node.
+package enum ChannelQuestion: Sendable, Equatable {
+    case channels(KeyPattern)
+    case subscribers([[UInt8]])
+    case patterns
+}
+
+/// A channel or a pattern of channels.
+package struct Topic: Sendable, Hashable {
+    package let name: [UInt8]
+    package let isPattern: Bool
+
+    package init(_ name: [UInt8], isPattern: Bool = false) {
+        self.name = name
+        self.isPattern = isPattern
+    }
+}
+
+package enum ChannelLimits {
+    package static let nameBytes = 1_024
+    /// The topics of one connection.
+    package static let topics = 131_072
+    /// The bytes of a node's patterns, against all of which each message is matched.
+    package static let patternBytes = 64 << 10
+    /// The bytes by which a subscriber or a node may be behind.
+    package static let backlogBytes = 32 << 20
+    /// The names in one node's answer to PUBSUB.
+    package static let listedNames = 16_384
+}
+
+/// One node's answer to a message or a question.
+struct ChannelReport {
+    var counts: [Int] = []
+    /// The names, or nil if they are too many.
+    var names: [[UInt8]]? = []
+
+    mutating func add(_ other: ChannelReport) {
+        for (place, count) in zip(counts.indices, other.counts) { counts[place] &+= count }
+        names = other.names.flatMap { more in names.map { $0 + more } }
+    }
+}
+
+/// What the hubs of two nodes tell each other.
+enum ChannelNote: ByteCodable {
+    /// The sender's process and the number of messages that it has published, which come first on a link.
+    case greeting(origin: UInt64, published: UInt64)
+    case message(ticket: UInt64, number: UInt64, ChannelMessage)
+    case question(ticket: UInt64, ChannelQuestion)
+    /// The answer to either, with the length of the note that it confirms.
+    case report(ticket: UInt64, bytes: Int, ChannelReport)
+
+    var encoded: [UInt8] {
+        var writer = ByteWriter()
+        writer.put(self)
+        return writer.bytes
+    }
+
+    func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .greeting(let origin, let published): writer.put(Byte(1), origin, published)
+        case .message(let ticket, let number, let message):
+            writer.put(Byte(2), ticket, number, Blob(message.channel), Blob(message.payload))
+        case .question(let ticket, .channels(let pattern)): writer.put(Byte(3), ticket, Blob(pattern.bytes))
+        case .question(let ticket, .subscribers(let channels)): writer.put(Byte(4), ticket, channels.map(Blob.init))
+        case .question(let ticket, .patterns): writer.put(Byte(5), ticket)
+        case .report(let ticket, let bytes, let report):
+            writer.put(Byte(6), ticket, UInt64(bytes), report.counts, report.names?.map(Blob.init))
+        }
+    }
+
+    init(decoding reader: inout ByteReader) throws(DecodingError) {
+        switch try reader.u8() {
+        case 1: self = try .greeting(origin: reader.read(), published: reader.read())
+        case 2:
+            self = try .message(
+                ticket: reader.read(),
+                number: reader.read(),
+                ChannelMessage(channel: reader.channel(), payload: reader.blob())
+            )
+        case 3: self = try .question(ticket: reader.read(), .channels(KeyPattern(reader.channel())))
+        case 4: self = try .question(ticket: reader.read(), .subscribers(reader.channels()))
+        case 5: self = try .question(ticket: reader.read(), .patterns)
+        case 6:
+            self = try .report(
+                ticket: reader.read(),
+                bytes: reader.count(limit: .max, "note"),
+                ChannelReport(counts: reader.read(), names: reader.bool() ? reader.channels() : nil)
+            )
+        case let tag: throw .unknownTag(what: "note about channels", value: UInt64(tag))
+        }
+    }
+}
+
+extension ByteReader {
+    fileprivate mutating func channel() throws(DecodingError) -> [UInt8] {
+        try blob(limit: ChannelLimits.nameBytes, "channel")
+    }
+
+    fileprivate mutating func channels() throws(DecodingError) -> [[UInt8]] {
+        try list(limit: ChannelLimits.listedNames, "channels") { reader throws(DecodingError) in try reader.channel() }
+    }
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclineCacheCore
+package import SynclineCollectionCore
+import SynclineLoopSupport
+import SynclinePorts
+
+/// A command for collections, with its keys.
+package struct CollectionRequest: Sendable, Equatable {
+    package let keys: [CacheKey]
+    package var program: CollectionProgram
+    /// The milliseconds for which it may wait outside a transaction, with zero for no limit.
+    package var timeout: UInt64?
+    /// The most entries of each stream after a wait, or a negative number for all.
+    package var limit = -1
+
+    package init(keys: [CacheKey], program: CollectionProgram) {
+        self.keys = keys
+        self.program = program
+    }
+
+    /// Its operation, if all that it does is to read one key at once.
+    package var loneRead: CollectionOperation? {
+        guard keys.count == 1, timeout == nil, case .each(let operations) = program, !operations[0].isWrite else {
+            return nil
+        }
+        return operations[0]
+    }
+
+    var writtenKeys: [CacheKey] { Array(keys[program.writtenPlaces(of: keys.count)]) }
+
+    /// The keys whose members it may show.
+    var sources: [CacheKey] {
+        switch program {
+        case .each, .popFirst: keys
+        case .moveElement, .moveMember: [keys[0]]
+        case .combine(let combination): keys.dropLast(combination.goal == .store ? 1 : 0)
+        }
+    }
+}
+
+extension Members {
+    /// The bytes that they count for in a reply, which also stand for the work of writing each.
+    package var weight: Int { bytes + 64 * count }
+}
+
+extension CollectionAnswer {
+    package var memberCount: Int { if case .members(let members) = self { members.count } else { 0 } }
+    var weight: Int { if case .members(let members) = self { members.weight } else { bytes } }
+}
+
+extension CacheService {
+    func perform(
+        _ request: CollectionRequest,
+        by host: ScriptHost?,
+        isUse: Bool,
+        completion: @escaping (CacheResult) -> Void
+    ) {
+        let transact = {
+            self.run(RequestTransaction(requests: [.collections(request)]), host, isUse: isUse, completion)
+        }
+        guard let operation = request.loneRead else { return transact() }
+        let key = request.keys[0]
+        if let refusal = CacheOperation.collection(operation).validate(key: key) {
+            return completion(.failed(Problem(refusal)))
+        }
+        let answer = { [budget] (found: CollectionAnswer) in
+            completion(
+                budget.hasRoom(for: found.bytes)
+                    ? .collected([found], keys: request.keys) : .failed(Problem(budget.shortfall(of: found.bytes)))
+            )
+        }
+        perform(.read(key), isUse: isUse) { [self] result in
+            guard case .read(let read) = result else { return completion(result) }
+            guard let collection = read.collection else {
+                return answer(read.value == nil ? operation.evaluate(on: nil).answer : .refused(.wrongType))
+            }
+            if let found = collection.answer(operation) { return answer(found) }
+            port.consult(Consultation(key, at: read.version, operation: operation), timeout: timeout) { [self] in
+                switch $0 {
+                case .whole(let whole): answer(operation.evaluate(on: whole.value).answer)
+                case .fromHome(let found): answer(found.answer)
+                // The key keeps changing, so the read takes its turn among the writes at the home.
+                case nil:
+                    write(key, .collection(operation), CacheWriteOptions()) {
+                        switch $0 {
+                        case .answered(.collection(let found, _), _): answer(found)
+                        case .answered(.refused(.answerTooLong), _): transact()
+                        case .failed(.unknown(let reason)):
+                            completion(.failed(Problem(CacheFailure.unavailable(reason: reason))))
+                        default: completion(CacheResult($0))
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

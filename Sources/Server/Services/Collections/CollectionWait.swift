@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import SynclineCacheCore
+import SynclineCollectionCore
+import SynclinePorts
+import SynclinePrimitives
+
+/// One blocking command. It makes ordinary attempts, and sleeps in the loop's `WaitingRoom` between them.
+package final class CollectionWait {
+    package static let maxKeys = 1_024
+    private static let longestMilliseconds: UInt64 = 1 << 40
+
+    let service: CacheService
+    /// Its place in the room, once it has slept.
+    var place: UInt64?
+    private(set) var isAsleep = false
+    private var request: CollectionRequest
+    private let host: ScriptHost
+    private var completion: ((CacheResult) -> Void)?
+    private var timer: Scheduled<Void>?
+    /// The version of each key for which it was last woken.
+    private var tried: [CacheKey: CacheVersion] = [:]
+    /// Its answer if the attempt that is under way finds nothing, once it may wait no longer.
+    private var ending: CacheResult?
+    private var hasLostClient = false
+    /// The work that is next. Answers that come at once must not nest.
+    private var next: (() -> Void)?
+    private var isDriving = false
+
+    init(
+        _ request: CollectionRequest,
+        by host: ScriptHost,
+        service: CacheService,
+        completion: @escaping (CacheResult) -> Void
+    ) {
+        self.request = request
+        self.host = host
+        self.service = service
+        self.completion = completion
+    }
+
+    var keys: [CacheKey] { request.sources }
+    private var room: WaitingRoom { host.loop.waitingRoom }
+
+    var type: CollectionType {
+        switch request.program {
+        case .popFirst(let pop): pop.type
+        case .each: .stream
+        default: .list
+        }
+    }
+
+    func begin() {
+        if let timeout = request.timeout.take(), (1...Self.longestMilliseconds).contains(timeout) {
+            timer = service.loop.assumeIsolated().scheduleTask(in: .milliseconds(Int64(timeout))) { self.cancel() }
+        }
+        attempt(from: 0)
+    }
+
+    /// Ends the wait as a timeout or with the problem. A pop that is under way is delivered instead.
+    package func cancel(with problem: Problem? = nil) {
+        let result = problem.map(CacheResult.failed) ?? .collected([], keys: [])
+        ending = result
+        #if PLANTED_BUGS
+            if PlantedServiceBug.current == .timeoutDropsPop { end(result) }
+        #endif
+        if isAsleep { end(result) }
+    }
+
+    /// Ends the wait, and puts back what a pop that is under way takes.
+    /// - Parameter mayStillRead: Whether the client has only closed its side. It then gets what needed no wait.
+    package func abandon(mayStillRead: Bool = false) {
+        hasLostClient = !mayStillRead || place != nil
+        cancel()
+    }
+
+    func wake(for key: CacheKey, at version: CacheVersion) {
+        guard isAsleep, tried.updateValue(version, forKey: key) != version else { return }
+        isAsleep = false
+        attempt(from: 0)
+    }
+
+    func end(_ result: CacheResult) {
+        guard let completion = completion.take() else { return }
+        isAsleep = false
+        timer.take()?.cancel()
+        room.remove(self)
+        completion(result)
+    }
+
+    // MARK: Attempts
+
+    private func attempt(from first: Int) {
+        next = { self.look(at: first) }
+        guard !exchange(&isDriving, with: true) else { return }
+        while let step = next.take() { step() }
+        isDriving = false
+    }
+
+    private func look(at position: Int) {
+        guard position < keys.count else { return sleep() }
+        guard type != .stream, !room.flowing.contains(keys[position]) else { return take(at: position) }
+        service.perform(.read(keys[position]), keepsValues: false) { [self] in
+            guard case .read(let read) = $0 else { return end($0) }
+            // As in Redis, a key that gets another type does not end a wait.
+            let isWorthTrying = place == nil ? read.value != nil : read.collection?.type == type
+            if isWorthTrying, !hasLostClient { take(at: position) } else { attempt(from: position + 1) }
+        }
+    }
+
+    private func take(at position: Int) {
+        let key = keys[position]
+        guard case .popFirst(let pop) = request.program else {
+            return service.perform(request, by: host, isUse: true) { [self] result in
+                let answered = if case .transacted(let done) = result { done.results[0] } else { result }
+                guard case .collected(let answers, _) = answered else { return end(answered) }
+                let hasFound = answers.contains(where: \.endsWait)
+                room.notePop(of: key, hasSucceeded: hasFound)
+                guard !hasFound else { return end(answered) }
+                fixLastIDs(answers)
+                sleep()
+            }
+        }
+        service.write(key, .collection(pop), CacheWriteOptions()) { [self] result in
+            guard case .answered(.collection(let answer, let hasPopped), _) = result else {
+                return end(CacheResult(result))
+            }
+            room.notePop(of: key, hasSucceeded: hasPopped)
+            guard answer.endsWait, place == nil || answer != .refused(.wrongType) else {
+                return attempt(from: position + 1)
+            }
+            guard hasLostClient, case .members(let members) = answer, let push = pop.restoring(members) else {
+                return end(.collected([answer], keys: [key]))
+            }
+            service.write(key, .collection(push), CacheWriteOptions()) { [self] in
+                if case .failed = CacheResult($0) { end(CacheResult($0)) } else { sleep() }
+            }
+        }
+    }
+
+    /// XREAD's `$` stands for the last id at its first look.
+    private func fixLastIDs(_ answers: [CollectionAnswer]) {
+        guard case .each(var reads) = request.program else { return }
+        for case (let position, .id(let last)) in answers.enumerated() {
+            reads[position] = CollectionOperation(
+                .stream,
+                .read(Selection(.keys(start: last.next?.bytes, end: nil), limit: request.limit))
+            )
+        }
+        request.program = .each(reads)
+    }
+
+    private func sleep() {
+        if let ending { return end(ending) }
+        isAsleep = true
+        room.admit(self)
+    }
+}
+
+extension CollectionAnswer {
+    fileprivate var endsWait: Bool {
+        switch self {
+        case .members(let members): members.count > 0
+        case .refused: true
+        default: false
+        }
+    }
+}

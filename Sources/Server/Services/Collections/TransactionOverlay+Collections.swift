@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclineCollectionCore
+
+/// What an overlay has found out about its stubs for the next request.
+struct Consultations {
+    var hasStubs = false
+    /// The findings, in the order in which the request needs them.
+    var findings: [Finding] = []
+    /// The questions for which a trial of the request had no finding.
+    private(set) var unanswered: [Consultation] = []
+
+    /// Returns the operation's answer, or nil if the draft can give it.
+    mutating func settle(_ operation: CollectionOperation?, of key: CacheKey, in draft: inout KeyDraft) -> CacheAnswer?
+    {
+        guard let question = draft.consultation(for: operation, of: key) else { return nil }
+        guard findings.isEmpty else { return draft.take(findings.removeFirst(), for: operation) }
+        unanswered.append(question)
+        return .collection(.refused(.invalid), isChange: false)
+    }
+}
+
+/// The keys of one command on an overlay.
+private struct OverlayKeys: CollectionKeys {
+    let keys: [CacheKey]
+    var overlay = TransactionOverlay(encryption: nil)
+    /// The cache's own refusal, which ends the program.
+    var refusal: CacheRefusal?
+
+    var count: Int { keys.count }
+
+    mutating func perform(_ operation: CollectionOperation, at place: Int) -> CollectionAnswer {
+        switch overlay.write(keys[place], .collection(operation)).answer {
+        case .collection(let answer, _): return answer
+        case .refused(let reason):
+            refusal = reason
+            return .refused(.invalid)
+        // The key is forwarded, and its home answers later.
+        default: return .nothing
+        }
+    }
+
+    mutating func store(_ value: CollectionValue, at place: Int) {
+        let written = overlay.write(keys[place], value.exists ? .setCollection(value, expiry: .never) : .delete)
+        if case .refused(let reason) = written.answer { refusal = reason }
+    }
+}
+
+extension TransactionOverlay {
+    mutating func perform(_ request: CollectionRequest) -> CacheResult {
+        var keys = OverlayKeys(keys: request.keys)
+        swap(&self, &keys.overlay)
+        defer { swap(&self, &keys.overlay) }
+        let answers: [CollectionAnswer]
+        do { answers = try request.program.run(on: &keys) } catch { answers = [.refused(error)] }
+        return keys.refusal.map { .failed(Problem($0)) } ?? .collected(answers, keys: request.keys)
+    }
+}
+
+extension CacheRequest {
+    var loneCollectionOperation: (key: CacheKey, operation: CollectionOperation)? {
+        switch self {
+        case .write(let key, .collection(let operation), _): (key, operation)
+        case .collections(let request): request.loneRead.map { (request.keys[0], $0) }
+        default: nil
+        }
+    }
+}
+
+extension CollectionOperation {
+    /// Returns the number of bytes that take about as long to copy.
+    func work(answering answer: CollectionAnswer, on collection: CacheCollection?) -> Int {
+        let searched =
+            switch action {
+            case .insert, .positions, .removeEqual: collection?.count ?? 0
+            default: 0
+            }
+        return 4_096 * size.members + 4 * answer.weight + 32 * searched
+    }
+}

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Fills and reads keys of every type."""
+
+from harness import fields
+
+from .cache import pipeline
+
+READS = {"string": ["GET"], "hash": ["HGETALL"], "set": ["SMEMBERS"], "zset": ["ZRANGE", 0, -1, "WITHSCORES"],
+         "list": ["LRANGE", 0, -1], "stream": ["XRANGE", "-", "+"]}
+
+
+def fill_collections(client, suffix, count):
+    """Stores a collection of each type, under its first letter and the suffix. Above 256 members it is large."""
+    names = [f"m{number}" for number in range(count)]
+    client.must("HSET", f"h{suffix}", *[word for number, name in enumerate(names) for word in (name, number)])
+    client.must("SADD", f"s{suffix}", *names)
+    client.must("ZADD", f"z{suffix}", *[word for number, name in enumerate(names) for word in (number / 4, name)])
+    client.must("RPUSH", f"l{suffix}", *names)
+    pipeline(client, [("XADD", f"x{suffix}", "1-*", "name", name) for name in names])
+
+
+def contents(client, pattern="*"):
+    """Returns each key's type, its value in a form that can be compared, and whether it expires."""
+    def content(key):
+        kind = client.must("TYPE", key)
+        value = client.must(READS[kind][0], key, *READS[kind][1:])
+        return [kind, {"hash": fields, "set": sorted}.get(kind, lambda same: same)(value), client("TTL", key) > 0]
+
+    return {key: content(key.encode("latin-1")) for key in client.must("KEYS", pattern)}
