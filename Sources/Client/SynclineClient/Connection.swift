@@ -59,6 +59,7 @@ final class Connection: Sendable {
         to endpoint: Endpoint,
         token: String?,
         timeout: Duration,
+        greets: Bool = true,
         onPush: @escaping @Sendable ([RESPValue]) -> Void = { _ in }
     ) async throws(ConnectionFailure) -> Connection {
         let connection: Connection
@@ -74,6 +75,7 @@ final class Connection: Sendable {
             let code = (error as? SynclineError)?.code
             throw ConnectionFailure(message: message, isRefusal: ConnectionCause.isRefusal(error), code: code)
         }
+        guard greets else { return connection }
         do {
             let greeting = try await connection.greet(token: token, timeout: timeout)
             return Connection(endpoint: endpoint, channel: connection.channel, greeting: greeting)

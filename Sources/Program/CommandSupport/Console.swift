@@ -29,7 +29,7 @@ package enum Console {
 
     package static var outIsTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
 
-    static var errorIsTerminal: Bool { isatty(STDERR_FILENO) == 1 }
+    package static var errorIsTerminal: Bool { isatty(STDERR_FILENO) == 1 }
 
     /// Colour is for people: on a terminal, and not with NO_COLOR (no-color.org).
     package static var usesColour: Bool {
