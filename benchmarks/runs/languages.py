@@ -12,13 +12,6 @@ from support.recipes import COMMANDS, DEBIAN, check_recipe
 from support.redis_server import redis_server
 
 FOLDER = Path(__file__).resolve().parent / "compatibility"
-# The uses that need more than strings. The table in docs/TRANSACTIONS.md warns of each.
-FAILURES = {"Sidekiq": "raises"} | {
-    f"{use}, {client}": "wrong" if client in silent else "raises"
-    for use, silent in [("Symfony lock", []), ("Symfony semaphore", ["phpredis"]), ("Laravel tags", []),
-                        ("Symfony RedisTagAwareAdapter", ["phpredis", "predis"]), ("Laravel throttle", ["phpredis"]),
-                        ("Laravel queue", ["phpredis"])]
-    for client in ("phpredis", "predis")}
 
 
 def outcomes(language: str, port: int) -> dict[str, str]:
@@ -40,7 +33,7 @@ def main() -> None:
             failures |= {use: outcome for use, outcome in ours.items() if outcome != "works"}
             for use, outcome in (ours | {f"LOCK.TAKE by {COMMANDS[language][0]}": "works"}).items():
                 print(f"{use:40} {'FAILS WITHOUT AN ERROR' if outcome == 'wrong' else outcome}", flush=True)
-    same(failures, FAILURES)
+    same(failures, {})
 
 
 if __name__ == "__main__":

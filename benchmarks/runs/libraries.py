@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes the calls of `library_calls.py` to a real Redis, where all must work, and then to three nodes.
-
-A call that needs only strings must work there too. Any other must be refused with an error.
-"""
+"""Makes the calls of `library_calls.py` to a real Redis and then to three nodes. All must work at both."""
 
 import logging
 import warnings
@@ -10,6 +7,7 @@ import warnings
 import redis
 
 from harness import HOST, Cluster
+from support.growth import begun
 from support.redis_server import redis_server
 
 from .library_calls import CALLS
@@ -27,16 +25,16 @@ logging.disable()
 warnings.simplefilter("ignore")
 with Cluster(3) as cluster, redis_server(cluster.folder) as (redis_port, _):
     cluster.start()
-    working, surprises = 0, []
-    for number, (library, what, lacks, work) in enumerate(CALLS):
+    begun(cluster)
+    working, failures = 0, []
+    for number, (library, what, work) in enumerate(CALLS):
         if error := failure(work, redis_port):
             raise AssertionError(f"{library}: {what} fails with Redis itself") from error
         error = failure(work, cluster[number % 3].port)
         working += not error
         print(f"{library:18} {what:34} {f'{type(error).__name__}: {error}'[:150] if error else 'works'}", flush=True)
-        is_refused = error and isinstance(error.__cause__ or error, redis.ResponseError)
-        if not (is_refused if lacks else error is None):
-            surprises.append(f"{library}: {what}")
+        if error:
+            failures.append(f"{library}: {what}")
     print(f"{working} of {len(CALLS)} calls of {len({each[0] for each in CALLS})} libraries work.")
-if surprises:
-    raise SystemExit(f"These calls did not end as expected: {surprises}")
+if failures:
+    raise SystemExit(f"These calls failed: {failures}")

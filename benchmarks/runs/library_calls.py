@@ -35,9 +35,8 @@ django.conf.settings.configure()
 CALLS = []
 
 
-def call(library, what, lacks=None):
-    """`lacks` names the data type or feature for want of which Syncline must refuse the call."""
-    return lambda work: CALLS.append((library, what, lacks, work))
+def call(library, what):
+    return lambda work: CALLS.append((library, what, work))
 
 
 def client(url):
@@ -94,7 +93,7 @@ def _(url):
     excludes(lambda: one.acquire() and one.extend(5) and one.reacquire(), one.release, two.acquire)
 
 
-@call("redis-py", "publish", lacks="pub/sub")
+@call("redis-py", "publish")
 def _(url):
     same(client(url).publish("news", "text"), 0)
 
@@ -194,7 +193,7 @@ async def _(cache):
     assert 0 < await cache.get_expire("n") <= 60
 
 
-@call("cashews", "tags", lacks="sets")
+@call("cashews", "tags")
 @with_cashews
 async def _(cache):
     await cache.set("k", 1, expire=60, tags=["t"])
@@ -296,25 +295,25 @@ def _(url):
     same(responses["k"].status_code, 204)
 
 
-@call("requests-cache", "redirects", lacks="hashes")
+@call("requests-cache", "redirects")
 def _(url):
     redirects = requests_cache.RedisCache(connection=client(url)).redirects
     redirects["from"] = "to"
     same(redirects["from"], "to")
 
 
-for name, strategy, lacks in [("fixed window", limits.strategies.FixedWindowRateLimiter, None),
-                              ("sliding window counter", limits.strategies.SlidingWindowCounterRateLimiter, None),
-                              ("moving window", limits.strategies.MovingWindowRateLimiter, "lists")]:
-    @call("limits", name, lacks)
+for name, strategy in [("fixed window", limits.strategies.FixedWindowRateLimiter),
+                       ("sliding window counter", limits.strategies.SlidingWindowCounterRateLimiter),
+                       ("moving window", limits.strategies.MovingWindowRateLimiter)]:
+    @call("limits", name)
     def _(url, strategy=strategy):
         storage = limits.storage.storage_from_string(url)
         same([strategy(storage).hit(limits.parse("2/day"), "ada") for _ in range(3)], [True, True, False])
         same(storage.reset(), 1)
 
 
-for name, lacks in ("fixed_window", None), ("sliding_window", None), ("gcra", None), ("token_bucket", "hashes"):
-    @call("throttled-py", name.replace("_", " "), lacks)
+for name in "fixed_window", "sliding_window", "gcra", "token_bucket":
+    @call("throttled-py", name.replace("_", " "))
     def _(url, name=name):
         limiter = throttled.Throttled(using=name, quota=throttled.per_day(2), store=throttled.RedisStore(server=url))
         same([limiter.limit("ada").limited for _ in range(3)], [False, False, True])
@@ -333,7 +332,7 @@ def _(url):
     same([next(numbers), next(numbers)], [1, 2])
 
 
-@call("pottery", "RedisDict", lacks="hashes")
+@call("pottery", "RedisDict")
 def _(url):
     same(dict(pottery.RedisDict({"a": 1}, redis=client(url), key="d")), {"a": 1})
 
@@ -352,13 +351,13 @@ def _(url):
     two.release()
 
 
-@call("python-redis-lock", "lock", lacks="lists")
+@call("python-redis-lock", "lock")
 def _(url):
     one, two = (redis_lock.Lock(client(url), "job", expire=60) for _ in range(2))
     excludes(one.acquire, one.release, lambda: two.acquire(blocking=False))
 
 
-@call("RQ", "enqueue", lacks="hashes, lists and sets")
+@call("RQ", "enqueue")
 def _(url):
     queue = rq.Queue(connection=client(url))
     queue.enqueue(operator.add, 1, 2)

@@ -94,7 +94,6 @@ foreach (['phpredis' => 3, 'predis' => 4] as $client => $database) {
         $queue->pushRaw('{"id": 1, "attempts": 0}');
         return $queue->pop() !== null;
     });
-    // This comes last, because it leaves PhpRedis' connection out of step.
     $try('Laravel tags', [], function () use ($laravel, $redis) {
         $laravel->tags('news')->put('tagged', 'old', 600);
         $laravel->tags('news')->flush();
