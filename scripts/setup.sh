@@ -124,6 +124,14 @@ case ${1:-build} in
             php-symfony-{cache,lock,semaphore,rate-limiter,http-foundation} php-illuminate-{cache,redis,queue}
         scripts/setup.sh libraries
         ;;
+    applications)
+        ensure_packages ruby ruby-{actioncable,redis,sidekiq} php-cli php-{redis,predis} \
+            php-symfony-{cache,lock,messenger,redis-messenger,semaphore} \
+            php-illuminate-{cache,events,redis,queue}
+        list=benchmarks/runs/programs/requirements-arq.txt
+        scripts/setup.sh libraries
+        packages_into .build-tools/arq "$list" "$(cat "$list")"
+        ;;
     libraries)
         ensure python3:python3 setpriv:util-linux redis-server:redis-server redis-benchmark:redis-tools
         list=benchmarks/runs/compatibility/requirements.txt
@@ -143,7 +151,7 @@ case ${1:-build} in
         python_packages
         ;;
     valkey)
-        ensure python3:python3 setpriv:util-linux tclsh:tcl
+        ensure python3:python3 setpriv:util-linux tclsh:tcl redis-server:redis-server
         python_packages
         ;;
     test)
@@ -173,6 +181,6 @@ case ${1:-build} in
         ;;
     *)
         fail "usage: setup.sh PURPOSE, which is build, checks, lint, quick, python, redis, frameworks, libraries," \
-            "languages, sqs, wrk, valkey, test, package, package-test or chart-test"
+            "languages, applications, sqs, wrk, valkey, test, package, package-test or chart-test"
         ;;
 esac

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Real programs that need collections and channels, first on a real Redis and then spread over three nodes.
+
+Each is judged by its results, because several libraries hide errors.
+"""
+
+import argparse
+import functools
+import sys
+import textwrap
+import time
+from collections.abc import Callable
+
+from .cache_figures import redis, syncline
+from .workers import FOLDER, JOBS, PHP_CLIENTS, PYTHON, programs, run_jobs
+
+# It takes three ports, and fails by an assertion.
+Application = Callable[[list[int]], object]
+
+
+def program(*command: object) -> Application:
+    def run(ports: list[int]) -> None:
+        with programs() as running:
+            running.run("program", [*command, *ports], {})
+
+    return run
+
+
+APPLICATIONS: dict[str, Application] = {
+    **{name: functools.partial(run_jobs, name) for name in JOBS},
+    "channels": program(*PYTHON, FOLDER / "channel_layers.py"),
+    "actioncable": program("ruby", FOLDER / "action_cable.rb"),
+    "cacheops-small": program(*PYTHON, FOLDER / "cached_queries.py", 20),
+    "cacheops-large": program(*PYTHON, FOLDER / "cached_queries.py", 6_000),
+    **{f"{framework}-{use}-{client}": program("php", FOLDER / "frameworks.php", f"{framework}_{use}", client)
+       for framework in ("laravel", "symfony") for use in ("tags", "locks") for client in PHP_CLIENTS},
+    "symfony-queue": program("php", FOLDER / "frameworks.php", "symfony_queue", "phpredis"),
+}
+# Symfony's Messenger needs consumer groups, which Syncline lacks. The program must get an error that says so.
+REFUSED = {("symfony-queue", "syncline")}
+
+
+def attempt(name: str, server: str, ports: list[int]) -> bool:
+    began, failure = time.monotonic(), ""
+    try:
+        APPLICATIONS[name](ports)
+    except AssertionError as error:
+        failure = str(error)
+    outcome = "works"
+    if (name, server) in REFUSED:
+        outcome = "is refused, as expected"
+        failure = "" if "UNSUPPORTED" in failure else f"It was not refused with UNSUPPORTED. {failure}"
+    print(f"{name:24} {server:9} {time.monotonic() - began:5.1f} s  {'FAILS' if failure else outcome}", flush=True)
+    if failure:
+        print(textwrap.indent(failure, "    "), flush=True)
+    return not failure
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("names", nargs="*", help=f"The beginnings of any of {', '.join(APPLICATIONS)}.")
+    parser.add_argument("--only", choices=["redis", "syncline"], help="Leave the other server out.")
+    options, failures = parser.parse_args(), []
+    for wanted in options.names:
+        if not any(name.startswith(wanted) for name in APPLICATIONS):
+            parser.error(f"there is no program {wanted}; choose from {', '.join(APPLICATIONS)}")
+    names = [name for name in APPLICATIONS if name.startswith(tuple(options.names) or "")]
+    for kind in [options.only] if options.only else ["redis", "syncline"]:
+        with redis() if kind == "redis" else syncline() as server:
+            for name in names:
+                server.control.must("FLUSHALL")
+                if not attempt(name, kind, (3 * server.ports)[:3]):
+                    failures.append(f"{name} on {kind}")
+    sys.exit(f"These failed: {', '.join(failures)}" if failures else 0)
+
+
+if __name__ == "__main__":
+    main()
