@@ -1,48 +1,79 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs `unit/multi` and `unit/scripting` of a checkout of Valkey 8.0.1 against three nodes.
-
-    valkey_tests VALKEY_CHECKOUT
+"""Runs units of the tests in a checkout of Valkey 8.0.1 against three nodes.
 
 Every test must pass, except those that compatibility/valkey-left-out.txt names and those whose own tags say that they
 need replication, DEBUG, `maxmemory`, several databases or a server of their own.
 """
 
+import argparse
 import collections
+import contextlib
 import pathlib
 import subprocess
-import sys
+from collections.abc import Iterator
 
 from harness import Cluster
+from support.growth import begun
+from support.redis_server import redis_server
 
 FOLDER = pathlib.Path(__file__).resolve().parent / "compatibility"
+UNITS = ["multi", "scripting", "type/hash", "type/set", "type/zset", "type/list", "type/stream", "pubsub", "scan",
+         "keyspace", "bitfield"]
+# The Redis of `--redis` lacks these as Syncline does, so it shows a test that the list should name.
+MISSING = """BITCOUNT BITOP BITPOS CONFIG DUMP FUNCTION GETBIT RESTORE SETBIT SORT SPUBLISH SSUBSCRIBE SUNSUBSCRIBE
+    SWAPDB XGROUP XINFO XREADGROUP XSETID ZDIFF ZDIFFSTORE ZINTER ZINTERCARD ZRANGESTORE ZUNION""".split()
+# Syncline must pass these, although Redis 7.0 does not.
+BEYOND_REDIS = ["~ ZRANK/ZREVRANK basics - *", "~ ZRANK - after deletion - *", "Nested MULTI are not allowed",
+                "~ EVAL - Scripts do not block on b*", "~ EVAL - Scripts do not block on XREAD * non empty stream"]
 
 
-def run_unit(checkout, port, unit, skip_path):
+def run_unit(checkout: pathlib.Path, port: int, unit: str, skip_path: str) -> dict[str, list[str]]:
     """Returns the lines of the tests by their outcome: ok, err, skip or ignore."""
-    done = subprocess.run(["tclsh", FOLDER / "valkey.tcl", str(port), skip_path, unit], cwd=checkout,
-                          stdout=subprocess.PIPE, errors="replace", timeout=900, check=True)
+    done = subprocess.run(["tclsh", FOLDER / "valkey.tcl", str(port), skip_path, f"unit/{unit}"], cwd=checkout,
+                          stdout=subprocess.PIPE, errors="replace", timeout=900)
     outcomes = collections.defaultdict(list)
     for line in done.stdout.splitlines():
         outcome, _, text = line.partition("\t")
         outcomes[outcome].append(text)
+    if done.returncode or not outcomes["ok"]:
+        outcomes["err"].append(f"{unit} ended early or passed no test.")
     return outcomes
 
 
-def main():
-    if len(sys.argv) != 2 or not pathlib.Path(sys.argv[1], "tests/test_helper.tcl").exists():
-        raise SystemExit(__doc__)
-    lines = (FOLDER / "valkey-left-out.txt").read_text().splitlines()
-    left_out, skipped, failures = {line for line in lines if line and not line.startswith("#")}, set(), []
-    with Cluster(3, flags=["--request-timeout-ms", 30_000]) as cluster:
+@contextlib.contextmanager
+def server(cluster: Cluster, is_redis: bool) -> Iterator[int]:
+    if is_redis:
+        settings = "\n".join(f'rename-command {name} ""' for name in MISSING)
+        with redis_server(cluster.folder, settings=settings) as (port, _):
+            yield port
+    else:
         cluster.start()
-        for unit in "unit/multi", "unit/scripting":
-            outcomes = run_unit(sys.argv[1], cluster[0].port, unit, cluster.write("skip", "\n".join(left_out)))
-            assert outcomes["ok"], outcomes
+        begun(cluster)
+        yield cluster[0].port
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("checkout", type=pathlib.Path)
+    parser.add_argument("units", nargs="*", help=f"Any of {', '.join(UNITS)}. The default is all.")
+    parser.add_argument("--redis", action="store_true", help="Test a Redis 7.0 instead, as a check of the list.")
+    options = parser.parse_intermixed_args()
+    if not (options.checkout / "tests/test_helper.tcl").exists():
+        parser.error(f"{options.checkout} is no checkout of Valkey")
+    if unknown := set(options.units) - set(UNITS):
+        parser.error(f"there is no unit {min(unknown)}; choose from {', '.join(UNITS)}")
+    lines = (FOLDER / "valkey-left-out.txt").read_text().splitlines()
+    left_out, skipped, failures = [line for line in lines if line and not line.startswith("#")], set(), []
+    left_out += BEYOND_REDIS if options.redis else []
+    with Cluster(3, flags=["--request-timeout-ms", 30_000]) as cluster, server(cluster, options.redis) as port:
+        for unit in options.units or UNITS:
+            outcomes = run_unit(options.checkout, port, unit, cluster.write("skip", "\n".join(left_out)))
             print(f"{unit}: {len(outcomes['ok'])} passed, {len(outcomes['err'])} failed, "
-                  f"{len(outcomes['skip'])} left out by the list, {len(outcomes['ignore'])} by their tags")
+                  f"{len(outcomes['skip'])} left out by the list, {len(outcomes['ignore'])} by their tags", flush=True)
             skipped.update(outcomes["skip"])
-            failures += ["\n    ".join(text.split("\t")[:3]) for text in outcomes["err"]]
-    failures += [f"The list names a test that is not there: {name}" for name in sorted(left_out - skipped)]
+            failures += ["\n    ".join(part[:500] for part in text.split("\t")[:3]) for text in outcomes["err"]]
+    if not options.units:
+        failures += [f"The list names a test that is not there: {name}" for name in left_out if name not in skipped]
     if failures:
         raise SystemExit("\n".join(failures))
 

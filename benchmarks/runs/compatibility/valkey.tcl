@@ -20,6 +20,8 @@ set ::left_out [split [contents [lindex $argv 1]] \n]
 set ::external 1
 set ::singledb 1
 set ::durable 1
+set ::ignoreencoding 1
+set ::ignoredigest 1
 set ::test_server_fd none
 set ::denytags {repl needs:repl needs:debug needs:config-maxmemory}
 
@@ -31,12 +33,40 @@ proc send_data_packet {channel status text {elapsed 0}} {
 proc run_external_server_test {code overrides} \
     [string map {{r function flush} {}} [info body run_external_server_test]]
 
+# The settings of Redis' encodings, sizes and files never reach the server.
+rename r valkey_r
+proc r {args} {
+    lassign $args command action name
+    if {$command eq "config" && [regexp {^((hash|set|zset|list|stream-node|proto)-(max|compress)-|save$)} $name]} {
+        return [expr {$action eq "get" ? [list $name 128] : "OK"}]
+    }
+    valkey_r {*}$args
+}
+
+# A reply that never comes fails its test, instead of stopping the run.
+rename ::valkey::valkey_read_reply ::valkey::read_without_deadline
+proc ::valkey::valkey_read_reply {id channel} {
+    if {[chan pending input $channel] == 0} {
+        set timer [after 35000 {set ::has_reply 0}]
+        fileevent $channel readable {set ::has_reply 1}
+        vwait ::has_reply
+        after cancel $timer
+        fileevent $channel readable {}
+        if {!$::has_reply} { error "assertion:No reply came within 35 s." }
+    }
+    read_without_deadline $id $channel
+}
+
 # The unit of scripts runs four times: with EVAL and with FUNCTION, and by the names `redis` and `server`.
 rename test valkey_test
 proc test {name args} {
     upvar is_eval is_eval script_compatibility_api api
     if {[info exists is_eval] && !($is_eval && $api eq "redis")} return
-    if {$name in $::left_out} { return [send_data_packet none skip $name] }
+    foreach line $::left_out {
+        if {$line eq $name || ([string match "~ *" $line] && [string match [string range $line 2 end] $name])} {
+            return [send_data_packet none skip $line]
+        }
+    }
     uplevel 1 [list valkey_test $name {*}$args]
 }
 
