@@ -3,10 +3,12 @@
 
 A second connection sends PINGs meanwhile. The figure is the most processor time that the loops used during one PING,
 so other work on the machine does not count. Each request is sent three times, and the median is judged.
+A request on collections may also be refused, if the refusal names a limit.
 """
 
 import argparse
 import contextlib
+import re
 import statistics
 import sys
 import time
@@ -17,9 +19,13 @@ from pathlib import Path
 from harness import Cluster
 from harness.client import Refusal
 from harness.node import Node
+from support.growth import begun
+
+from .members import ADD, COUNT, Command, additions, member
 
 BAR = 50
-Command = Sequence[str | bytes | int]
+MILLION = 1_000_000
+NAMES_A_LIMIT = re.compile(r"\d (MiB|members|arguments)")
 
 
 def loop_time(node: Node) -> float:
@@ -33,21 +39,26 @@ def loop_time(node: Node) -> float:
     return nanoseconds / 1e6
 
 
-def pipeline(node: Node, commands: Sequence[Command]) -> None:
+def pipeline(node: Node, commands: Sequence[Command], may_refuse: bool = False) -> None:
     client = node.resp()
     for first in range(0, len(commands), 500):
         part = commands[first:first + 500]
         for command in part:
             client.send(*command)
-        refusals = [reply for reply in [client.reply() for _ in part] if isinstance(reply, Refusal)]
-        if refusals:
+        replies = [client.reply() for _ in part]
+        if part[-1][0] == "EXEC" and isinstance(replies[-1], list):
+            replies += replies.pop()
+        refusals = [reply for reply in replies if isinstance(reply, Refusal)]
+        if refusals and may_refuse and NAMES_A_LIMIT.search(refusals[0]):
+            print(f"  The next request was refused: {refusals[0]}", flush=True)
+        elif refusals:
             sys.exit(f"{commands[0][0]!r} was refused: {refusals[0]}")
 
 
-def stall(node: Node, commands: Sequence[Command]) -> float:
+def stall(node: Node, commands: Sequence[Command], may_refuse: bool = False) -> float:
     other, longest, after = node.resp(), 0.0, 50
     # A thread would keep the PING's answer waiting for the interpreter, and the loop's work meanwhile would count.
-    work = get_context("fork").Process(target=pipeline, args=(node, commands))
+    work = get_context("fork").Process(target=pipeline, args=(node, commands, may_refuse))
     work.start()
     while after > 0:
         before = loop_time(node)
@@ -97,23 +108,90 @@ def cases(keys: Sequence[str]) -> Iterator[tuple[str, Sequence[Command], Sequenc
     yield "FLUSHALL", fill(keys, small), [("FLUSHALL",)]
 
 
+def collection_cases(kind: str) -> Iterator[tuple[str, int, Sequence[Command]]]:
+    """Yields each request's name, the members that the key `large` must have before it, and its commands."""
+    def request(line: str, size: int = MILLION) -> tuple[str, int, Sequence[Command]]:
+        return f"{kind} of {size:,}: {line}", size, [line.split()]
+
+    title = f"{kind} of {MILLION:,}"
+    whole, *others = {
+        "hash": ["HGETALL large", "HKEYS large", "HSCAN large 0 COUNT 1000000", "HRANDFIELD large 16000 WITHVALUES"],
+        "set": ["SMEMBERS large", "SRANDMEMBER large -1000000", "SPOP large 16000", "SPOP large 400000"],
+        "sorted set": ["ZRANGE large 0 -1 WITHSCORES", "ZREVRANGEBYSCORE large +inf -inf", "ZPOPMIN large 200000",
+                       "ZREMRANGEBYRANK large 1 16000", "ZREMRANGEBYSCORE large 250000 750000"],
+        "list": ["LRANGE large 0 -1", "LPOS large none", "LINSERT large BEFORE none x", "LREM large 0 none",
+                 "LPOP large 400000", "LTRIM large 500000 500009"],
+        "stream": ["XRANGE large - +", "XTRIM large MAXLEN 10"],
+    }[kind]
+    yield request(whole)
+    yield f"{title}: MULTI that reads all", MILLION, transaction([whole.split()])
+    yield f"{title}: script that reads all", MILLION, [("EVAL", "return redis.call(unpack(ARGV))", 0, *whole.split())]
+    yield request("COPY large result")
+    # The smaller sizes lie just within the limits on what a command may combine.
+    combinations, within = {
+        "set": (["SUNION", "SINTER", "SDIFF", "SUNIONSTORE result"], 260_000),
+        "sorted set": (["ZUNIONSTORE result 2", "ZINTERSTORE result 2"], 8_000)}.get(kind, ([], 0))
+    yield from (request(f"{line} large other") for line in combinations)
+    yield from map(request, others)
+    if kind != "stream":
+        count = 65_000 if kind in ("set", "list") else 32_000
+        yield f"{title}: {ADD[kind]} of {count:,}", MILLION, list(additions(kind, "large", count, MILLION, count))
+    if removal := {"hash": "HDEL", "set": "SREM", "sorted set": "ZREM"}.get(kind):
+        yield f"{title}: {removal} of 65,000", MILLION, [(removal, "large", *map(member, range(0, 975_000, 15)))]
+    if kind == "list":
+        pushes: list[Command] = [("RPUSH", "large", *["kept", "gone"] * 1_000)] * 500
+        yield f"{title}: LREM of every second member", 0, [*pushes, ("LREM", "large", 0, "gone")]
+    yield request("DEL large")
+    yield from (request(f"{line} large other", within) for line in combinations)
+    yield request("COPY large result", 150_000)
+
+
+def string_stalls(node: Node, only: str) -> Iterator[tuple[str, list[float]]]:
+    listed = list(cases([f"key:{number:07}" for number in range(MILLION)]))
+    # A request relies on the preparations of those before it.
+    while listed and only not in listed[-1][0]:
+        listed.pop()
+    for name, preparation, commands in listed:
+        times = []
+        for attempt in range(3 if only in name else 1):
+            # Only what a request removes has to be stored again.
+            if attempt == 0 or commands[0][0] in ("DEL", "QUEUE.RECEIVE", "QUEUE.PURGE", "FLUSHALL"):
+                pipeline(node, preparation)
+            times.append(stall(node, commands) if only in name else 0)
+        if only in name:
+            yield name, times
+
+
+def collection_stalls(node: Node, only: str) -> Iterator[tuple[str, list[float]]]:
+    def attempt(kind: str, size: int, commands: Sequence[Command]) -> float:
+        ask = node.resp().must
+        ask("DEL", "result")
+        # The key `other` shares half of its members with `large`.
+        for key, first in [("large", 0), ("other", size // 2)][:2 if "other" in commands[0] else 1]:
+            if ask(COUNT[kind], key) != size:
+                ask("DEL", key)
+                for command in additions(kind, key, size, first):
+                    ask(*command)
+        return stall(node, commands, may_refuse=True)
+
+    for kind in ADD:
+        node.resp().must("FLUSHALL")
+        for name, size, commands in collection_cases(kind):
+            if only in name:
+                yield name, [attempt(kind, size, commands) for _ in range(3)]
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", default="", help="The text that the name of a request must contain.")
     only, worst = parser.parse_args().only, 0.0
     with Cluster(1, flags=["--request-timeout-ms", 30_000]) as cluster:
         cluster.start()
-        node = cluster[0]
-        for name, preparation, commands in cases([f"key:{number:07}" for number in range(1_000_000)]):
-            times = []
-            for attempt in range(3 if only in name else 1):
-                # Only what a request removes has to be stored again.
-                if attempt == 0 or commands[0][0] in ("DEL", "QUEUE.RECEIVE", "QUEUE.PURGE", "FLUSHALL"):
-                    pipeline(node, preparation)
-                times.append(stall(node, commands) if only in name else 0)
-            worst = max(worst, statistics.median(times))
-            if only in name:
-                print(f"{name:34} {statistics.median(times):4.0f} ms, at most {max(times):4.0f}", flush=True)
+        begun(cluster)
+        for stalls in string_stalls, collection_stalls:
+            for name, times in stalls(cluster[0], only):
+                worst = max(worst, statistics.median(times))
+                print(f"{name:62} {statistics.median(times):4.0f} ms, at most {max(times):4.0f}", flush=True)
     sys.exit(f"A request kept a loop from its sockets for more than {BAR} ms." if worst > BAR else 0)
 
 
