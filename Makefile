@@ -29,6 +29,7 @@ CHECKS := scripts/setup.sh checks && exec python3 -B -m scripts.checks
 ON_HARNESS := SYNCLINE_BINARY="$(BINARY)" PYTHONPATH=Tests/EndToEnd
 RUN := $(ON_HARNESS) .build-tools/venv/bin/python -B -m benchmarks.runs
 LIBRARY_RUN := $(ON_HARNESS) .build-tools/libraries/bin/python -B -m benchmarks.runs
+LIBRARY_PARTS := libraries frameworks languages
 SOME_TESTS := SYNCLINE_TIER=$${SYNCLINE_TIER:-slow} scripts/swift.sh debug test --skip-build --filter
 CLUSTER_TEST := SYNCLINE_BINARY="$$(realpath "$(BINARY)")" $(SOME_TESTS)
 DAILY := build|run|cluster|test|test-slow|test-deep|check|test-one|core|format|docs|help-all
@@ -156,7 +157,7 @@ backup-run: $(BUILT) ## Back up and restore 1 GiB under load, compare every byte
 
 ##@ Measure
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
-.PHONY: memory-figures fifo-figures
+.PHONY: memory-figures fifo-figures collection-figures
 
 bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
@@ -185,6 +186,10 @@ cache-figures: $(BUILT) ## Measure the cache's memory, hits, sets and gets besid
 	@scripts/setup.sh redis
 	@$(RUN).cache_figures $(ARGS)
 
+collection-figures: $(BUILT) ## Measure collections and job workers beside Redis, or some (ARGS="writes sidekiq").
+	@scripts/setup.sh applications
+	@$(LIBRARY_RUN).collection_figures $(ARGS)
+
 memory-figures: $(BUILT) ## Measure the memory of messages, keys and connections, and a node at its limit (ARGS=limit).
 	@scripts/setup.sh python
 	@$(RUN).memory_figures $(ARGS)
@@ -203,16 +208,21 @@ lock-figures: $(BUILT) ## Measure the Python package's locks beside redis-py's, 
 ##@ Try it with other people's software
 .PHONY: library-run sqs-run valkey-run docker-test package-test chart-test client-test
 
-library-run: $(BUILT) ## Try libraries of Python, Ruby, PHP, Node and Go (ARGS=libraries, frameworks or languages).
-	@for part in $(or $(ARGS),libraries frameworks languages); do scripts/setup.sh $$part; $(LIBRARY_RUN).$$part; done
+library-run: $(BUILT) ## Try libraries, frameworks, languages and applications, or some (ARGS="languages celery rq").
+	@for part in $(filter $(LIBRARY_PARTS),$(or $(ARGS),$(LIBRARY_PARTS))); do \
+		scripts/setup.sh $$part; $(LIBRARY_RUN).$$part; done
+ifneq ($(filter-out $(LIBRARY_PARTS),$(or $(ARGS),applications)),)
+	@scripts/setup.sh applications
+	@$(LIBRARY_RUN).applications $(filter-out $(LIBRARY_PARTS) applications,$(ARGS))
+endif
 
 sqs-run: $(BUILT) ## Try real clients of SQS on moto and on three nodes, or some of them (ARGS="celery tofu").
 	@scripts/setup.sh sqs
 	@$(ON_HARNESS) .build-tools/sqs/bin/python -B -m benchmarks.runs.sqs_run $(ARGS)
 
-valkey-run: $(BUILT) ## Run Valkey's tests of MULTI and scripts from a checkout of 8.0.1 (VALKEY=path).
+valkey-run: $(BUILT) ## Run Valkey's tests from a checkout of 8.0.1 (VALKEY=path), or some (ARGS="type/set scan").
 	@scripts/setup.sh valkey
-	@$(RUN).valkey_tests "$(VALKEY)"
+	@$(RUN).valkey_tests "$(VALKEY)" $(ARGS)
 
 docker-test: ## Test the containers on a real engine, which it installs if there is none (PROGRAM=path is faster).
 	@$(if $(PROGRAM),SYNCLINE_DOCKER_BINARY="$(PROGRAM)") deploy/docker/test.sh $(ARGS)
