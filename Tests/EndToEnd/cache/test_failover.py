@@ -12,17 +12,9 @@ from harness import HOST, Cluster, eventually, fields, run
 from support.certificates import protect, settled
 from support.counters import PROGRAMS, counting
 from support.peer_tap import tap_peers
+from support.sentinel import named
 
 FLAGS = ["--shards", 2, "--request-timeout-ms", 3_000]
-
-
-def named(nodes, name="syncline"):
-    """Returns the one of these nodes that all of them name."""
-    def agreed():
-        ports = {int(node.resp().must("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name)[1]) for node in nodes}
-        return [node for node in nodes if {node.port} == ports]
-
-    return eventually("all name the same node", agreed)[0]
 
 
 def go_on_through(fault, cluster, clients):
