@@ -115,10 +115,10 @@ def collection_cases(kind: str) -> Iterator[tuple[str, int, Sequence[Command]]]:
 
     title = f"{kind} of {MILLION:,}"
     whole, *others = {
-        "hash": ["HGETALL large", "HKEYS large", "HSCAN large 0 COUNT 1000000", "HRANDFIELD large 16000 WITHVALUES"],
-        "set": ["SMEMBERS large", "SRANDMEMBER large -1000000", "SPOP large 16000", "SPOP large 400000"],
+        "hash": ["HGETALL large", "HKEYS large", "HSCAN large 0 COUNT 1000000", "HRANDFIELD large 8000 WITHVALUES"],
+        "set": ["SMEMBERS large", "SRANDMEMBER large -1000000", "SPOP large 8000", "SPOP large 400000"],
         "sorted set": ["ZRANGE large 0 -1 WITHSCORES", "ZREVRANGEBYSCORE large +inf -inf", "ZPOPMIN large 200000",
-                       "ZREMRANGEBYRANK large 1 16000", "ZREMRANGEBYSCORE large 250000 750000"],
+                       "ZREMRANGEBYRANK large 1 8000", "ZREMRANGEBYSCORE large 250000 750000"],
         "list": ["LRANGE large 0 -1", "LPOS large none", "LINSERT large BEFORE none x", "LREM large 0 none",
                  "LPOP large 400000", "LTRIM large 500000 500009"],
         "stream": ["XRANGE large - +", "XTRIM large MAXLEN 10"],
@@ -130,14 +130,14 @@ def collection_cases(kind: str) -> Iterator[tuple[str, int, Sequence[Command]]]:
     # The smaller sizes lie just within the limits on what a command may combine.
     combinations, within = {
         "set": (["SUNION", "SINTER", "SDIFF", "SUNIONSTORE result"], 260_000),
-        "sorted set": (["ZUNIONSTORE result 2", "ZINTERSTORE result 2"], 8_000)}.get(kind, ([], 0))
+        "sorted set": (["ZUNIONSTORE result 2", "ZINTERSTORE result 2"], 4_000)}.get(kind, ([], 0))
     yield from (request(f"{line} large other") for line in combinations)
     yield from map(request, others)
     if kind != "stream":
-        count = 65_000 if kind in ("set", "list") else 32_000
+        count = 32_000 if kind == "list" else 8_000
         yield f"{title}: {ADD[kind]} of {count:,}", MILLION, list(additions(kind, "large", count, MILLION, count))
     if removal := {"hash": "HDEL", "set": "SREM", "sorted set": "ZREM"}.get(kind):
-        yield f"{title}: {removal} of 65,000", MILLION, [(removal, "large", *map(member, range(0, 975_000, 15)))]
+        yield f"{title}: {removal} of 8,000", MILLION, [(removal, "large", *map(member, range(0, MILLION, 125)))]
     if kind == "list":
         pushes: list[Command] = [("RPUSH", "large", *["kept", "gone"] * 1_000)] * 500
         yield f"{title}: LREM of every second member", 0, [*pushes, ("LREM", "large", 0, "gone")]
@@ -170,7 +170,7 @@ def collection_stalls(node: Node, only: str) -> Iterator[tuple[str, list[float]]
         for key, first in [("large", 0), ("other", size // 2)][:2 if "other" in commands[0] else 1]:
             if ask(COUNT[kind], key) != size:
                 ask("DEL", key)
-                for command in additions(kind, key, size, first):
+                for command in additions(kind, key, size, first, step=8_000):
                     ask(*command)
         return stall(node, commands, may_refuse=True)
 
