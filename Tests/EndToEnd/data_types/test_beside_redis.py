@@ -9,7 +9,7 @@ import pytest
 from harness import Refusal
 from support.bank import transaction
 from support.certificates import metric
-from support.collections import contents, fill_collections
+from support.data_types import contents, fill_collections
 
 # A letter stands for a key of that type, `k` for one of any, and `a|b` for a choice. CollectionCoreTests has all
 # options of all commands, so these only have to take every path through the cluster.

@@ -10,7 +10,7 @@ from support.backups import backup, restore
 from support.bank import transaction
 from support.cache import ask, broadcast, database, pipeline, refused, store, told
 from support.certificates import metric, settled
-from support.collections import contents, fill_collections
+from support.data_types import contents, fill_collections
 from support.crowd import crowd, together
 from support.growth import begun
 from support.redis_server import redis_server

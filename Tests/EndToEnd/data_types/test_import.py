@@ -5,7 +5,7 @@ import pytest
 
 from harness import HOST, Cluster, free_port, run, same
 from support.cache import ask, database, store
-from support.collections import contents, fill_collections
+from support.data_types import contents, fill_collections
 from support.growth import begun
 
 

@@ -17,8 +17,8 @@ from harness import Cluster, eventually, exclusive, fields, run
 
 from .backups import backup
 from .cache import ask, database, pipeline, store
-from .collections import contents as typed_contents
-from .collections import fill_collections
+from .data_types import contents as typed_contents
+from .data_types import fill_collections
 from .growth import begun
 from .machine_faults import faults
 
