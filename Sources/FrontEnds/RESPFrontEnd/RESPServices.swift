@@ -23,6 +23,7 @@ package final class RESPServices: Sendable {
     let refusals = Budget(limit: RESPServerConfiguration.surplus / 2)
     let scripts: ScriptStore
     let channels: ChannelHub
+    let encoder: CacheEncoder
     let tracking: TrackingBudget
     /// Unix time in milliseconds: moments that clients name (EXAT, EXPIREAT) become spans by it.
     let wallClock: @Sendable () -> Int64
@@ -49,6 +50,7 @@ package final class RESPServices: Sendable {
         self.authenticator = authenticator
         self.scripts = scripts
         self.channels = channels
+        encoder = CacheEncoder(clock: wallClock, channels: channels)
         anonymousSeats = Budget(limit: configuration.maximumClients / 2)
         self.observer = observer
         registry = ClientRegistry(maximumClients: configuration.maximumClients)
@@ -62,8 +64,6 @@ package final class RESPServices: Sendable {
             }
         }
     }
-
-    var encoder: CacheEncoder { CacheEncoder(clock: wallClock, channels: channels) }
 
     func node(as accessContext: AccessContext) -> NodeCaller { administration.caller(accessContext) }
 }

@@ -82,8 +82,6 @@ struct CacheEncoder {
     /// Returns the error instead of writing when the answer is one.
     func write(_ result: CacheResult, _ shape: CacheShape, into writer: inout some ReplySink) -> String? {
         switch result {
-        case .read(let value) where value.collection != nil && shape.needsString:
-            return Problem(CacheRefusal.wrongType).line
         case .written(.collection(let answer, _), _): return write(.collected([answer], keys: []), shape, into: &writer)
         case .collected(let answers, let keys):
             if case .refused(let refusal) = answers.last { return CommandMistake(refusal).line }
@@ -95,7 +93,9 @@ struct CacheEncoder {
                 form.write(answers, keys: keys.map(\.name), into: &writer)
             }
         case .announced(let channel): writer.integer(channels?.receivers(of: channel) ?? 0)
-        case .read(let value): read(value, shape, into: &writer)
+        case .read(let value):
+            guard value.collection == nil || !shape.needsString else { return Problem(CacheRefusal.wrongType).line }
+            read(value, shape, into: &writer)
         case .reads(let values) where shape == .existing: writer.integer(values.count { $0.value != nil })
         case .reads(let values):
             writer.array(values.count)

@@ -50,8 +50,8 @@ extension RESPConnectionHandler {
     }
 
     func time(since arrival: NIODeadline) -> TimeAmount {
-        guard let context else { return .zero }
-        return context.eventLoop.now - max(arrival, replies.resumedAt)
+        guard let now = eventLoop?.now else { return .zero }
+        return now - max(arrival, replies.resumedAt)
     }
 
     private func finish(_ slot: Slot, after elapsed: TimeAmount? = nil) {

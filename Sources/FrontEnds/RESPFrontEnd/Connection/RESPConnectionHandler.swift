@@ -34,8 +34,9 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     let failover: FailoverBoard
     let table = CommandTable.shared
     var context: ChannelHandlerContext?
-    /// The context's channel, for which that would go through its pipeline each time.
+    /// The context's channel and loop, for which that would go through its pipeline each time.
     private(set) var socket: (any Channel)?
+    private(set) var eventLoop: (any EventLoop)?
     /// The connection in the node's list, or nil if it is not active or was refused.
     var entry: ClientEntry?
 
@@ -111,6 +112,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     package func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         socket = context.channel
+        eventLoop = context.eventLoop
         if context.channel.isActive { begin(context) }
     }
 
@@ -118,6 +120,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
         end()
         self.context = nil
         socket = nil
+        eventLoop = nil
     }
 
     package func channelActive(context: ChannelHandlerContext) {

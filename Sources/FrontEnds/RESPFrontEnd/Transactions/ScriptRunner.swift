@@ -98,13 +98,20 @@ final class ScriptRunner: ScriptRun {
         if let question = overlay.consultation(for: command.request) { return .consults(question) }
         // The result only shares the overlay's values, so it is weighed before anything is copied or hashed.
         let result = overlay.perform(command.request, isUse: !isPendingLook)
-        if case .collected(let answers, _) = result, answers.reduce(0, { $0 + $1.memberCount }) > Self.maxMembers {
+
+        if case .collection = command.shape, Self.members(in: result) > Self.maxMembers {
             let text = "a command of a script may return \(Self.maxMembers) members, so scan them instead"
             answer(.failed(Problem(.limit, text)), shape: command.shape)
-            return nil
+        } else if result.weight > CacheService.readBytes {
+            answer(.failed(.tooManyReadBytes), shape: command.shape)
+        } else {
+            answer(result, shape: command.shape)
         }
-        answer(result.weight <= CacheService.readBytes ? result : .failed(.tooManyReadBytes), shape: command.shape)
         return nil
+    }
+
+    private static func members(in result: CacheResult) -> Int {
+        if case .collected(let answers, _) = result { answers.reduce(0) { $0 + $1.memberCount } } else { 0 }
     }
 
     func answer(_ result: CacheResult) { answer(result, shape: pending?.shape ?? .plain) }
