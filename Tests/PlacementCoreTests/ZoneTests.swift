@@ -247,7 +247,7 @@ struct ZoneTests {
         #expect(cluster.state(of: "node-2") == .down && cluster.map.level == 3)
         #expect(cluster.ask(.finishUpgrade(without: [])) == .upgradeFirst)
         #expect(cluster.ask(.finishUpgrade(without: [map.nodes[2].id])) == nil)
-        cluster.run(2)
+        cluster.run(3)
         #expect(cluster.map.level == 6)
     }
 

@@ -31,7 +31,7 @@ extension SimTransactions {
 
     /// Empty elements make some lists too long for a line.
     private func push(_ number: [UInt8]) -> CacheOperation {
-        let padding = [[UInt8]](repeating: [], count: random.chance(1, in: 12) ? 256 : 0)
+        let padding = [[UInt8]](repeating: [], count: random.chance(1, in: 2) ? 256 : 0)
         return .collection(.init(.list, .push([number] + padding, atHead: false, creates: true)))
     }
 }
