@@ -96,6 +96,22 @@ def test_long_answers_arrive_whole_and_each_limit_is_named(cluster):
     same([answer[0] for answer in pipeline(client, [("LPOP", "long")] * 10)], list("0123456789"))
 
 
+def test_large_sets_are_merged_and_more_work_than_that_is_refused(cluster):
+    client, one, other = cluster[0].resp(), set(range(16_000)), set(range(8_000, 24_000))
+    for key, first in ("a", 0), ("a", 8_000), ("b", 8_000), ("b", 16_000):
+        client.must("SADD", key, *range(first, first + 8_000))
+    for command, expected in ("SUNION", one | other), ("SINTER", one & other), ("SDIFF", one - other):
+        assert sorted(map(int, client.must(command, "a", "b"))) == sorted(expected)
+    refused(client("SUNION", *["a"] * 33), "ERR", "524288 members")
+    refused(client("ZUNIONSTORE", "z", 1, "a"), "ERR", "8192 of sorted sets")
+    refused(client("BLPOP", *range(1_025), 1), "LIMIT", "1024 keys")
+    refused(client("BITFIELD", "bits", *["GET", "u8", 0] * 4_097), "LIMIT", "4096 steps")
+    refused(client("RPUSH", "list", *range(32_769)), "LIMIT", "in a push")
+    for _ in range(5):
+        client.must("RPUSH", "list", *range(32_768))
+    refused(client("EVAL", "return redis.call('LRANGE', 'list', 0, 131072)", 0), "LIMIT", "131072 members")
+
+
 def test_a_list_borrows_the_room_of_other_shards_and_can_be_emptied_when_that_is_used_up():
     with Cluster(1, flags=["--shards", 4, "--cache-store-bytes", "8MiB"]) as cluster:
         cluster.start()
