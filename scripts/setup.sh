@@ -126,7 +126,7 @@ case ${1:-build} in
         ;;
     applications)
         ensure_packages ruby ruby-{actioncable,redis,sidekiq} php-cli php-{redis,predis} \
-            php-symfony-{cache,lock,messenger,redis-messenger,semaphore} \
+            php-symfony-{amazon-sqs-messenger,cache,event-dispatcher,lock,messenger,redis-messenger,semaphore} \
             php-illuminate-{cache,events,redis,queue}
         list=benchmarks/runs/programs/requirements-arq.txt
         scripts/setup.sh libraries

@@ -18,10 +18,10 @@ from .workers import FOLDER, JOBS, PHP_CLIENTS, PYTHON, programs, run_jobs
 Application = Callable[[list[int]], object]
 
 
-def program(*command: object) -> Application:
+def program(*command: object, **variables: object) -> Application:
     def run(ports: list[int]) -> None:
         with programs() as running:
-            running.run("program", [*command, *ports], {})
+            running.run("program", [*command, *ports], variables)
 
     return run
 
@@ -34,10 +34,11 @@ APPLICATIONS: dict[str, Application] = {
     "cacheops-large": program(*PYTHON, FOLDER / "cached_queries.py", 6_000),
     **{f"{framework}-{use}-{client}": program("php", FOLDER / "frameworks.php", f"{framework}_{use}", client)
        for framework in ("laravel", "symfony") for use in ("tags", "locks") for client in PHP_CLIENTS},
-    "symfony-queue": program("php", FOLDER / "frameworks.php", "symfony_queue", "phpredis"),
+    "symfony-queue-sqs": program("php", FOLDER / "symfony_jobs.php", AWS_EC2_METADATA_DISABLED="true"),
+    "symfony-queue-redis": program("php", FOLDER / "frameworks.php", "symfony_queue", "phpredis"),
 }
-# Symfony's Messenger needs consumer groups, which Syncline lacks. The program must get an error that says so.
-REFUSED = {("symfony-queue", "syncline")}
+# This transport needs consumer groups, which Syncline lacks. The program must get an error that says so.
+REFUSED = {("symfony-queue-redis", "syncline")}
 
 
 def attempt(name: str, server: str, ports: list[int]) -> bool:
@@ -69,7 +70,8 @@ def main() -> None:
         with redis() if kind == "redis" else syncline() as server:
             for name in names:
                 server.control.must("FLUSHALL")
-                if not attempt(name, kind, (3 * server.ports)[:3]):
+                ports = list(server.http_ports) if name.endswith("-sqs") else (3 * server.ports)[:3]
+                if ports and not attempt(name, kind, ports):
                     failures.append(f"{name} on {kind}")
     sys.exit(f"These failed: {', '.join(failures)}" if failures else 0)
 

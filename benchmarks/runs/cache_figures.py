@@ -35,6 +35,7 @@ class Server(NamedTuple):
     ports: list[int]
     pids: list[int]
     control: Client
+    http_ports: tuple[int, ...] = ()
 
     def size(self) -> int:
         return int(self.control.must("DBSIZE"))
@@ -52,7 +53,8 @@ def syncline(limit: int = 0, binary: str | None = None) -> Iterator[Server]:
         cluster.start()
         begun(cluster)
         settled(cluster)
-        yield Server([node.port for node in cluster], [node.process.pid for node in cluster], cluster[0].resp())
+        yield Server([node.port for node in cluster], [node.process.pid for node in cluster], cluster[0].resp(),
+                     tuple(node.http_port for node in cluster))
 
 
 @contextlib.contextmanager

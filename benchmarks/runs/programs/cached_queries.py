@@ -6,12 +6,15 @@ The arguments are the number of queries and three ports. Each step is a process,
 
 import multiprocessing
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import django
 from django.conf import settings
 from django.db import connection
 
 COUNT, *PORTS = map(int, sys.argv[1:])
+# Each miss is a commit across shards, which a web server's threads share.
+THREADS = 16
 
 
 def step(name: str, port: int) -> None:
@@ -24,7 +27,8 @@ def step(name: str, port: int) -> None:
 
     def expect(wanted: str) -> None:
         # The queries differ, but all depend on the same row, so one set names them all.
-        names = [Site.objects.get(id=1, id__lt=2 + number).name for number in range(COUNT)]
+        with ThreadPoolExecutor(THREADS) as server:
+            names = list(server.map(lambda number: Site.objects.get(id=1, id__lt=2 + number).name, range(COUNT)))
         assert set(names) == {wanted}, f"only {names.count(wanted)} of {COUNT} queries returned {wanted!r}"
 
     if name == "fill":
