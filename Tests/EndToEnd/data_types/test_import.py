@@ -5,6 +5,7 @@ import pytest
 
 from harness import HOST, Cluster, free_port, run, same
 from support.cache import ask, database, store
+from support.certificates import Authority
 from support.data_types import contents, fill_collections
 from support.growth import begun
 
@@ -49,6 +50,25 @@ def test_a_check_writes_nothing_and_names_what_an_import_leaves_out(node, real):
     same(node.resp()("DBSIZE"), 0)
     assert "2 cannot be" in imported(node, url(real), status=1)
     same(node.resp()("KEYS", "*"), ["fine"])
+
+
+def test_a_refused_collection_leaves_the_key_of_its_name(node, real):
+    real.must("RPUSH", "list", "fine", "x" * 9_000_000)
+    node.resp().must("SET", "list", "old")
+    assert "8 MiB" in imported(node, url(real), status=1)
+    same(node.resp()("GET", "list"), "old")
+
+
+def test_one_database_arrives_by_tls_if_the_certificate_is_trusted(node, real):
+    authority, port = Authority(node.cluster), free_port()
+    stem = authority.issue_with_openssl("redis")
+    real.must("CONFIG", "SET", "tls-cert-file", f"{stem}.pem", "tls-key-file", f"{stem}.key", "tls-auth-clients", "no",
+              "tls-port", port)
+    ask(real, "SADD left 1|SELECT 2|SADD taken 1")
+    address = f"rediss://{HOST}:{port}/2"
+    assert "certificate" in imported(node, address, status=None).lower()
+    imported(node, address, "--redis-ca", authority.path)
+    same([database(node, number)("KEYS", "*") for number in (0, 2)], [[], ["taken"]])
 
 
 def test_a_wrong_address_is_explained(node):

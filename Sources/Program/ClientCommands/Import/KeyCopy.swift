@@ -34,6 +34,11 @@ struct KeyCopy {
         isCollection = true
         let stream = type == "stream" ? try await source.ask("XINFO STREAM", key: key) : nil
         guard stream?["groups"]?.int ?? 0 == 0 else { throw ImportRefusal(reason: "Syncline has no consumer groups") }
+        if let target, try await target.ask("EXISTS", key: key).int == 1 {
+            // The old value must not go for one that turns out to be beyond a limit.
+            var trial = KeyCopy(key: key, source: source, target: nil)
+            _ = try await trial.run()
+        }
         try await target?.ask("DEL", key: key)
         do {
             if let last = stream?["last-generated-id"]?.string {
