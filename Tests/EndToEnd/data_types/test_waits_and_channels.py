@@ -114,3 +114,20 @@ def test_a_subscriber_that_reads_nothing_is_closed(cluster):
     assert "33554432 at most" in cluster[0].log()
     listener.socket.close()
     refused(client("SUBSCRIBE", "x" * 1_025), "LIMIT", "1024 bytes")
+
+
+def test_subscriptions_and_lists_of_channels_are_bounded():
+    with Cluster(1, flags=["--shards", 1]) as cluster:
+        cluster.start()
+        listener, client = cluster[0].resp(), cluster[0].resp()
+        for first in range(0, 131_072, 4_096):
+            listener.send("SUBSCRIBE", *range(first, first + 4_096))
+            same([listener.reply() for _ in range(4_096)][-1][2], first + 4_096)
+        refused(listener("SUBSCRIBE", "more"), "LIMIT", "131072 channels")
+        refused(client("PUBSUB", "CHANNELS"), "", "16384 names")
+        refused(client("PUBSUB", "NUMSUB", *range(16_385)), "LIMIT", "16384 channels")
+        same(len(client("PUBSUB", "CHANNELS", "?")), 10)
+        for number in range(64):
+            client.must("PSUBSCRIBE", f"{number:01024}")
+        refused(client("PSUBSCRIBE", "*"), "LIMIT", "65536 bytes")
+        same(ask(client, f"PUNSUBSCRIBE {0:01024}|PSUBSCRIBE *")[1], ["psubscribe", "*", 64])

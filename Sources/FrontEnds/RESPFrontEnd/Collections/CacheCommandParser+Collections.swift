@@ -64,7 +64,7 @@ extension CacheCommandParser {
             return .init(.write(key, .collection(operations[0]), CacheWriteOptions()), .collection(call.shape))
         }
         guard call.timeout == nil || call.keys.count <= CollectionWait.maxKeys else {
-            throw .other("LIMIT a command may wait for \(CollectionWait.maxKeys) keys")
+            throw .other("LIMIT a command may wait for \(CollectionWait.maxKeys) keys, so use several connections")
         }
         var request = CollectionRequest(keys: call.keys.map { CacheKey($0, in: database) }, program: call.program)
         request.timeout = call.timeout
@@ -80,7 +80,7 @@ extension CacheCommandParser {
         var place = 2
         while place < arguments.count {
             guard steps.count < BitField.maxSteps else {
-                throw .other("LIMIT BITFIELD may have \(BitField.maxSteps) steps")
+                throw .other("LIMIT BITFIELD may have \(BitField.maxSteps) steps, so split it")
             }
             let action: BitField.Action? =
                 equals(place, "GET") ? .get : equals(place, "SET") ? .set : equals(place, "INCRBY") ? .add : nil
@@ -130,7 +130,7 @@ extension CacheCommandParser {
 
     func channel(_ index: Int) throws(RedisError) -> [UInt8] {
         guard arguments[index].count <= ChannelLimits.nameBytes else {
-            throw .other("LIMIT a channel or a pattern may have \(ChannelLimits.nameBytes) bytes")
+            throw .other("LIMIT a channel or a pattern may have \(ChannelLimits.nameBytes) bytes, so shorten it")
         }
         return bytes(index)
     }
@@ -150,7 +150,9 @@ extension CacheCommandParser {
         case ("CHANNELS", 1): question = .channels(KeyPattern(try channel(2)))
         case ("NUMPAT", 0): question = .patterns
         case ("NUMSUB", ...ChannelLimits.listedNames): question = .subscribers(try (2..<arguments.count).map(channel))
-        case ("CHANNELS", _), ("NUMPAT", _), ("NUMSUB", _): throw .arity("pubsub|\(text(1).lowercased())")
+        case ("NUMSUB", _):
+            throw .other("LIMIT PUBSUB NUMSUB may name \(ChannelLimits.listedNames) channels, so split it")
+        case ("CHANNELS", _), ("NUMPAT", _): throw .arity("pubsub|\(text(1).lowercased())")
         default: throw .other("ERR unknown subcommand '\(text(1))' of PUBSUB; it has CHANNELS, NUMSUB, NUMPAT")
         }
         return .init(.subscriptions(question), .plain)

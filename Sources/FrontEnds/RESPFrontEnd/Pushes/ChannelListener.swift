@@ -26,11 +26,17 @@ final class ChannelListener {
     func add(_ topic: Topic) throws(Problem) {
         guard !topics.contains(topic) else { return }
         guard topics.count < ChannelLimits.topics else {
-            throw Problem(.limit, "a connection may have \(ChannelLimits.topics) channels and patterns")
+            throw Problem(
+                .limit,
+                "a connection may have \(ChannelLimits.topics) channels and patterns, so open another"
+            )
         }
         do { try reservation.grow(to: bytes, from: budget) } catch { throw Problem(error) }
         guard topic.isOfNode || hub.add(subscriber, to: topic) else {
-            throw Problem(.limit, "the patterns of a node may have \(ChannelLimits.patternBytes) bytes together")
+            throw Problem(
+                .limit,
+                "the patterns of a node may have \(ChannelLimits.patternBytes) bytes together, so use fewer"
+            )
         }
         topics.insert(topic)
         bytes += topic.name.count + Self.topicBytes

@@ -51,7 +51,8 @@ extension RESPConnectionHandler {
             command.slots.allSatisfy({ $0.count <= ChannelLimits.nameBytes })
         else {
             writeError(
-                "LIMIT a connection may have \(ChannelLimits.topics) channels of \(ChannelLimits.nameBytes) bytes"
+                "LIMIT a connection may have \(ChannelLimits.topics) channels of \(ChannelLimits.nameBytes) bytes, "
+                    + "so use more connections or shorter names"
             )
             return nil
         }
