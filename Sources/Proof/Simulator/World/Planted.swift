@@ -219,7 +219,13 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "log-bound-in-bytes", scenario: "application", checker: .logLength, seeds: 20, knownSeed: 4),
         PlantedBug(name: "set-loses-expiry", scenario: "application", checker: .cacheHistory, seeds: 20),
         PlantedBug(name: "timeout-drops-pop", scenario: "blocking-pops", checker: .cacheDurability, seeds: 20),
-        PlantedBug(name: "push-during-look-missed", scenario: "blocking-pops", checker: .liveness, seeds: 200),
+        PlantedBug(
+            name: "push-during-look-missed",
+            scenario: "blocking-pops",
+            checker: .liveness,
+            seeds: 200,
+            knownSeed: 25
+        ),
         PlantedBug(name: "members-are-no-condition", scenario: "collections", checker: .commitOrder, seeds: 20),
         PlantedBug(name: "sent-before-sync", scenario: "mix", checker: .durableVote, seeds: 200),
         PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 37),
