@@ -113,6 +113,33 @@ struct CollectionTests {
         #expect(keys("ZADD z \(String(repeating: "0", count: 5_121)) a") == "-ERR value is not a valid float")
     }
 
+    @Test("a pattern that would take too long is refused")
+    func costlyPattern() {
+        var keys = Keyspace()
+        keys("SADD s " + String(repeating: "a", count: 4_097))
+        #expect(keys("SSCAN s 0 MATCH " + String(repeating: "?", count: 4_096)).contains("16 million"))
+    }
+
+    @Test("LREM takes very many matches in one pass", arguments: [0, 1_050, -1_050])
+    func manyMatches(count: Int) {
+        var keys = Keyspace()
+        keys.run(["RPUSH", "l"] + (0..<1_100).flatMap { ["\($0)", "gone"] })
+        let removed = count == 0 ? 0..<1_100 : count > 0 ? 0..<count : 1_100 + count..<1_100
+        #expect(keys("LREM l \(count) gone") == ":\(removed.count)")
+        keys.run(["RPUSH", "expected"] + (0..<1_100).flatMap { removed.contains($0) ? ["\($0)"] : ["\($0)", "gone"] })
+        #expect(keys.values["l"] == keys.values["expected"])
+    }
+
+    @Test("a long range leaves both orders of a sorted set, also among equal scores", arguments: [7, 1_000])
+    func longRange(equals: Int) {
+        var keys = Keyspace()
+        let members = (1_000..<1_400).map { ["\($0 / equals - 170)", "\($0)"] }
+        keys.run(["ZADD", "z"] + members.joined())
+        #expect(keys("ZREMRANGEBYRANK z 40 339") == ":300")
+        keys.run(["ZADD", "expected"] + (members[..<40] + members[340...]).joined())
+        #expect(keys.values["z"] == keys.values["expected"])
+    }
+
     @Test("samples are fair, and distinct unless they may repeat")
     func samples() {
         var keys = numbers(10)

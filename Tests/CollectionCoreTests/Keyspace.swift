@@ -39,6 +39,7 @@ struct Keyspace: CollectionKeys {
     private var random = SeededRandom(seed: 1)
 
     var count: Int { keys.count }
+    var isTrial: Bool { false }
 
     mutating func perform(_ operation: CollectionOperation, at place: Int) -> CollectionAnswer {
         let (answer, edits) = operation.evaluate(on: values[keys[place]], limits: limits)

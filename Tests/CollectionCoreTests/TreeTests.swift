@@ -95,6 +95,22 @@ struct TreeTests {
         }
     }
 
+    @Test("changes by key agree with a dictionary", arguments: [true, false])
+    func keyed(isPrefix: Bool) throws {
+        var random = SeededRandom(seed: 1)
+        var tree = ItemTree(shape: tiny)
+        var model: [[UInt8]: [UInt8]] = [:]
+        for _ in 0..<600 {
+            let key = (0..<(isPrefix ? 9 : random.below(12))).map { _ in random.chance(1, in: 8) ? UInt8(255) : 0 }
+            let rest = random.chance(1, in: 3) ? nil : [UInt8](repeating: 7, count: isPrefix ? Int(random.below(4)) : 0)
+            let old = tree.replace(key, isPrefix: isPrefix, rest: rest)
+            try #require(old == model[key] && (!isPrefix || tree.find(key) { Array($0) } == rest))
+            model[key] = rest
+            let items = model.map { $0.key + $0.value }.sorted { $0.lexicographicallyPrecedes($1) }
+            try #require(tree == ItemTree(items) && isSound(tree))
+        }
+    }
+
     private func numbers(_ count: Int) throws -> ItemTree {
         try ItemTree(
             encoded: UInt64(count).encoded + repeatElement([UInt8](repeating: 15, count: 16), count: count).joined()

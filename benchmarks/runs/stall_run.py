@@ -108,12 +108,16 @@ def cases(keys: Sequence[str]) -> Iterator[tuple[str, Sequence[Command], Sequenc
     yield "FLUSHALL", fill(keys, small), [("FLUSHALL",)]
 
 
-def collection_cases(kind: str) -> Iterator[tuple[str, int, Sequence[Command]]]:
-    """Yields each request's name, the members that the key `large` must have before it, and its commands."""
+def collection_cases(kind: str, turn: int) -> Iterator[tuple[str, int, Sequence[Command]]]:
+    """Yields each request's name, the members that the key `large` must have before it, and its commands.
+
+    Each turn adds and removes other members, so that none finds its work done.
+    """
     def request(line: str, size: int = MILLION) -> tuple[str, int, Sequence[Command]]:
         return f"{kind} of {size:,}: {line}", size, [line.split()]
 
     title = f"{kind} of {MILLION:,}"
+    new = (2 + turn) * MILLION
     whole, *others = {
         "hash": ["HGETALL large", "HKEYS large", "HSCAN large 0 COUNT 1000000", "HRANDFIELD large 8000 WITHVALUES"],
         "set": ["SMEMBERS large", "SRANDMEMBER large -1000000", "SPOP large 8000", "SPOP large 400000"],
@@ -129,15 +133,19 @@ def collection_cases(kind: str) -> Iterator[tuple[str, int, Sequence[Command]]]:
     yield request("COPY large result")
     # The smaller sizes lie just within the limits on what a command may combine.
     combinations, within = {
-        "set": (["SUNION", "SINTER", "SDIFF", "SUNIONSTORE result"], 260_000),
+        "set": (["SUNION", "SINTER", "SDIFF", "SUNIONSTORE result"], 130_000),
         "sorted set": (["ZUNIONSTORE result 2", "ZINTERSTORE result 2"], 4_000)}.get(kind, ([], 0))
     yield from (request(f"{line} large other") for line in combinations)
     yield from map(request, others)
     if kind != "stream":
         count = 32_000 if kind == "list" else 8_000
-        yield f"{title}: {ADD[kind]} of {count:,}", MILLION, list(additions(kind, "large", count, MILLION, count))
+        yield f"{title}: {ADD[kind]} of {count:,}", MILLION, list(additions(kind, "large", count, new, count))
+    singles = list(additions(kind, "large", 8_000, new + 50_000, step=1))
+    if kind == "stream":
+        singles = [("XADD", "large", "*", "f", member(0))] * 8_000
+    yield f"{title}: MULTI of 8,000 {ADD[kind]}s", MILLION, transaction(singles)
     if removal := {"hash": "HDEL", "set": "SREM", "sorted set": "ZREM"}.get(kind):
-        yield f"{title}: {removal} of 8,000", MILLION, [(removal, "large", *map(member, range(0, MILLION, 125)))]
+        yield f"{title}: {removal} of 8,000", MILLION, [(removal, "large", *map(member, range(turn, MILLION, 125)))]
     if kind == "list":
         pushes: list[Command] = [("RPUSH", "large", *["kept", "gone"] * 1_000)] * 500
         yield f"{title}: LREM of every second member", 0, [*pushes, ("LREM", "large", 0, "gone")]
@@ -168,7 +176,8 @@ def collection_stalls(node: Node, only: str) -> Iterator[tuple[str, list[float]]
         ask("DEL", "result")
         # The key `other` shares half of its members with `large`.
         for key, first in [("large", 0), ("other", size // 2)][:2 if "other" in commands[0] else 1]:
-            if ask(COUNT[kind], key) != size:
+            # A few more or fewer do not change the figure, and to fill a key takes long.
+            if abs(ask(COUNT[kind], key) - size) > size // 10:
                 ask("DEL", key)
                 for command in additions(kind, key, size, first, step=8_000):
                     ask(*command)
@@ -176,9 +185,9 @@ def collection_stalls(node: Node, only: str) -> Iterator[tuple[str, list[float]]
 
     for kind in ADD:
         node.resp().must("FLUSHALL")
-        for name, size, commands in collection_cases(kind):
-            if only in name:
-                yield name, [attempt(kind, size, commands) for _ in range(3)]
+        for turns in zip(*(collection_cases(kind, turn) for turn in range(3))):
+            if only in (name := turns[0][0]):
+                yield name, [attempt(kind, size, commands) for _, size, commands in turns]
 
 
 def main() -> None:

@@ -5,7 +5,7 @@ import secrets
 
 import pytest
 
-from harness import HOST, Cluster, eventually, fields, program, same
+from harness import HOST, Cluster, eventually, fields, program, run, same
 from support.backups import backup, restore
 from support.bank import transaction
 from support.cache import ask, broadcast, database, pipeline, refused, store, told
@@ -102,7 +102,7 @@ def test_large_sets_are_merged_and_more_work_than_that_is_refused(cluster):
         client.must("SADD", key, *range(first, first + 8_000))
     for command, expected in ("SUNION", one | other), ("SINTER", one & other), ("SDIFF", one - other):
         assert sorted(map(int, client.must(command, "a", "b"))) == sorted(expected)
-    refused(client("SUNION", *["a"] * 33), "ERR", "524288 members")
+    refused(client("SUNION", *["a"] * 17), "ERR", "262144 members")
     refused(client("ZUNIONSTORE", "z", 1, "a"), "ERR", "8192 of sorted sets")
     refused(client("BLPOP", *range(1_025), 1), "LIMIT", "1024 keys")
     refused(client("BITFIELD", "bits", *["GET", "u8", 0] * 4_097), "LIMIT", "4096 steps")
@@ -110,6 +110,12 @@ def test_large_sets_are_merged_and_more_work_than_that_is_refused(cluster):
     for _ in range(5):
         client.must("RPUSH", "list", *range(32_768))
     refused(client("EVAL", "return redis.call('LRANGE', 'list', 0, 131072)", 0), "LIMIT", "131072 members")
+
+
+def test_a_transaction_may_change_as_many_members_of_a_shard_as_one_command(cluster):
+    client, first = cluster[0].resp(), ["SADD", "s", *range(8_191)]
+    refused(transaction(client, first, ["SREM", "s", 1, 2]), "LIMIT", "8192 members")
+    same(transaction(client, first, ["SREM", "s", 1]), [8_191, 1])
 
 
 def test_a_list_borrows_the_room_of_other_shards_and_can_be_emptied_when_that_is_used_up():
@@ -184,6 +190,21 @@ def test_grants_and_encrypted_prefixes_guard_members_and_messages():
             refused(answer, "UNSUPPORTED", "encrypted")
         same(ask(admin, "LLEN l|SCARD s|EXISTS secret:a"), [4, 3, 0])
         same(ask(admin, "BITFIELD secret:b SET u8 0 65|GET secret:b"), [[0], "A"])
+
+
+def test_a_reseal_names_a_collection_from_before_its_prefix_was_encrypted():
+    with Cluster(1, flags=["--shards", 1]) as cluster:
+        cluster.start()
+        begun(cluster)
+        [node] = cluster
+        node.resp().must("SADD", "secret:a", 1)
+        cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", secrets.token_hex(32))
+        node.flags += ["--cache-sealed", "secret:"]
+        node.restart()
+        begun(cluster)
+        done = run(node.binary, "cache", "reseal", "--http", f"{HOST}:{node.http_port}", status=1)
+        assert "secret:a" in done.stderr and "has a collection" in done.stderr
+        same(node.resp()("SMEMBERS", "secret:a"), ["1"])
 
 
 def test_a_backing_redis_rules_out_collections_but_not_channels(tmp_path):

@@ -18,8 +18,10 @@ extension CacheOperation {
 
     /// The members that it handles one by one, beyond the first.
     var furtherMembers: Int {
-        if case .collection(let operation) = self { max(0, operation.size.members - 1) } else { 0 }
+        if case .collection(let operation) = self { max(0, operation.memberCount - 1) } else { 0 }
     }
+
+    var searchedMembers: Int { if case .collection(let operation) = self { operation.searchedMembers } else { 0 } }
 
     /// Returns the refusal of an operation that needs a string, or nil if it works on a key of any type.
     func mismatch(with collection: CacheCollection) -> CacheAnswer? {
@@ -35,6 +37,14 @@ extension CacheOperation {
 
 extension WritePayload {
     var hasCollections: Bool { operation.isOfCollection || earlier.contains { $0.isOfCollection } }
+
+    /// Whether it only adds members or removes a few. A long range is better freed by another thread.
+    var suitsChangeInPlace: Bool {
+        func suits(_ operation: CacheOperation) -> Bool {
+            if case .collection(let inner) = operation { inner.addsContent || inner.searchedMembers > 0 } else { false }
+        }
+        return suits(operation) && data == nil && token == 0 && earlier.allSatisfy(suits)
+    }
 }
 
 extension CollectionOperation {

@@ -10,6 +10,8 @@ package struct CollectionChange: Sendable, Equatable {
     var expiresAt: UInt64
     /// What the edits have come to, which spares a second pass. A change from a snapshot lacks it.
     var result: CacheCollection?
+    /// The inverse of each edit, if there is a result.
+    var inverses: [CollectionEdit] = []
 
     var bytes: Int { edits.reduce(base?.bytes ?? 0) { $0 + $1.bytes + 64 } }
 
@@ -25,6 +27,7 @@ package struct CollectionChange: Sendable, Equatable {
     mutating func append(_ later: CollectionChange) {
         guard later.base == nil else { return self = later }
         edits += later.edits
+        inverses += later.inverses
         expiresAt = later.expiresAt
     }
 }
@@ -38,13 +41,15 @@ extension CollectionChange: ByteCodable {
 }
 
 extension CacheCurrent {
-    /// Changes the tree in place. A collection that has lost its last member is gone.
-    mutating func apply(_ change: CollectionChange) {
+    /// Changes the tree in place, and returns the inverse of each edit. A collection without members is gone.
+    @discardableResult
+    mutating func apply(_ change: CollectionChange) -> [CollectionEdit] {
         if let base = change.base { collection = CacheCollection(base) }
-        for edit in change.edits { _ = collection?.apply(edit) }
+        let inverses = change.edits.compactMap { collection?.apply($0) }
         if collection?.isStub == false, collection?.exists == false { collection = nil }
         value = collection == nil ? nil : []
         expiresAt = collection == nil ? 0 : change.expiresAt
+        return inverses
     }
 
     /// Returns the effect that brings this back after the other one.
@@ -53,9 +58,8 @@ extension CacheCurrent {
         guard let change = effect.relativeChange else {
             return .edit(CollectionChange(base: collection.value, expiresAt: expiresAt))
         }
-        return .edit(
-            CollectionChange(edits: change.edits.map { collection.apply($0) }.reversed(), expiresAt: expiresAt)
-        )
+        let inverses = change.result == nil ? change.edits.map { collection.apply($0) } : change.inverses
+        return .edit(CollectionChange(edits: inverses.reversed(), expiresAt: expiresAt))
     }
 }
 

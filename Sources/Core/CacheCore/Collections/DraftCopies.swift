@@ -49,7 +49,7 @@ package struct DraftCopies: Sendable {
         } else if answer.bytes > limit {
             finding.answer = .refused(.writeTooLong)
         }
-        let copied = min(collection.bytes, edits.count * Self.pathBytes + operation.size.bytes) + 256
+        let copied = min(collection.bytes, edits.count * Self.pathBytes + operation.bytes) + 256
         lastNumber += 1
         copies[lastNumber] = Copy(collection: collection, bytes: copied, end: now + Self.lifetime)
         bytes += copied

@@ -45,7 +45,7 @@ extension CacheOperation {
         case .addDecimal: DecimalNumber.textLimit
         case .append(let suffix): suffix.count
         case .bitField(let steps): BitField.length(for: steps)
-        case .collection(let operation): operation.addsContent && !operation.isMove ? operation.size.bytes : 0
+        case .collection(let operation): operation.addsContent && !operation.isMove ? operation.bytes : 0
         case .setCollection(let value, _): value.bytes
         case .setRange(let offset, let bytes):
             bytes.isEmpty ? 0 : Int(min(offset, UInt64(CacheLimits.valueBytes))) + bytes.count
@@ -58,7 +58,7 @@ extension CacheOperation {
         case .set(let value, _, let condition, _): value.count + condition.comparedBytes
         case .setRange(_, let bytes): bytes.count
         case .bitField(let steps): 24 * steps.count
-        case .collection(let operation): operation.size.bytes
+        case .collection(let operation): operation.bytes
         case .remove, .expire, .add, .addDecimal, .append, .setCollection: storedBytes
         }
     }

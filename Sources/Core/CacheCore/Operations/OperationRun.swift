@@ -26,6 +26,9 @@ struct OperationRun {
         return .edit(change)
     }
 
+    /// Takes the collection in place of its stub, and leaves no second reference to it.
+    mutating func swapCollection(with other: inout CacheCollection?) { swap(&current.collection, &other) }
+
     mutating func carryOut(_ operation: CacheOperation) -> CacheOutcome {
         let change = operation.evaluate(current, now: now)
         switch change.effect {
@@ -33,8 +36,8 @@ struct OperationRun {
         case .store(let value, let expiresAt):
             current = CacheCurrent(value: value, version: next, expiresAt: expiresAt)
         case .remove: current = CacheCurrent(value: nil, version: next)
-        case .edit(let edit):
-            current.apply(edit)
+        case .edit(var edit):
+            edit.inverses = current.apply(edit)
             current.version = next
             if edited.isEmpty { edited = [edit] } else { edited[0].append(edit) }
         }

@@ -218,6 +218,10 @@ package struct CacheState: Sendable {
             change(outcome.effect, key, version, &effects)
             return .written(outcome.answer, version)
         }
+        // The history may need the collection as it was.
+        var lent =
+            store.hasCollections && payload.suitsChangeInPlace && history?.hasEdits(of: key) != true
+            ? store.lendCollection(of: key) : nil
         let held = current(key)
         var current = held ?? store.absent
         // Of a key that is not held, the home's word is what the backing store has: the version of an absent key says
@@ -237,6 +241,7 @@ package struct CacheState: Sendable {
             return .written(.refused(.fenced), current.version)
         }
         var run = OperationRun(current, version, stamp)
+        if lent != nil { run.swapCollection(with: &lent) }
         var room = Self.sharedAnswerBytes
         func carryOut(_ operation: CacheOperation) -> CacheOutcome {
             guard room >= 0 else { return CacheOutcome(.refused(.answerTooLong), run.current.version) }
@@ -246,6 +251,7 @@ package struct CacheState: Sendable {
         }
         let outcomes = payload.earlier.map(carryOut)
         let last = carryOut(payload.operation)
+        if lent != nil, let collection = run.current.collection { store.takeBack(collection, of: key) }
         let effect = run.effect
         if case .none = effect {
             if let data = newer { store(data, key, stamp, &effects) }

@@ -179,6 +179,23 @@ package struct CacheStore: Sendable {
         return true
     }
 
+    /// Takes the key's collection out and leaves its stub, so that a change need not copy any path of the tree. The
+    /// caller must call `takeBack` or remove the key before anybody else looks.
+    @inline(never) mutating func lendCollection(of key: CacheKey) -> CacheCollection? {
+        var lent: CacheCollection?
+        changeCollection(of: key) { lent = exchange(&$0, with: $0.stub) }
+        return lent
+    }
+
+    @inline(never) mutating func takeBack(_ collection: CacheCollection, of key: CacheKey) {
+        changeCollection(of: key) { $0 = collection }
+    }
+
+    private mutating func changeCollection(of key: CacheKey, _ body: (inout CacheCollection) -> Void) {
+        guard let found = find(key, key.hash) else { return }
+        tables[found.table][found.place].changeCollection(at: found.place.offset, body)
+    }
+
     /// Removes the key if it still has that version, and returns whether it did.
     mutating func evict(_ entry: CacheKeyVersion, at version: CacheVersion) -> Bool {
         guard let found = find(entry.key, entry.key.hash), look(at: found, { $0.version == entry.version }) else {

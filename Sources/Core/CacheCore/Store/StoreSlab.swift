@@ -91,6 +91,10 @@ struct StoreSlab: Sendable {
         outside.insert(value, at: outsideCount(before: offset))
     }
 
+    mutating func changeCollection(at offset: Int, _ body: (inout CacheCollection) -> Void) {
+        if withRecord(at: offset, { $0.isCollection }) { body(&collections[collectionCount(before: offset)]) }
+    }
+
     /// Must follow the `put` of a collection's record.
     mutating func attach(_ collection: CacheCollection, at offset: Int) {
         collections.insert(collection, at: collectionCount(before: offset))

@@ -18,10 +18,16 @@ package struct CacheTransaction: Sendable, Equatable {
             steps.reduce(0, { $1.operations.reduce($0) { $0 + 1 + $1.furtherMembers } }) <= TransactionLimits.operations
         else { return .tooLarge }
         var bytes = OrderedMap<ShardID, Int>()
+        var members = OrderedMap<ShardID, Int>()
         for step in steps {
             guard !step.key.isTooLong else { return .keyTooLong }
             let shard = CacheKey.shard(hash: step.key.hash, count: shardCount)
             bytes[shard] = (bytes[shard] ?? 0) + step.bytes
+            let searched = step.operations.reduce(0) { $0 + $1.searchedMembers }
+            guard searched > 0 else { continue }
+            let total = (members[shard] ?? 0) + searched
+            guard total <= CollectionLimits.handledMembers else { return .tooManyMembers }
+            members[shard] = total
         }
         guard bytes.allSatisfy({ $0.value <= TransactionLimits.shardBytes }), steps.allSatisfy(\.hasValidArguments)
         else {
@@ -111,6 +117,8 @@ package enum TransactionRefusal: UInt8, Sendable, CaseIterable {
     case outOfMemory = 5
     case tooDirty = 6
     case backingStoreDown = 7
+    /// More members for one shard than a command may name.
+    case tooManyMembers = 8
 }
 
 /// Bounds that are the same on every node, because replicas apply them.

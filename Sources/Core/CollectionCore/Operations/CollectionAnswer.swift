@@ -58,7 +58,7 @@ package struct CollectionLimits: Sendable {
     /// The number of pushed elements that count as one of those, because they need no search.
     package static let pushesPerMember = 4
     /// The most members of sets that are combined in one pass.
-    package static let mergedMembers = 524_288
+    package static let mergedMembers = 262_144
     /// The most comparisons of bytes for the pattern of one page.
     static let matchSteps = 16 << 20
 

@@ -3,27 +3,43 @@ import SynclinePrimitives
 
 /// What can be said of an operation without its collection.
 extension CollectionOperation {
-    /// The members that it names or draws, and its bytes in a message.
-    package var size: (members: Int, bytes: Int) {
+    /// The members that it names or draws.
+    package var memberCount: Int {
         switch action {
-        case .push(let elements, _, _):
-            (1 + (elements.count - 1) / CollectionLimits.pushesPerMember, elements.reduce(0) { $0 + $1.count + 2 })
-        case .values(let names), .lengths(let names), .delete(let names):
-            (names.count, names.reduce(0) { $0 + $1.count + 2 })
+        case .push(let elements, _, _): 1 + (elements.count - 1) / CollectionLimits.pushesPerMember
+        case .values(let names), .lengths(let names), .delete(let names): names.count
+        case .put(let members, _), .score(let members, _): members.count
+        case .sample(let count, _, _): max(1, min(count, CollectionLimits.handledMembers))
+        default: 1
+        }
+    }
+
+    /// Its bytes in a message.
+    package var bytes: Int {
+        switch action {
+        case .push(let names, _, _), .values(let names), .lengths(let names), .delete(let names):
+            names.indices.reduce(0) { $0 + names[$1].count + 2 }
         case .put(let members, _), .score(let members, _):
-            (members.count, members.reduce(0) { $0 + $1.name.count + $1.value.count + 4 })
+            members.indices.reduce(0) { $0 + members[$1].name.count + members[$1].value.count + 4 }
         case .add(_, let bytes), .rank(let bytes, _), .replace(_, let bytes), .append(let bytes, _, _, _):
-            (1, bytes.count + 16)
-        case .addDecimal(let one, let other), .insert(let one, let other, _): (1, one.count + other.count + 4)
-        case .positions(let search), .removeEqual(let search): (1, search.element.count)
+            bytes.count + 16
+        case .addDecimal(let one, let other), .insert(let one, let other, _): one.count + other.count + 4
+        case .positions(let search), .removeEqual(let search): search.element.count
         case .read(let selection), .countSelected(let selection), .remove(let selection, _):
             switch selection.bounds {
-            case .ranks: (1, 0)
-            case .keys(let start, let end), .names(let start, let end): (1, (start?.count ?? 0) + (end?.count ?? 0))
+            case .ranks: 0
+            case .keys(let start, let end), .names(let start, let end): (start?.count ?? 0) + (end?.count ?? 0)
             }
-        case .scan(_, _, let pattern): (1, pattern?.bytes.count ?? 0)
-        case .sample(let count, _, _): (max(1, min(count, CollectionLimits.handledMembers)), 0)
-        case .count, .trim, .shorten, .lastID: (1, 0)
+        case .scan(_, _, let pattern): pattern?.bytes.count ?? 0
+        case .sample, .count, .trim, .shorten, .lastID: 0
+        }
+    }
+
+    /// The members that it changes anywhere in a tree, each of which takes a search.
+    package var searchedMembers: Int {
+        switch action {
+        case .put, .score, .add, .addDecimal, .delete, .sample(_, .removing, _): memberCount
+        default: 0
         }
     }
 

@@ -42,13 +42,15 @@ extension Evaluation {
         var found: [Int] = []
         var compared = 0
         var matches = 0
-        value.items.visit(reversed: search.isReversed) { item in
-            guard compared < search.reach, found.count < search.limit else { return false }
-            compared += 1
-            guard item.count == search.element.count, item.elementsEqual(search.element) else { return true }
-            matches += 1
-            if matches > search.skipped { found.append(search.isReversed ? value.count - compared : compared - 1) }
-            return true
+        search.element.withUnsafeBytes { element in
+            value.items.visit(reversed: search.isReversed) { item in
+                guard compared < search.reach, found.count < search.limit else { return false }
+                compared += 1
+                guard item.equals(element) else { return true }
+                matches += 1
+                if matches > search.skipped { found.append(search.isReversed ? value.count - compared : compared - 1) }
+                return true
+            }
         }
         return found
     }
@@ -58,7 +60,9 @@ extension Evaluation {
         let found = positions(of: search)
         if found.count > 1_024, let first = found.min(), let last = found.max() {
             // One pass costs less than so many edits.
-            let kept = value.items[first..<last + 1].filter { !$0.elementsEqual(search.element) }
+            let kept = search.element.withUnsafeBytes { element in
+                value.items[first..<last + 1].filter { !$0.equals(element) }
+            }
             edits.append(.splice(first..<last + 1, kept))
             return .count(found.count)
         }

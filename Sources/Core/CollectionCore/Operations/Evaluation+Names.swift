@@ -16,8 +16,9 @@ extension Evaluation {
 
     mutating func delete(_ names: [[UInt8]]) -> CollectionAnswer {
         var deleted = LookupTable<MemberName, Bool>()
+        let mayRepeat = names.count > 1 && MemberName.mayRepeat(in: names)
         for name in names where deleted[MemberName(bytes: name)] == nil && value.withValue(of: name, { _ in }) != nil {
-            if names.count > 1 { deleted[MemberName(bytes: name)] = true }
+            if mayRepeat { deleted[MemberName(bytes: name)] = true }
             edits.append(.delete(name: name))
         }
         return .count(edits.count)
@@ -30,12 +31,13 @@ extension Evaluation {
         merge: (_ old: [UInt8]?, _ new: [UInt8]) throws(CollectionRefusal) -> [UInt8]?
     ) throws(CollectionRefusal) -> Int {
         var stored = LookupTable<MemberName, [UInt8]>()
+        let mayRepeat = members.count > 1 && MemberName.mayRepeat(in: members.map { $0.name })
         var added = 0
         for member in members {
             let old = stored[MemberName(bytes: member.name)] ?? value.value(of: member.name)
             guard let new = try merge(old, member.value) else { continue }
             try admit(bytes: member.name.count + new.count, replacing: old.map { member.name.count + $0.count })
-            if members.count > 1 { stored[MemberName(bytes: member.name)] = new }
+            if mayRepeat { stored[MemberName(bytes: member.name)] = new }
             if old == nil { added += 1 }
             edits.append(.put(Member(name: member.name, value: new)))
         }
@@ -120,20 +122,24 @@ extension Evaluation {
         }
         guard count <= CollectionLimits.handledMembers else { throw .sampleTooLarge }
         var random = SeededRandom(seed: seed)
-        var drawn = Members(layout: value.type.layout)
+        var drawn = TreeBuilder()
+        var room = limits.readBytes
         // A shuffle that stops early, and remembers only the ranks that it has moved.
         var moved = LookupTable<Int, Int>()
-        var ranks: [Int] = []
-        for turn in 0..<count where drawn.bytes <= limits.readBytes {
+        var names: [[UInt8]] = []
+        for turn in 0..<count where room >= 0 {
             let left = sampling == .repeating ? value.count : value.count - turn
             let place = Int(random.below(UInt64(left)))
             let rank = moved[place] ?? place
             if sampling != .repeating { moved[place] = moved[left - 1] ?? left - 1 }
-            if sampling == .removing { ranks.append(rank) }
-            value.items.withItem(at: rank) { drawn.items.append($0) }
+            value.items.withItem(at: rank) { item in
+                drawn.append(item)
+                room -= item.count
+                if sampling == .removing { names.append(Array(value.type.layout.split(item).name)) }
+            }
         }
-        for rank in ranks.sorted(by: >) { remove(rank..<rank + 1) }
-        return .members(drawn)
+        edits += names.map(CollectionEdit.delete)
+        return .members(Members(layout: value.type.layout, items: drawn.finish()))
     }
 }
 
@@ -153,4 +159,10 @@ private struct MemberName: Hashable {
     let bytes: [UInt8]
 
     func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
+
+    /// This costs far less than the table that it usually spares.
+    static func mayRepeat(in names: [[UInt8]]) -> Bool {
+        let hashes = names.map { $0.withUnsafeBytes(StableHash.bytes) }.sorted()
+        return zip(hashes, hashes.dropFirst()).contains { $0 == $1 }
+    }
 }

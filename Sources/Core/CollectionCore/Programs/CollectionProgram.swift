@@ -3,6 +3,8 @@
 /// The keys of one command, by their positions. Whoever provides them makes all its changes one step.
 package protocol CollectionKeys {
     var count: Int { get }
+    /// Whether only the questions that a program asks are of interest, and not its result.
+    var isTrial: Bool { get }
 
     mutating func perform(_ operation: CollectionOperation, at place: Int) -> CollectionAnswer
 

@@ -43,11 +43,14 @@ package struct Combination: Sendable, Equatable {
             kind == .union ? sources.reduce(0) { $0 + $1.count } : (sources.first?.count ?? 0) * (sources.count - 1)
         let isFew = max(lookups, sources.first?.count ?? 0) <= CollectionLimits.handledMembers
         guard isFew || type == .set else { throw .tooMuchToCombine }
-        let result = try isFew ? lookUp(sources, of: &keys, limits: limits) : merge(sources, of: &keys, limits: limits)
+        var result = CollectionValue(type)
+        if isFew { result = try lookUp(sources, of: &keys, limits: limits) }
+        let items = try isFew ? result.items : merge(sources, of: &keys, limits: limits)
         switch goal {
-        case .members: return .members(Members(layout: type.layout, items: result.items))
-        case .count(let limit): return .count(min(limit, result.count))
+        case .members: return .members(Members(layout: type.layout, items: items))
+        case .count(let limit): return .count(min(limit, items.count))
         case .store:
+            if !isFew { result.apply(.splice(0..<0, items)) }
             guard result.bytes <= limits.writeBytes else { throw .writeTooLong }
             keys.store(result, at: keys.count - 1)
             return .count(result.count)
@@ -65,6 +68,7 @@ package struct Combination: Sendable, Equatable {
             for other in sources.dropFirst() where kind != .union {
                 members = try filter(members, by: other, of: &keys)
             }
+            if keys.isTrial { continue }
             for member in members { result.apply(.put(member)) }
             guard result.bytes <= limits.readBytes else { throw goal == .store ? .writeTooLong : .readTooLong }
         }
@@ -73,7 +77,7 @@ package struct Combination: Sendable, Equatable {
 
     /// Merges sets in pairs, so that no member is copied once for each source.
     private func merge(_ sources: [Source], of keys: inout some CollectionKeys, limits: CollectionLimits)
-        throws(CollectionRefusal) -> CollectionValue
+        throws(CollectionRefusal) -> ItemTree
     {
         guard sources.reduce(0, { $0 + $1.count }) <= CollectionLimits.mergedMembers else { throw .tooMuchToCombine }
         var trees: ArraySlice<ItemTree> = []
@@ -84,14 +88,13 @@ package struct Combination: Sendable, Equatable {
             guard bytes <= limits.readBytes else { throw .readTooLong }
             trees.append(items)
         }
+        guard !keys.isTrial else { return ItemTree() }
         let minuend = kind == .difference ? trees.popFirst() : nil
         while trees.count > 1, let one = trees.popFirst(), let other = trees.popFirst() {
             trees.append(one.merged(with: other, as: kind == .difference ? .union : kind))
         }
         let merged = trees.first ?? ItemTree()
-        var result = CollectionValue(.set)
-        result.apply(.splice(0..<0, minuend?.merged(with: merged, as: .difference) ?? merged))
-        return result
+        return minuend?.merged(with: merged, as: .difference) ?? merged
     }
 
     private func read(_ source: Source, of keys: inout some CollectionKeys) throws(CollectionRefusal) -> Members {

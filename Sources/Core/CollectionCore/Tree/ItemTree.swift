@@ -9,10 +9,28 @@ package struct ItemTree: Sendable {
 
     init(shape: TreeShape = TreeShape()) { self.shape = shape }
 
-    init(_ items: some Sequence<[UInt8]>) {
+    init(_ items: [[UInt8]]) {
+        self.init()
+        guard items.count != 1 else {
+            insert(items[0], at: 0)
+            return
+        }
         var builder = TreeBuilder()
         for item in items { item.withUnsafeBytes { builder.append($0) } }
-        self = builder.finish()
+        root = builder.finish().root
+    }
+
+    /// The inner nodes get some spare room, so that the first changes split none.
+    init(leaves: [TreeNode]) {
+        self.init()
+        let width = Int(shape.children) * 3 / 4
+        var level = leaves
+        while level.count > 1 {
+            level = stride(from: 0, to: level.count, by: width).map {
+                TreeNode(children: Array(level[$0...].prefix(width)))
+            }
+        }
+        root = level.first ?? TreeNode()
     }
 
     var count: Int { root.count }
@@ -23,28 +41,26 @@ package struct ItemTree: Sendable {
     func withItem<Result>(at rank: Int, _ body: (Bytes) -> Result) -> Result { root.withItem(at: rank, body) }
 
     /// Returns how many items precede the key, in a tree that is sorted by bytes.
-    func rank(of key: [UInt8]) -> Int { key.withUnsafeBytes { root.rank(of: $0) { _ in } } }
+    func rank(of key: [UInt8]) -> Int { key.withUnsafeBytes { root.rank(of: ItemKey(bytes: $0, isPrefix: false)) } }
 
-    /// Shows `body` the rest of the item that begins with the key, which has eight bytes or more. The rank is the one
-    /// that such an item has.
-    func find<Result>(_ key: [UInt8], _ body: (Bytes) -> Result) -> (rank: Int, found: Result?) {
+    /// Shows `body` the rest of the only item that begins with the key.
+    func find<Result>(_ key: [UInt8], _ body: (Bytes) -> Result) -> Result? {
         var found: Result?
-        let rank = key.withUnsafeBytes { key in
-            root.rank(of: key, isUnique: true) {
-                if $0.starts(with: key) { found = body(Bytes(rebasing: $0[key.count...])) }
-            }
-        }
-        return (rank, found)
+        key.withUnsafeBytes { root.find(ItemKey(bytes: $0, isPrefix: true)) { found = body($0) } }
+        return found
     }
 
+    @inline(__always)
     func visit(reversed: Bool = false, while body: (Bytes) -> Bool) {
         _ = root.visitLeaves(reversed: reversed) { packed in
             packed.withUnsafeBytes {
-                reversed ? PackedItems($0).reversed().allSatisfy(body) : PackedItems($0).allSatisfy(body)
+                let items = PackedItems(leaf: $0)
+                return reversed ? items.reversed().allSatisfy(body) : items.allSatisfy(body)
             }
         }
     }
 
+    @inline(__always)
     func forEach(reversed: Bool = false, _ body: (Bytes) -> Void) {
         visit(reversed: reversed) { item in
             body(item)
@@ -66,9 +82,25 @@ package struct ItemTree: Sendable {
         item.withUnsafeBytes { insert(TreeNode(item: $0), at: rank) }
     }
 
+    /// Stores the key and the rest as one item of a sorted tree, or removes that for nil. Returns the old rest.
+    @discardableResult
+    mutating func replace(_ key: [UInt8], isPrefix: Bool = true, rest: [UInt8]?) -> [UInt8]? {
+        key.withUnsafeBytes { bytes in
+            let key = ItemKey(bytes: bytes, isPrefix: isPrefix)
+            let leaf = rest.map { TreeNode(item: bytes, followedBy: $0) } ?? TreeNode()
+            var old: [UInt8]?
+            if root.replace(key, with: leaf, shape: shape, { old = Array($0) }) { return old }
+            let rank = root.rank(of: key)
+            if old != nil { remove(rank..<rank + 1) }
+            if rest != nil { insert(leaf, at: rank) }
+            return old
+        }
+    }
+
     mutating func append(_ item: Bytes) { insert(TreeNode(item: item), at: count) }
 
     mutating func insert(contentsOf other: ItemTree, at rank: Int) {
+        guard count > 0 else { return root = other.root }
         let after = count - rank
         func insertLeaves(of node: TreeNode) {
             if node.isLeaf, node.count > 0 { insert(node, at: count - after) }
@@ -107,20 +139,21 @@ extension ItemTree: ByteCodable, Equatable {
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        self.init()
+        var leaves: [TreeNode] = []
         let total = try reader.count(limit: reader.remaining, "members")
         var leaf = reader
         var items = 0
         for _ in 0..<total {
             let start = reader.offset
             try reader.skip(reader.count(limit: reader.remaining, "member"))
-            if items > 0, reader.offset - leaf.offset > shape.leafBytes {
-                insert(TreeNode(packed: try leaf.raw(start - leaf.offset), count: items), at: count)
+            if items > 0, reader.offset - leaf.offset > TreeShape().leafBytes {
+                leaves.append(TreeNode(packed: try leaf.raw(start - leaf.offset), count: items))
                 items = 0
             }
             items += 1
         }
-        insert(TreeNode(packed: try leaf.raw(reader.offset - leaf.offset), count: items), at: count)
+        leaves.append(TreeNode(packed: try leaf.raw(reader.offset - leaf.offset), count: items))
+        self.init(leaves: leaves)
     }
 
     package static func == (left: ItemTree, right: ItemTree) -> Bool {

@@ -2,33 +2,45 @@
 import SynclinePrimitives
 
 /// A tree that is filled from left to right, a whole leaf at a time.
-struct TreeBuilder {
-    private var tree = ItemTree()
-    private var leaf = ByteWriter(capacity: 0)
+struct TreeBuilder: ~Copyable {
+    private var leaves: [TreeNode] = []
+    /// The leaf that is being filled. An array's checks would cost more than the copying of a short item.
+    private let leaf = UnsafeMutableRawBufferPointer.allocate(byteCount: Int(TreeShape().leafBytes), alignment: 1)
+    private var length = 0
     private var count = 0
 
+    deinit { leaf.deallocate() }
+
+    @inline(__always)
     mutating func append(_ item: Bytes) {
-        if leaf.count + item.count + 2 > TreeShape().leafBytes { endLeaf() }
-        leaf.varint(UInt64(item.count))
-        leaf.bytes.append(contentsOf: item)
+        if length + item.count + 2 > leaf.count { endLeaf() }
+        guard item.count + 2 <= leaf.count else { return leaves.append(TreeNode(item: item)) }
+        // The length of an item that fits is a varint of one or two bytes.
+        if item.count >= 0x80 {
+            leaf[length] = UInt8(truncatingIfNeeded: item.count) | 0x80
+            length += 1
+        }
+        leaf[length] = UInt8(item.count >= 0x80 ? item.count >> 7 : item.count)
+        UnsafeMutableRawBufferPointer(rebasing: leaf[(length + 1)...]).copyMemory(from: item)
+        length += 1 + item.count
         count += 1
     }
 
     mutating func finish() -> ItemTree {
         endLeaf()
-        return tree
+        return ItemTree(leaves: leaves)
     }
 
     private mutating func endLeaf() {
         guard count > 0 else { return }
-        // The copy has no spare room.
-        tree.insert(TreeNode(packed: leaf.bytes.withUnsafeBytes { Array($0) }, count: count), at: tree.count)
-        leaf.bytes.removeAll(keepingCapacity: true)
+        leaves.append(TreeNode(packed: Array(Bytes(rebasing: leaf[..<length])), count: count))
+        length = 0
         count = 0
     }
 }
 
 extension ItemTree {
+    @inline(__always)
     func filter(_ isKept: (Bytes) -> Bool) -> ItemTree {
         var builder = TreeBuilder()
         forEach { if isKept($0) { builder.append($0) } }

@@ -9,18 +9,29 @@ struct PackedItems: Sequence, IteratorProtocol {
     private let packed: Bytes
     private(set) var offset = 0
 
+    @inline(__always)
     init(_ packed: Bytes) { self.packed = packed }
+
+    @inline(__always)
+    init(leaf: Bytes) {
+        leaf.prefetch()
+        packed = leaf
+    }
 
     @inline(__always)
     mutating func next() -> Bytes? {
         guard offset < packed.count else { return nil }
-        var length = 0
-        var shift = 0
-        repeat {
-            length |= Int(packed[offset] & 0x7f) &<< shift
-            shift &+= 7
-            offset &+= 1
-        } while packed[offset &- 1] >= 0x80
+        var length = Int(packed[offset])
+        offset &+= 1
+        if _slowPath(length >= 0x80) {
+            length &= 0x7f
+            var shift = 7
+            repeat {
+                length |= Int(packed[offset] & 0x7f) &<< shift
+                shift &+= 7
+                offset &+= 1
+            } while packed[offset &- 1] >= 0x80
+        }
         defer { offset &+= length }
         return Bytes(start: packed.baseAddress.unsafelyUnwrapped + offset, count: length)
     }
@@ -37,16 +48,82 @@ extension Bytes {
     }
 
     @inline(__always)
-    func precedes(_ other: Bytes) -> Bool { head == other.head ? lexicographicallyPrecedes(other) : head < other.head }
+    func precedes(_ other: Bytes) -> Bool {
+        guard head == other.head else { return head < other.head }
+        let shared = sharedLength(with: other)
+        return shared < other.count && (shared == count || self[shared] < other[shared])
+    }
+
+    @inline(__always)
+    func equals(_ other: Bytes) -> Bool { count == other.count && sharedLength(with: other) == count }
+
+    /// Returns how many bytes both begin with. The standard library would compare them one by one.
+    @inline(__always)
+    func sharedLength(with other: Bytes) -> Int {
+        let end = Swift.min(count, other.count)
+        var length = 0
+        while length + 8 <= end,
+            loadUnaligned(fromByteOffset: length, as: UInt64.self)
+                == other.loadUnaligned(fromByteOffset: length, as: UInt64.self)
+        {
+            length += 8
+        }
+        while length < end, self[length] == other[length] { length += 1 }
+        return length
+    }
+}
+
+extension Bytes {
+    /// Has the processor fetch all cache lines of a leaf at once. A walk would wait for one after the other, since each
+    /// item tells where the next begins.
+    @inline(__always)
+    fileprivate func prefetch() {
+        @inline(never) @_optimize(none) func keep(_: UInt8) {}
+        keep(stride(from: 0, to: Swift.min(count, Int(TreeShape().leafBytes)), by: 64).reduce(0) { $0 | self[$1] })
+    }
+}
+
+/// What a sorted tree is searched for.
+struct ItemKey {
+    let bytes: Bytes
+    /// Whether an item may go on behind it. Such a key has eight bytes or more, and at most one item begins with it.
+    let isPrefix: Bool
+
+    @inline(__always)
+    func matches(_ item: Bytes) -> Bool {
+        isPrefix ? item.sharedLength(with: bytes) == bytes.count : item.equals(bytes)
+    }
 }
 
 /// What only leaves do.
 extension TreeNode {
-    init(item: Bytes) {
-        var writer = ByteWriter(capacity: item.count + 4)
-        writer.varint(UInt64(item.count))
+    init(item: Bytes, followedBy rest: [UInt8] = []) {
+        var writer = ByteWriter(capacity: item.count + rest.count + 4)
+        writer.varint(UInt64(item.count + rest.count))
         writer.bytes.append(contentsOf: item)
+        writer.bytes += rest
         self.init(packed: writer.bytes, count: 1)
+    }
+
+    /// Returns the rank and the bytes of the key's item, and shows `body` its rest. Without one, those bytes are empty.
+    @inline(__always)
+    func locate(_ key: ItemKey, _ body: (Bytes) -> Void) -> (rank: Int, offsets: Range<Int>) {
+        packed.withUnsafeBytes { packed in
+            let wanted = key.bytes.head
+            var items = PackedItems(leaf: packed)
+            var start = 0
+            var rank = 0
+            while let item = items.next() {
+                guard item.head < wanted || item.precedes(key.bytes) else {
+                    guard key.matches(item) else { break }
+                    body(Bytes(rebasing: item[key.bytes.count...]))
+                    return (rank, start..<items.offset)
+                }
+                start = items.offset
+                rank &+= 1
+            }
+            return (rank, start..<start)
+        }
     }
 
     /// Returns where the items of these ranks lie in `packed`.
@@ -63,19 +140,24 @@ extension TreeNode {
     }
 
     mutating func replaceItems(_ ranks: Range<Int>, with leaf: TreeNode) {
-        let gap = offsets(of: ranks)
+        replaceItems(count: ranks.count, at: offsets(of: ranks), with: leaf)
+    }
+
+    mutating func replaceItems(count replaced: Int, at gap: Range<Int>, with leaf: TreeNode) {
         let length = bytes - gap.count + leaf.bytes
         var changed = exchange(&packed, with: [])
         // An array would double its room when it grows, and never give any back.
-        if (length...length + length / 8 + 32).contains(changed.capacity) {
+        if (length...length + length / 6 + 32).contains(changed.capacity) {
             changed.replaceSubrange(gap, with: leaf.packed)
         } else {
             let old = exchange(&changed, with: [])
-            changed.reserveCapacity(length + length / 16)
-            changed += old[..<gap.lowerBound]
-            changed += leaf.packed
-            changed += old[gap.upperBound...]
+            changed.reserveCapacity(max(length, min(length + length / 8, Int(TreeShape().leafBytes))))
+            old.withUnsafeBufferPointer { old in
+                changed += UnsafeBufferPointer(rebasing: old[..<gap.lowerBound])
+                changed += leaf.packed
+                changed += UnsafeBufferPointer(rebasing: old[gap.upperBound...])
+            }
         }
-        self = TreeNode(packed: changed, count: count - ranks.count + leaf.count)
+        self = TreeNode(packed: changed, count: count - replaced + leaf.count)
     }
 }

@@ -66,39 +66,38 @@ struct TreeNode: Sendable {
             return children[place].withItem(at: rank - start, body)
         }
         return packed.withUnsafeBytes { packed in
-            var items = PackedItems(packed)
+            var items = rank == 0 ? PackedItems(packed) : PackedItems(leaf: packed)
             items.skip(rank)
             guard let item = items.next() else { invariantFailure("a rank lies beyond its tree") }
             return body(item)
         }
     }
 
-    /// Returns how many items precede the key, and shows `body` the next one if that is in the same leaf.
-    /// - Parameter isUnique: Whether at most one item begins with the key. That one is then always shown.
-    func rank(of key: Bytes, isUnique: Bool = false, next body: (Bytes) -> Void) -> Int {
-        let wanted = key.head
-        guard !isLeaf else {
-            return packed.withUnsafeBytes { packed in
-                var rank = 0
-                for item in PackedItems(packed) {
-                    guard item.head < wanted || item.precedes(key) else {
-                        body(item)
-                        break
-                    }
-                    rank += 1
-                }
-                return rank
-            }
-        }
+    /// Returns the last child that begins before the key, or with its item if that is wanted.
+    @inline(__always)
+    private func place(of key: ItemKey, wantsItem: Bool = true) -> Int {
+        let wanted = key.bytes.head
         return children.withUnsafeBufferPointer { children in
-            let next = partitionPoint(from: 1, to: children.count) { place in
+            partitionPoint(from: 1, to: children.count) { place in
                 guard children[place].head == wanted else { return children[place].head < wanted }
-                return children[place].withItem(at: 0) { $0.precedes(key) || isUnique && $0.starts(with: key) }
-            }
-            var rank = children[next - 1].rank(of: key, isUnique: isUnique, next: body)
-            for place in 0..<next - 1 { rank += children[place].count }
-            return rank
+                return children[place].withItem(at: 0) { $0.precedes(key.bytes) || wantsItem && key.matches($0) }
+            } - 1
         }
+    }
+
+    /// Returns how many items precede the key.
+    func rank(of key: ItemKey) -> Int {
+        guard !isLeaf else { return locate(key) { _ in }.rank }
+        let found = place(of: key, wantsItem: false)
+        var rank = children[found].rank(of: key)
+        for place in 0..<found { rank += children[place].count }
+        return rank
+    }
+
+    /// Shows `body` the rest of the key's item, if it has one.
+    func find(_ key: ItemKey, _ body: (Bytes) -> Void) {
+        guard !isLeaf else { return _ = locate(key, body) }
+        children.withUnsafeBufferPointer { $0[place(of: key)].find(key, body) }
     }
 
     /// Returns false if `body` has stopped the walk.
@@ -152,6 +151,25 @@ struct TreeNode: Sendable {
         let rest = TreeNode(children: Array(children[(children.count / 2)...]))
         children = Array(children[..<(children.count / 2)])
         return [rest]
+    }
+
+    /// Replaces the key's item with that of the leaf, which may be empty, and shows `body` the old one's rest. Returns
+    /// false, and does nothing, if a node might have to be split or joined.
+    mutating func replace(_ key: ItemKey, with leaf: TreeNode, shape: TreeShape, _ body: (Bytes) -> Void) -> Bool {
+        guard !isLeaf else {
+            let gap = locate(key, body).offsets
+            let length = bytes - gap.count + leaf.bytes
+            guard length <= shape.leafBytes, length >= bytes || 8 * length > 3 * shape.leafBytes else { return false }
+            replaceItems(count: gap.isEmpty ? 0 : 1, at: gap, with: leaf)
+            return true
+        }
+        let place = place(of: key)
+        let before = (count: children[place].count, bytes: children[place].bytes)
+        guard children[place].replace(key, with: leaf, shape: shape, body) else { return false }
+        count += children[place].count - before.count
+        bytes += children[place].bytes - before.bytes
+        if place == 0 { head = children[0].head }
+        return true
     }
 
     mutating func remove(_ ranks: Range<Int>, shape: TreeShape) {

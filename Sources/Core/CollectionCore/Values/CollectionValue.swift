@@ -71,8 +71,8 @@ package struct CollectionValue: Sendable, Equatable {
 
     func withValue<Result>(of name: [UInt8], _ body: (Bytes) -> Result) -> Result? {
         type == .sortedSet
-            ? index.find(Layout.hashed.item(name: name), body).found
-            : items.find(type.layout.item(name: name), body).found
+            ? index.find(Layout.hashed.item(name: name), body)
+            : items.find(type.layout.item(name: name), body)
     }
 
     func value(of name: [UInt8]) -> [UInt8]? { withValue(of: name) { Array($0) } }
@@ -93,19 +93,18 @@ package struct CollectionValue: Sendable, Equatable {
     private mutating func replace(_ name: [UInt8], with new: [UInt8]?) -> CollectionEdit {
         let old =
             type == .sortedSet
-            ? index.replace(name, with: new, layout: .hashed) : items.replace(name, with: new, layout: type.layout)
+            ? index.replace(Layout.hashed.item(name: name), rest: new)
+            : items.replace(type.layout.item(name: name), rest: new)
         if let old {
             sum &-= Self.digest(name: name, value: old)
             if type == .sortedSet {
-                let rank = items.rank(of: Layout.scored.item(name: name, value: old))
-                items.remove(rank..<rank + 1)
+                items.replace(Layout.scored.item(name: name, value: old), isPrefix: false, rest: nil)
             }
         }
         if let new {
             sum &+= Self.digest(name: name, value: new)
             if type == .sortedSet {
-                let item = Layout.scored.item(name: name, value: new)
-                items.insert(item, at: items.rank(of: item))
+                items.replace(Layout.scored.item(name: name, value: new), isPrefix: false, rest: [])
             }
         }
         return old.map { .put(Member(name: name, value: $0)) } ?? .delete(name: name)
@@ -131,39 +130,39 @@ package struct CollectionValue: Sendable, Equatable {
 
     private mutating func updateIndex(_ changed: ItemTree, arePresent: Bool) {
         guard type == .sortedSet else { return }
-        if !arePresent, changed.count > max(256, index.count / 32) { return sweepIndex(of: changed) }
+        if !arePresent, changed.count > max(256, index.count / 64) { return sweepIndex(of: changed) }
         Members(layout: .scored, items: changed).forEach { name, score in
-            _ = index.replace(Array(name), with: arePresent ? Array(score) : nil, layout: .hashed)
+            index.replace(Layout.hashed.item(name: Array(name)), rest: arePresent ? Array(score) : nil)
         }
     }
 
     /// Takes neighbours out of the index in one pass, which costs less than a search for each of many.
     private mutating func sweepIndex(of removed: ItemTree) {
-        func precedes(_ one: (name: Bytes, value: Bytes), _ other: (name: Bytes, value: Bytes)) -> Bool {
-            one.value.head == other.value.head ? one.name.precedes(other.name) : one.value.head < other.value.head
+        func bound(at rank: Int) -> (score: UInt64, name: [UInt8]) {
+            removed.withItem(at: rank) { ($0.head, Array(Layout.scored.split($0).name)) }
         }
-        index = removed.withItem(at: 0) { first in
-            removed.withItem(at: removed.count - 1) { last in
-                index.filter { item in
-                    let member = Layout.hashed.split(item)
-                    return precedes(member, Layout.scored.split(first)) || precedes(Layout.scored.split(last), member)
-                }
-            }
+        let first = bound(at: 0)
+        let last = bound(at: removed.count - 1)
+        index = index.filter { item in
+            let (name, score) = Layout.hashed.split(item)
+            if score.head == first.score, first.name.withUnsafeBytes(name.precedes) { return true }
+            if score.head == last.score { return last.name.withUnsafeBytes { $0.precedes(name) } }
+            return score.head &- first.score > last.score &- first.score
         }
     }
 
     // MARK: The digest
 
-    private static func digest(name: Bytes, value: Bytes) -> UInt64 {
-        StableHash.combine(StableHash.bytes(name), StableHash.bytes(value))
-    }
+    private static let linkBytes = 256
 
     private static func digest(name: [UInt8], value: [UInt8]) -> UInt64 {
-        name.withUnsafeBytes { name in value.withUnsafeBytes { digest(name: name, value: $0) } }
+        StableHash.combine(name.withUnsafeBytes(StableHash.bytes), value.withUnsafeBytes(StableHash.bytes))
     }
 
     /// A list's order counts by each pair of neighbours. A push beside a long element must not read all of that.
-    private static func link(_ element: Bytes) -> UInt64 { StableHash.bytes(Bytes(rebasing: element.prefix(256))) }
+    private static func link(_ element: Bytes) -> UInt64 {
+        StableHash.bytes(Bytes(rebasing: element.prefix(linkBytes)))
+    }
 
     private func link(at rank: Int) -> UInt64 {
         type == .list && (0..<count).contains(rank) ? items.withItem(at: rank, Self.link) : 0
@@ -172,10 +171,12 @@ package struct CollectionValue: Sendable, Equatable {
     private func digest(of members: Members, between before: UInt64 = 0, and after: UInt64 = 0) -> UInt64 {
         var sum: UInt64 = 0
         var last = before
+        let ofNothing = StableHash.bytes(Bytes(start: nil, count: 0))
         members.forEach { name, value in
-            sum &+= Self.digest(name: name, value: value)
+            let ofName = StableHash.bytes(name)
+            sum &+= StableHash.combine(ofName, value.isEmpty ? ofNothing : StableHash.bytes(value))
             guard type == .list else { return }
-            let next = Self.link(name)
+            let next = name.count <= Self.linkBytes ? ofName : Self.link(name)
             sum &+= StableHash.combine(last, next)
             last = next
         }
@@ -222,7 +223,7 @@ extension CollectionValue: ByteCodable {
         else { return false }
         let hash = StableHash.bytes(name)
         let found = PackedItems(Bytes(rebasing: encoded[countEnd + 1..<encoded.count - 8])).first {
-            $0.head == hash && Layout.hashed.split($0).name.elementsEqual(name)
+            $0.head == hash && Layout.hashed.split($0).name.equals(name)
         }
         body(found.map { Layout.hashed.split($0).value })
         return true
@@ -244,16 +245,5 @@ extension Members {
             return isSorted
         }
         return isSorted
-    }
-}
-
-extension ItemTree {
-    /// Returns the name's old value.
-    fileprivate mutating func replace(_ name: [UInt8], with value: [UInt8]?, layout: Layout) -> [UInt8]? {
-        let key = layout.item(name: name)
-        let (rank, old) = find(key) { Array($0) }
-        if old != nil { remove(rank..<rank + 1) }
-        if let value { insert(key + value, at: rank) }
-        return old
     }
 }

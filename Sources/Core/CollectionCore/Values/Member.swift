@@ -25,16 +25,14 @@ enum Layout: UInt8, ByteCodable, Sendable {
     case timed = 4
 
     func item(name: [UInt8], value: [UInt8] = []) -> [UInt8] {
-        switch self {
-        case .scored: return value + name
-        case .plain, .timed: return name + value
-        case .hashed:
-            var writer = ByteWriter(capacity: 12 + name.count + value.count)
+        var writer = ByteWriter(capacity: 12 + name.count + value.count)
+        if self == .hashed {
             writer.u64(name.withUnsafeBytes(StableHash.bytes).byteSwapped)
-            writer.blob(name)
-            writer.raw(value, from: 0, to: value.count)
-            return writer.bytes
+            writer.varint(UInt64(name.count))
         }
+        writer.bytes += self == .scored ? value : name
+        writer.bytes += self == .scored ? name : value
+        return writer.bytes
     }
 
     @inline(__always)
@@ -74,6 +72,7 @@ package struct Members: Sendable, Equatable {
     package var count: Int { items.count }
     package var bytes: Int { items.bytes }
 
+    @inline(__always)
     package func forEach(_ body: (_ name: Bytes, _ value: Bytes) -> Void) {
         items.forEach(reversed: isReversed) { item in
             let (name, value) = layout.split(item)

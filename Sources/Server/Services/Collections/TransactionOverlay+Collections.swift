@@ -5,6 +5,7 @@ import SynclineCollectionCore
 /// What an overlay has found out about its stubs for the next request.
 struct Consultations {
     var hasStubs = false
+    var isTrial = false
     /// The findings, in the order in which the request needs them.
     var findings: [Finding] = []
     /// The questions for which a trial of the request had no finding.
@@ -28,6 +29,7 @@ private struct OverlayKeys: CollectionKeys {
     var refusal: CacheRefusal?
 
     var count: Int { keys.count }
+    var isTrial: Bool { overlay.consultations.isTrial }
 
     mutating func perform(_ operation: CollectionOperation, at place: Int) -> CollectionAnswer {
         switch overlay.write(keys[place], .collection(operation)).answer {
@@ -53,6 +55,8 @@ extension TransactionOverlay {
         defer { swap(&self, &keys.overlay) }
         let answers: [CollectionAnswer]
         do { answers = try request.program.run(on: &keys) } catch { answers = [.refused(error)] }
+        // A program that is refused midway has not used all that its trial asked for.
+        keys.overlay.consultations.findings = []
         return keys.refusal.map { .failed(Problem($0)) } ?? .collected(answers, keys: request.keys)
     }
 }
@@ -75,6 +79,6 @@ extension CollectionOperation {
             case .insert, .positions, .removeEqual: collection?.count ?? 0
             default: 0
             }
-        return 4_096 * size.members + 4 * answer.weight + 32 * searched
+        return 4_096 * memberCount + 4 * answer.weight + 32 * searched
     }
 }

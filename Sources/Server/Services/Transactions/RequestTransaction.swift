@@ -1,5 +1,6 @@
-// SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 import SynclineLoopSupport
 package import SynclinePorts
 
@@ -115,6 +116,12 @@ extension Problem {
     init(_ refusal: TransactionRefusal) {
         switch refusal {
         case .tooLarge: self = .tooLargeTransaction
+        case .tooManyMembers:
+            self.init(
+                .limit,
+                "a transaction may change \(CollectionLimits.handledMembers) members by name in each shard, "
+                    + "so split it; nothing was done"
+            )
         case .needsUpgrade:
             let text =
                 "several keys need all nodes at this version (syncline cluster upgrade), and in a new cluster all "

@@ -170,6 +170,7 @@ package struct TransactionOverlay {
             else { return nil }
             // A request cannot pause, so it is tried on a copy until it has all its answers.
             var trial = self
+            trial.consultations.isTrial = true
             _ = trial.perform(request)
             return trial.consultations.unanswered.first
         default: return nil
