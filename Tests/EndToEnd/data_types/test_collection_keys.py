@@ -198,7 +198,7 @@ def test_a_reseal_names_a_collection_from_before_its_prefix_was_encrypted():
         begun(cluster)
         [node] = cluster
         node.resp().must("SADD", "secret:a", 1)
-        cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", secrets.token_hex(32))
+        cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", f"{secrets.token_hex(32)}\nplain")
         node.flags += ["--cache-sealed", "secret:"]
         node.restart()
         begun(cluster)
