@@ -11,15 +11,30 @@ struct CollectionStateTests {
     private var state = CacheState(isWrittenBack: false)
     private var index: UInt64 = 0
 
-    private mutating func apply(_ action: CollectionOperation.Action) {
+    @discardableResult
+    private mutating func apply(_ action: CollectionOperation.Action, at stamp: UInt64 = 1) -> CacheEffects {
+        write(.collection(CollectionOperation(.set, action)), at: stamp)
+    }
+
+    private mutating func write(_ operation: CacheOperation, at stamp: UInt64) -> CacheEffects {
         var effects = CacheEffects()
         index += 1
-        let payload = WritePayload(.collection(CollectionOperation(.set, action)))
-        _ = state.apply(.write(key, payload), index: LogIndex(index), stamp: 1, into: &effects)
+        _ = state.apply(.write(key, WritePayload(operation)), index: LogIndex(index), stamp: stamp, into: &effects)
+        return effects
     }
 
     private var root: UnsafeRawPointer? {
         state.current(key)?.collection?.value.items.root.children.withUnsafeBytes { $0.baseAddress }
+    }
+
+    @Test("a large collection that is emptied or has expired leaves for another thread", arguments: [false, true])
+    mutating func discarded(hasExpired: Bool) {
+        apply(.put([Member(name: Array(repeating: 0, count: 2 << 20))], replaces: false))
+        _ = write(.expire(.after(5), condition: .always, wantsValue: false), at: 1)
+        let effects =
+            hasExpired
+            ? apply(.put([Member(name: [1])], replaces: false), at: 9) : apply(.sample(count: .max, .removing, seed: 0))
+        #expect(effects.discarded.contains { ($0 as? CacheCollection)?.carriedBytes ?? 0 > 2 << 20 })
     }
 
     @Test("a write copies no path of a tree unless a snapshot shares that")

@@ -182,7 +182,7 @@ struct CollectionTests {
             ("HSET h a 1 b 12345678901234567890", "a member may"), ("RPUSH l a", "a collection may"),
             ("SMOVE t s x", "a collection may"),
             ("RPOPLPUSH m l", "a collection may"), ("LRANGE l 0 -1", "a read may"), ("SRANDMEMBER t -99", "a read may"),
-            ("LPOP l 30", "a write may"),
+            ("LPOP l 30", "a write may"), ("SUNION s s", "a read may"),
             ("SUNIONSTORE m s t", "a write may"), ("SRANDMEMBER t -65537", "a command may"),
         ]
     )

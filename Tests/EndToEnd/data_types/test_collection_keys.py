@@ -116,6 +116,7 @@ def test_a_transaction_may_change_as_many_members_of_a_shard_as_one_command(clus
     client, first = cluster[0].resp(), ["SADD", "s", *range(8_191)]
     refused(transaction(client, first, ["SREM", "s", 1, 2]), "LIMIT", "8192 members")
     same(transaction(client, first, ["SREM", "s", 1]), [8_191, 1])
+    refused(transaction(client, *[["RPUSH", "l", *range(32_000)]] * 9), "LIMIT", "65536 in all")
 
 
 def test_a_list_borrows_the_room_of_other_shards_and_can_be_emptied_when_that_is_used_up():

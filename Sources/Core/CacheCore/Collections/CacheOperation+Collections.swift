@@ -41,7 +41,8 @@ extension WritePayload {
     /// Whether it only adds members or removes a few. A long range is better freed by another thread.
     var suitsChangeInPlace: Bool {
         func suits(_ operation: CacheOperation) -> Bool {
-            if case .collection(let inner) = operation { inner.addsContent || inner.searchedMembers > 0 } else { false }
+            guard case .collection(let inner) = operation else { return false }
+            return inner.addsContent || (1..<CollectionLimits.handledMembers).contains(inner.searchedMembers)
         }
         return suits(operation) && data == nil && token == 0 && earlier.allSatisfy(suits)
     }

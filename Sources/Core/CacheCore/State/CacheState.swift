@@ -221,7 +221,7 @@ package struct CacheState: Sendable {
         // The history may need the collection as it was.
         var lent =
             store.hasCollections && payload.suitsChangeInPlace && history?.hasEdits(of: key) != true
-            ? store.lendCollection(of: key) : nil
+            ? store.lendCollection(of: key, now: stamp) : nil
         let held = current(key)
         var current = held ?? store.absent
         // Of a key that is not held, the home's word is what the backing store has: the version of an absent key says

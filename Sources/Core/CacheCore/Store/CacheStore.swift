@@ -181,7 +181,9 @@ package struct CacheStore: Sendable {
 
     /// Takes the key's collection out and leaves its stub, so that a change need not copy any path of the tree. The
     /// caller must call `takeBack` or remove the key before anybody else looks.
-    @inline(never) mutating func lendCollection(of key: CacheKey) -> CacheCollection? {
+    @inline(never) mutating func lendCollection(of key: CacheKey, now: UInt64) -> CacheCollection? {
+        // One that has expired is about to be freed, which another thread should do.
+        guard current(key)?.isExpired(now) == false else { return nil }
         var lent: CacheCollection?
         changeCollection(of: key) { lent = exchange(&$0, with: $0.stub) }
         return lent

@@ -14,9 +14,10 @@ package struct CacheTransaction: Sendable, Equatable {
 
     /// Returns why the transaction cannot be carried out whatever stands under its keys, or nil if it may be.
     package func validate(shardCount: Int) -> TransactionRefusal? {
-        guard steps.count <= TransactionLimits.keys,
+        guard steps.count <= TransactionLimits.keys else { return .tooLarge }
+        guard
             steps.reduce(0, { $1.operations.reduce($0) { $0 + 1 + $1.furtherMembers } }) <= TransactionLimits.operations
-        else { return .tooLarge }
+        else { return steps.contains { $0.operations.contains { $0.isOfCollection } } ? .tooManyMembers : .tooLarge }
         var bytes = OrderedMap<ShardID, Int>()
         var members = OrderedMap<ShardID, Int>()
         for step in steps {
@@ -117,7 +118,7 @@ package enum TransactionRefusal: UInt8, Sendable, CaseIterable {
     case outOfMemory = 5
     case tooDirty = 6
     case backingStoreDown = 7
-    /// More members for one shard than a command may name.
+    /// More members for one shard than a command may name, or more in all than `TransactionLimits.operations`.
     case tooManyMembers = 8
 }
 

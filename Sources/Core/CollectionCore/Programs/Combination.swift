@@ -61,16 +61,18 @@ package struct Combination: Sendable, Equatable {
         throws(CollectionRefusal) -> CollectionValue
     {
         var result = CollectionValue(type)
+        var bytes = 0
         for source in kind == .union ? sources[...] : sources.prefix(1) {
-            var members = try read(source, of: &keys).all.map {
+            let found = try read(source, of: &keys)
+            bytes += found.bytes
+            guard bytes <= limits.readBytes else { throw goal == .store ? .writeTooLong : .readTooLong }
+            var members = found.all.map {
                 Member(name: $0.name, value: merge($0.value, of: source, into: result.value(of: $0.name)))
             }
             for other in sources.dropFirst() where kind != .union {
                 members = try filter(members, by: other, of: &keys)
             }
-            if keys.isTrial { continue }
-            for member in members { result.apply(.put(member)) }
-            guard result.bytes <= limits.readBytes else { throw goal == .store ? .writeTooLong : .readTooLong }
+            if !keys.isTrial { for member in members { result.apply(.put(member)) } }
         }
         return result
     }

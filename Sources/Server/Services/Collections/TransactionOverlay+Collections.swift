@@ -55,8 +55,6 @@ extension TransactionOverlay {
         defer { swap(&self, &keys.overlay) }
         let answers: [CollectionAnswer]
         do { answers = try request.program.run(on: &keys) } catch { answers = [.refused(error)] }
-        // A program that is refused midway has not used all that its trial asked for.
-        keys.overlay.consultations.findings = []
         return keys.refusal.map { .failed(Problem($0)) } ?? .collected(answers, keys: request.keys)
     }
 }

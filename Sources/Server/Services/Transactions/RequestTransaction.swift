@@ -1,5 +1,5 @@
-package import SynclineCacheCore
 // SPDX-License-Identifier: Apache-2.0
+package import SynclineCacheCore
 import SynclineCollectionCore
 import SynclineLoopSupport
 package import SynclinePorts
@@ -120,7 +120,7 @@ extension Problem {
             self.init(
                 .limit,
                 "a transaction may change \(CollectionLimits.handledMembers) members by name in each shard, "
-                    + "so split it; nothing was done"
+                    + "and \(TransactionLimits.operations) in all, so split it; nothing was done"
             )
         case .needsUpgrade:
             let text =

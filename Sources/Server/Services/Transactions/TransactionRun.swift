@@ -332,7 +332,7 @@ final class TransactionRun {
             case .refused(.needsUpgrade) where !steps.contains(where: \.isWrite): self.go(.beginning)
             // A home copies the whole value for each APPEND, and bounds that work.
             case .refused(.tooLarge)
-            where !self.body.plan.forwarded.isEmpty && CacheTransaction(steps).validate(shardCount: 1) == nil:
+            where !self.body.plan.forwarded.isEmpty && CacheTransaction(steps).validate(shardCount: 1) != .tooLarge:
                 self.body.plan.stopForwarding()
                 self.go(.beginning)
             case .refused(let refusal): self.end(.failed(Problem(refusal)))
