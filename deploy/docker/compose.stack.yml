@@ -34,7 +34,7 @@ x-node: &node
   env_file: stack/store-${SYNCLINE_BACKING_STORE:-cluster}.env
   # With leave-on-stop, a node gives its replicas away for up to a minute before it ends.
   stop_grace_period: 2m
-  mem_limit: ${SYNCLINE_CONTAINER_MEMORY:-${SYNCLINE_MEMORY:-512m}}
+  extends: {file: "memory/${SYNCLINE_CONTAINER_MEMORY:-unset/any}/../limit.yml", service: limit}
   # Compose does not restart unhealthy containers, so it can show readiness where the image checks only liveness.
   healthcheck:
     <<: *check
@@ -194,7 +194,7 @@ services:
     image: ${SYNCLINE_IMAGE:-syncline:latest}
     command: [cluster, status]
     restart: "no"
-    mem_limit: ${SYNCLINE_CONTAINER_MEMORY:-${SYNCLINE_MEMORY:-512m}}
+    extends: {file: "memory/${SYNCLINE_CONTAINER_MEMORY:-unset/any}/../limit.yml", service: limit}
     healthcheck: { disable: true }
     # Its output can be a token or a whole backup.
     logging: { driver: none }

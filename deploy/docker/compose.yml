@@ -19,7 +19,7 @@ x-node: &node
   stop_grace_period: 2m
   # The bound keeps a node from being killed for its neighbours' use of memory.
   # A node's defaults follow this bound.
-  mem_limit: ${SYNCLINE_CONTAINER_MEMORY:-${SYNCLINE_MEMORY:-512m}}
+  extends: {file: "memory/${SYNCLINE_CONTAINER_MEMORY:-unset/any}/../limit.yml", service: limit}
   networks:
     - syncline
   # A node is ready when it knows its shards' leaders and has caught up. The image checks only liveness, which suits an

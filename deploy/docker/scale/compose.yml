@@ -32,7 +32,7 @@ services:
     security_opt: ["no-new-privileges:true"]
     # A node gives its copies away before it ends, for up to a minute.
     stop_grace_period: 2m
-    mem_limit: ${SYNCLINE_CONTAINER_MEMORY:-${SYNCLINE_MEMORY:-512m}}
+    extends: {file: "../memory/${SYNCLINE_CONTAINER_MEMORY:-unset/any}/../limit.yml", service: limit}
     # Compose does not restart unhealthy containers, so it can show readiness where the image checks only liveness.
     healthcheck:
       test: [CMD, syncline, health, --ready]

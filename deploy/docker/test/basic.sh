@@ -63,6 +63,11 @@ grants() {
 
 # ── the test ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
+step "both names of the memory limit"
+[[ $(SYNCLINE_MEMORY=700000001 compose -f compose.yml config) = *700000001* ]] || fail "The older name does not count."
+[[ $(SYNCLINE_MEMORY=1g SYNCLINE_CONTAINER_MEMORY=700000002 compose -f compose.yml config) = *700000002* ]] \
+    || fail "The newer name does not count."
+
 step "three nodes"
 IDS=()
 quietly compose -f compose.yml up --build --detach

@@ -4,8 +4,9 @@
 # This part of test.sh follows README.md from a fresh clone to a cluster with Redis, graphs and load.
 
 step ".env.example has every variable, with its default"
+memory=$(grep -oP 'MEMORY:-\K\w+' memory/unset/limit.yml)
 while read -r line; do
-    grep -qF "#$line" .env.example || fail ".env.example lacks $line"
+    grep -qF "#${line/unset\/any/$memory}" .env.example || fail ".env.example lacks $line"
 done < <(grep -oE '\$\{\w+:-[^}]*|SYNCLINE_\w+:$' compose.stack.yml | sed -E 's/^\$\{//; s/:-?/=/')
 grep -qx "locust==$(pinned LOCUST | cut -d: -f2)" ../../benchmarks/requirements.txt || fail "Locust has two versions."
 
