@@ -35,6 +35,18 @@ def test_the_theme_can_be_chosen(page):
         same(is_dark(page), theme == "dark")
 
 
+def test_the_cluster_view_counts_keys_by_type(page, cluster):
+    def hashes():
+        return {row["Hashes"].split()[0] for row in page.rows("Keys by type")}
+
+    client = cluster[0].resp()
+    client.must("HSET", "counted", "field", 1)
+    eventually("each node shows the hash", lambda: hashes() == {"1"})
+    page.screenshot("keys-by-type")
+    client.must("DEL", "counted")
+    eventually("it is gone", lambda: hashes() == {"0"})
+
+
 def test_the_cluster_view_agrees_with_the_api(page, cluster):
     node = cluster[0]
     agree("the shards", lambda: all_cells(page, "Shards", "Shard", "Leader", "Term"),
