@@ -81,6 +81,20 @@ struct ScriptRunTests {
         #expect(talk.cache.openHolds.isEmpty)
     }
 
+    @Test("a declared key that a script first reads after a pause is of the same moment as the others")
+    func readAfterPause() throws {
+        let talk = try CacheTalk()
+        talk.cache.holds = true
+        let script = "local b = redis.call('get', 'b') for i = 1, 100000 do end return {redis.call('get', KEYS[1]), b}"
+        try talk.say(words: "EVAL", script, "1", "a")
+        for key in [a, b] { talk.cache.store(key, Array("1".utf8)) }
+        talk.cache.holds = false
+        talk.cache.complete()
+        #expect(try talk.heard() == "")
+        #expect(try talk.heardLater() == "*2/$1/1/$1/1/")
+        #expect(talk.world.services.scripts.metrics.conflicts.value == 1)
+    }
+
     @Test("a script that fails in a transaction changes nothing, while the other commands are carried out")
     func rollBack() throws {
         let talk = try CacheTalk()

@@ -279,7 +279,8 @@ final class TransactionRun {
             if body.endIfKilled(on: &overlay) { return go(.performing) }
             // A script that has seen keys of different moments may be in a loop that it would never enter otherwise.
             guard !isOneMoment, hold == nil || hasPeeked else { return go(.performing) }
-            commit(overlay.steps.map { TransactionStep($0.key, if: $0.condition) }.filter { $0.condition != .always }) {
+            // It may yet look at a key that was only read ahead, so those must be of the same moment.
+            commit(overlay.lines.compactMap { line in line.base.map { TransactionStep(line.key, if: $0.condition) } }) {
                 _ in
                 self.isOneMoment = true
                 self.go(.performing)
