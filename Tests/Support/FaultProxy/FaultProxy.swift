@@ -23,7 +23,7 @@ package final class FaultProxy: Sendable {
         package var isBlackholed = false
         /// Each read waits this long, drawn anew; order is kept.
         package var delayMilliseconds: ClosedRange<Int64>?
-        /// Reads are passed on in pieces of 1 to this many bytes.
+        /// Reads are passed on in pieces of 1 to this many bytes, as long as the proxy keeps up.
         package var maxChunkBytes: Int?
 
         package init(

@@ -90,13 +90,15 @@ final class Relay {
     private struct Flow {
         var pieces = CircularBuffer<Piece>()
         var heldBytes = 0
-        var lastDue = NIODeadline.uptimeNanoseconds(0)
         var isSourceClosed = false
         var timer: Scheduled<Void>?
     }
 
     /// Roughly what the socket buffers of two machines hold.
     private static let maxHeldBytes = 256 << 10
+    /// The lateness from which a read passes in one piece. A chunk costs so much processor time that a busy machine
+    /// would otherwise fall behind the nodes' heartbeats for good, which makes a slow link a dead one.
+    private static let maxChoppingLag = TimeAmount.milliseconds(20)
 
     let client: any Channel
     let server: any Channel
@@ -112,24 +114,13 @@ final class Relay {
     private func sink(_ direction: FaultProxy.Direction) -> any Channel { direction == .toServer ? server : client }
 
     func received(_ bytes: ByteBuffer, _ direction: FaultProxy.Direction) {
-        let faults = core.faults(direction)
-        var rest = bytes
-        while rest.readableBytes > 0 {
-            var length = rest.readableBytes
-            if let most = faults.maxChunkBytes {
-                length = min(length, 1 + Int(core.random.below(UInt64(max(1, most)))))
-            }
-            guard let piece = rest.readSlice(length: length) else { break }
-            var due = NIODeadline.now()
-            if let delay = faults.delayMilliseconds {
-                let spread = UInt64(delay.upperBound - delay.lowerBound) + 1
-                due = due + .milliseconds(delay.lowerBound + Int64(core.random.below(spread)))
-            }
-            due = max(due, flows[direction.rawValue].lastDue)
-            flows[direction.rawValue].lastDue = due
-            flows[direction.rawValue].heldBytes += piece.readableBytes
-            flows[direction.rawValue].pieces.append(Piece(due: due, bytes: piece))
+        var due = NIODeadline.now()
+        if let delay = core.faults(direction).delayMilliseconds {
+            let spread = UInt64(delay.upperBound - delay.lowerBound) + 1
+            due = due + .milliseconds(delay.lowerBound + Int64(core.random.below(spread)))
         }
+        flows[direction.rawValue].heldBytes += bytes.readableBytes
+        flows[direction.rawValue].pieces.append(Piece(due: due, bytes: bytes))
         drain(direction)
     }
 
@@ -145,7 +136,6 @@ final class Relay {
         flows[flow].timer = nil
         guard !core.faults(direction).isBlackholed else { return adjustReading(direction) }
         let sink = sink(direction)
-        let chopped = core.faults(direction).maxChunkBytes != nil
         while let piece = flows[flow].pieces.first {
             guard piece.due <= .now() else {
                 let bound = NIOLoopBound(self, eventLoop: core.eventLoop)
@@ -154,8 +144,7 @@ final class Relay {
             }
             flows[flow].pieces.removeFirst()
             flows[flow].heldBytes -= piece.bytes.readableBytes
-            // Chopped pieces are flushed one by one, so that the reader can meet them one by one.
-            if chopped { sink.writeAndFlush(piece.bytes, promise: nil) } else { sink.write(piece.bytes, promise: nil) }
+            write(piece, to: sink, maxChunkBytes: core.faults(direction).maxChunkBytes)
         }
         sink.flush()
         if flows[flow].isSourceClosed, flows[flow].pieces.isEmpty {
@@ -163,6 +152,16 @@ final class Relay {
             sink.close(promise: nil)
         }
         adjustReading(direction)
+    }
+
+    /// Chunks are flushed one by one, so that the reader can meet them one by one.
+    private func write(_ piece: Piece, to sink: any Channel, maxChunkBytes: Int?) {
+        var rest = piece.bytes
+        while let maxChunkBytes, let chunk = rest.readSlice(length: 1 + Int(core.random.below(UInt64(maxChunkBytes)))) {
+            sink.writeAndFlush(chunk, promise: nil)
+            if NIODeadline.now() > piece.due + Self.maxChoppingLag { break }
+        }
+        sink.write(rest, promise: nil)
     }
 
     /// A sink that takes no more bytes, or a flow that holds many back, stops the reading of its source: the source
