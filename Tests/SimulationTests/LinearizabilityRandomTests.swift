@@ -114,6 +114,19 @@ struct LinearizabilityRandomTests {
         #expect(violation.prefix == history.indices.filter { history[$0].invokedAt <= moment }, "seed \(seed)")
     }
 
+    @Test("the history of an outage, in which every third change is lost, needs only a short search")
+    func outage() {
+        var checker = checker()
+        checker.configurationLimit = 5_000
+        var shape = RandomHistory(clients: 6, operations: 150)
+        shape.hasUniqueValues = true
+        shape.lostOneIn = 3
+        for seed in 0..<10 as Range<UInt64> {
+            let verdict = checker.check(shape.make(seed: seed))
+            if case .linearizable = verdict {} else { Issue.record("seed \(seed): \(verdict)") }
+        }
+    }
+
     @Test("a stale answer put into a long history is found by both checks")
     func stale() {
         var planted = 0

@@ -160,6 +160,20 @@ struct LinearizabilityTests {
         return moved
     }
 
+    @Test("the many lost changes of a long outage leave the search small", arguments: ["100", "103", "5", "111"])
+    func manyLostChanges(lastRead: String) {
+        var history = (1...30).map { H.change($0, 1, nil, H.set("\($0)00"), nil) }
+        history += (31...40).map { H.change($0, 1, nil, .add(1), nil) }
+        history += (41...45).map { H.change($0, 1, nil, .remove(condition: .always, wantsOld: false), nil) }
+        history += [H.change(0, 10, 11, H.set("-50"), .done), H.read(0, 12, 13, "-50"), H.read(0, 14, 15, lastRead)]
+        switch verdict(history, limit: 5_000) {
+        // Ten increments cannot add eleven.
+        case .linearizable: #expect(lastRead != "111")
+        case .violation: #expect(lastRead == "111")
+        case .tooLarge: Issue.record("The search gave up.")
+        }
+    }
+
     @Test("a search that would need too much memory says so instead of guessing")
     func tooLarge() {
         // Any of the lost changes may be the one that was seen, after any of the others.

@@ -3,6 +3,9 @@ import SynclineCacheCore
 import SynclinePrimitives
 
 /// The search for an order of the operations on one key.
+///
+/// A *lost* change is one of unknown outcome. An outage leaves dozens, whose subsets are too many to try. But if there
+/// is any order, there is one that uses a lost change only where the next step depends on it.
 struct LinearizabilitySearch {
     enum Result {
         case order([Int])
@@ -11,14 +14,19 @@ struct LinearizabilitySearch {
         case tooLarge
     }
 
+    /// An operation, and a state that it can lead to.
+    private struct Move {
+        let operation: Int
+        let state: Int
+    }
+
     /// A step that was taken, and what is needed to take it back.
     private struct Step {
         let operation: Int
         let stateBefore: Int
         let latestBefore: UInt64
-        /// States that the operation can lead to from there, and how many of them have been tried.
-        let choices: [Int]
-        var tried: Int
+        /// The other moves from there.
+        let untried: ArraySlice<Move>
     }
 
     /// What has been reached: a set of done operations, as 128 bits of sums over its members, and a state.
@@ -31,6 +39,8 @@ struct LinearizabilitySearch {
     private let operations: [CacheHistoryOperation]
     private let limit: Int
     private var states: LinearizabilityStates
+    /// For a lost change, the equal one that was called last before it and can do all that it can.
+    private var twins: [Int?]
 
     // Calls and returns of the operations that are not done yet, by time, in a doubly linked list. Node `i` is the call
     // of operation `i`, node `count + i` its return; the last node is both ends.
@@ -56,6 +66,7 @@ struct LinearizabilitySearch {
         next = Array(repeating: ends, count: ends + 1)
         previous = next
         var nodes: [(time: UInt64, isReturn: Int, node: Int)] = []
+        twins = Array(repeating: nil, count: operations.count)
         for (index, operation) in operations.enumerated() {
             // A read that nobody saw the result of explains nothing.
             if operation.returnedAt == nil, operation.action == .read { continue }
@@ -72,46 +83,66 @@ struct LinearizabilitySearch {
         }
         next[last] = ends
         previous[ends] = last
+        let lost = nodes.map(\.node).filter { $0 < operations.count && isLost($0) }
+        for (place, index) in lost.enumerated() {
+            let own = operations[index]
+            twins[index] = lost[..<place].last { earlier in
+                let other = operations[earlier]
+                return other.action == own.action && other.outcome == own.outcome && other.version == own.version
+            }
+        }
     }
 
     mutating func run() -> Result {
-        var node = next[ends]
+        var untried = moves()[...]
         while owed > 0 {
-            if node < operations.count {
-                let choices = choices(node)
-                let step = Step(
-                    operation: node,
-                    stateBefore: configuration.state,
-                    latestBefore: latest,
-                    choices: choices,
-                    tried: 0
-                )
-                if take(step) {
-                    guard seen.count <= limit else { return .tooLarge }
-                    node = next[ends]
-                } else {
-                    node = next[node]
-                }
+            guard let move = untried.popFirst() else {
+                if steps.count > best.count { best = order }
+                guard let step = takeBack() else { return .none(best: best) }
+                untried = step.untried
                 continue
             }
-            // The first return: its operation had to be done by now, so something before was chosen wrongly.
-            if steps.count > best.count { best = order }
-            guard let step = takeBack() else { return .none(best: best) }
-            if take(step) {
-                guard seen.count <= limit else { return .tooLarge }
-                node = next[ends]
-            } else {
-                node = next[step.operation]
-            }
+            guard take(move, leaving: untried) else { continue }
+            guard seen.count <= limit else { return .tooLarge }
+            untried = moves()[...]
         }
         return .order(order)
     }
 
     private var order: [Int] { steps.map(\.operation) }
 
+    private func isLost(_ index: Int) -> Bool { operations[index].returnedAt == nil }
+
+    /// Returns what may come next, with the lost changes last.
+    private mutating func moves() -> [Move] {
+        let called = Array(sequence(first: next[ends]) { [next] in next[$0] }.prefix { $0 < operations.count })
+        let lost = called.filter { isLost($0) && twins[$0].map(called.contains) != true }
+        var moves: [Move] = []
+        for index in called.filter({ !isLost($0) }) + lost {
+            for state in choices(index) {
+                let move = Move(operation: index, state: state)
+                // A read that fits now gains nothing by coming later.
+                if state == configuration.state, operations[index].action == .read, !states.hasExpiry { return [move] }
+                moves.append(move)
+            }
+        }
+        return moves
+    }
+
+    /// Returns the states that the operation can lead to, unless it could without the lost changes right before it.
     private mutating func choices(_ index: Int) -> [Int] {
+        var choices = successors(of: configuration.state, by: index, latest: latest)
+        for step in steps.reversed() {
+            guard isLost(step.operation), !choices.isEmpty else { break }
+            let without = successors(of: step.stateBefore, by: index, latest: step.latestBefore)
+            choices.removeAll { without.contains($0) || (isLost(index) && $0 == step.stateBefore) }
+        }
+        return choices
+    }
+
+    private mutating func successors(of state: Int, by index: Int, latest: UInt64) -> [Int] {
         states.successors(
-            of: configuration.state,
+            of: state,
             by: index,
             notBefore: max(latest, operations[index].invokedAt),
             notAfter: states.hasExpiry ? earliestReturn : .max
@@ -125,35 +156,32 @@ struct LinearizabilitySearch {
         return node == ends ? .max : operations[node - operations.count].returnedAt ?? .max
     }
 
-    /// Takes the step to the first state that it has not been to with the same operations done.
-    private mutating func take(_ step: Step) -> Bool {
-        var step = step
-        while step.tried < step.choices.count {
-            var reached = configuration
-            // Sums of well-mixed words: the set is the same exactly if they are, but for one chance in 2^128.
-            reached.low &+= StableHash.mix(UInt64(step.operation) &+ 0x517c_c1b7)
-            reached.high &+= StableHash.mix(StableHash.mix(UInt64(step.operation)) &+ 0x2722_0a95)
-            reached.state = step.choices[step.tried]
-            step.tried += 1
-            guard seen[reached] == nil else { continue }
-            seen[reached] = true
-            configuration = reached
-            latest = max(latest, operations[step.operation].invokedAt)
-            steps.append(step)
-            unlink(step.operation)
-            if operations[step.operation].returnedAt != nil {
-                unlink(operations.count + step.operation)
-                owed -= 1
-            }
-            return true
+    /// Returns false if the search has been to that state with the same operations done.
+    private mutating func take(_ move: Move, leaving untried: ArraySlice<Move>) -> Bool {
+        var reached = configuration
+        // Sums of well-mixed words: the set is the same exactly if they are, but for one chance in 2^128.
+        reached.low &+= StableHash.mix(UInt64(move.operation) &+ 0x517c_c1b7)
+        reached.high &+= StableHash.mix(StableHash.mix(UInt64(move.operation)) &+ 0x2722_0a95)
+        reached.state = move.state
+        guard seen[reached] == nil else { return false }
+        seen[reached] = true
+        steps.append(
+            Step(operation: move.operation, stateBefore: configuration.state, latestBefore: latest, untried: untried)
+        )
+        configuration = reached
+        latest = max(latest, operations[move.operation].invokedAt)
+        unlink(move.operation)
+        if !isLost(move.operation) {
+            unlink(operations.count + move.operation)
+            owed -= 1
         }
-        return false
+        return true
     }
 
     private mutating func takeBack() -> Step? {
         guard let step = steps.popLast() else { return nil }
         // In the opposite order to that of `take`, or the neighbours would not fit.
-        if operations[step.operation].returnedAt != nil {
+        if !isLost(step.operation) {
             owed += 1
             relink(operations.count + step.operation)
         }
