@@ -26,12 +26,15 @@ extension ConvoyTable {
     }
 
     /// Runs a convoy of newcomers, and returns whether it was held early. Nil stands for an uncontended key.
-    fileprivate mutating func commit(members: Int, read: UInt64, written: UInt64?) throws -> Bool? {
+    fileprivate mutating func commit(members: Int, read: UInt64, written: UInt64?, beside others: [CacheKey] = [])
+        throws -> Bool?
+    {
         guard admit(ticket(0), lost: nil) != .uncontended else { return nil }
         for member in 1..<members { _ = admit(ticket(member), lost: nil) }
         var convoy = try next()
         held(&convoy, [LineData(value: [], version: CacheVersion(index: read))], now: .zero)
         let step = TransactionStep(hot, written == nil ? [] : [.add(1)])
+        if !others.isEmpty { convoy.written = [hot] + others }
         _ = end(convoy, .committed([step], [StepOutcome([], CacheVersion(index: written ?? read))]))
         _ = depart(hot, now: .zero)
         return convoy.isClusterWide
@@ -173,6 +176,17 @@ struct ConvoyTests {
         var table = try ConvoyTable.afterConflict()
         let held = try (1...UInt64(40)).map { try table.commit(members: 2, read: 2 * $0, written: 2 * $0 + 1) }
         #expect(held.allSatisfy { $0 == true })
+    }
+
+    @Test("a lone writer of three keys goes on holding while it has a rival", arguments: [1, 2], [false, true])
+    func wideWriter(otherKeys: Int, hasRival: Bool) throws {
+        var table = try ConvoyTable.afterConflict()
+        let others = (0..<otherKeys).map { CacheKey("job \($0)") }
+        let held = try (1...UInt64(40)).map { round in
+            let read = hasRival ? 2 * round : round
+            return try table.commit(members: 1, read: read, written: read + 1, beside: others)
+        }
+        #expect(held.allSatisfy { $0 == true } == (otherKeys == 2 && hasRival))
     }
 
     @Test("a key is no longer held early once its writer is alone, has no rival, or only reads", arguments: 0..<3)

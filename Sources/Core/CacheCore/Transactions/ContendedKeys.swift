@@ -31,11 +31,12 @@ package struct ContendedKeys: Sendable {
 
     mutating func noteCalm(_ key: CacheKey) { if contains(key) { slots[place(key)].credit -= 1 } }
 
-    /// Holds prevent conflicts, so the sign of a crowd is then that several write here and somebody else in between.
-    mutating func noteCommit(_ key: CacheKey, read: CacheVersion, written: CacheVersion?, isShared: Bool) {
+    /// Holds prevent conflicts, so the sign of a crowd is then that somebody else has written in between.
+    /// - Parameter isCostly: Whether the commit is worth a hold.
+    mutating func noteCommit(_ key: CacheKey, read: CacheVersion, written: CacheVersion?, isCostly: Bool) {
         guard contains(key) else { return }
         let slot = slots[place(key)]
-        let isCrowded = isShared && written != nil && read != slot.version
+        let isCrowded = isCostly && written != nil && read != slot.version
         slots[place(key)].credit = isCrowded ? Self.credit : slot.credit - 1
         slots[place(key)].version = written ?? read
     }

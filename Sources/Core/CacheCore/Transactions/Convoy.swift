@@ -103,6 +103,9 @@ package struct Convoy: Sendable {
     /// The keys that the members have named.
     package var keys: [CacheKey] { named.keys }
 
+    /// Whether a conflict wastes more than a hold costs: the work of several members, or log entries in many shards.
+    var isCostlyToRepeat: Bool { size > 1 || written.count > 2 }
+
     /// Keys that several members have named, as far as a look at two of them shows.
     var sharedKeys: [CacheKey] {
         guard tickets.count > 1 else { return [] }

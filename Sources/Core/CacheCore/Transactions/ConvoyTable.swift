@@ -169,7 +169,7 @@ package struct ConvoyTable: Sendable {
         case .committed(let steps, let outcomes):
             for (key, read) in zip(convoy.held.keys, convoy.versions) where contended.contains(key) {
                 let written = zip(steps, outcomes).first { $0.0.key == key && $0.0.isWrite }?.1.version
-                contended.noteCommit(key, read: read, written: written, isShared: convoy.size > 1)
+                contended.noteCommit(key, read: read, written: written, isCostly: convoy.isCostlyToRepeat)
             }
             if convoy.needsValues {
                 for key in convoy.sharedKeys where convoy.written.contains(key) { popular.noteConflict(key) }
