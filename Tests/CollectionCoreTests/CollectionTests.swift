@@ -44,6 +44,27 @@ struct CollectionTests {
         #expect(!keys(command).hasPrefix("-") && keys.undo?.count == 0)
     }
 
+    @Test("a probe has edits when its operation has, and otherwise the same answer")
+    func probes() throws {
+        var maker = CommandMaker(seed: 11)
+        var keys = Keyspace()
+        var shortened = 0
+        for _ in 0..<1_500 {
+            let command = maker.random.chance(1, in: 40) ? ["SPOP", "s0", "2"] : maker.next()
+            let before = keys.values[command[1]]
+            keys.encodings = []
+            keys.run(command)
+            guard let before, let encoded = keys.encodings?.first else { continue }
+            let operation = try CollectionOperation(encoded: encoded)
+            let whole = operation.evaluate(on: before)
+            let part = operation.probe(on: before).evaluate(on: before)
+            try #require(part.edits.isEmpty == whole.edits.isEmpty, "\(command)")
+            try #require(!whole.edits.isEmpty || part.answer == whole.answer, "\(command)")
+            if part.edits.count < whole.edits.count { shortened += 1 }
+        }
+        #expect(shortened > 20)
+    }
+
     @Test("operations, answers and edits keep the bytes and the meaning that they have in released logs")
     func released() throws {
         var maker = CommandMaker(seed: 3)

@@ -23,6 +23,14 @@ extension CacheOperation {
 
     var searchedMembers: Int { if case .collection(let operation) = self { operation.searchedMembers } else { 0 } }
 
+    /// Evaluates only as much as shows that there is a change, which must therefore not be applied.
+    @inline(__always) func probe(_ current: CacheCurrent, now: UInt64) -> CacheChange {
+        guard case .collection(let inner) = self, let value = current.collection?.value else {
+            return evaluate(current, now: now)
+        }
+        return Self.collection(inner.probe(on: value)).evaluate(current, now: now)
+    }
+
     /// Returns the refusal of an operation that needs a string, or nil if it works on a key of any type.
     func mismatch(with collection: CacheCollection) -> CacheAnswer? {
         switch self {

@@ -237,11 +237,11 @@ extension CacheWrite {
     func answersWithoutChange(_ current: CacheCurrent, _ stamp: UInt64) -> [CacheAnswer]? {
         var answers: [CacheAnswer] = []
         for operation in earlier {
-            let change = operation.evaluate(current, now: stamp)
+            let change = operation.probe(current, now: stamp)
             guard case .none = change.effect else { return nil }
             answers.append(change.answer)
         }
-        let change = operation.evaluate(current, now: stamp)
+        let change = operation.probe(current, now: stamp)
         guard case .none = change.effect else { return nil }
         return answers + [change.answer]
     }

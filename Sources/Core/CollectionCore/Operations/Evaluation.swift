@@ -22,6 +22,23 @@ extension CollectionOperation {
             return (answer, evaluation.edits)
         } catch { return (.refused(error), []) }
     }
+
+    /// Returns an operation that is cheaper to evaluate and has edits if this one has. Without edits its answer is the
+    /// same.
+    package func probe(on value: CollectionValue) -> CollectionOperation {
+        let first: Action
+        switch action {
+        case .removeEqual(var search):
+            search.limit = min(1, search.limit)
+            return Self(type, .removeEqual(search))
+        case .put(let members, let replaces) where members.count > 1: first = .put([members[0]], replaces: replaces)
+        case .score(let members, let options) where members.count > 1: first = .score([members[0]], options)
+        case .delete(let names) where names.count > 1: first = .delete([names[0]])
+        case .sample(2..., .removing, let seed): first = .sample(count: 1, .removing, seed: seed)
+        default: return self
+        }
+        return Self(type, first).evaluate(on: value).edits.isEmpty ? self : Self(type, first)
+    }
 }
 
 /// One operation's look at a collection, which stays unchanged.
