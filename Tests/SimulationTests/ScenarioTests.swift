@@ -27,14 +27,6 @@ struct ScenarioTests {
         return Probes(line: try #require(lines.first { $0.hasPrefix("probes: ") }))
     }
 
-    @Test(
-        "the first seeds pass the assertions of a debug build",
-        arguments: 1...SimulatorBinary.number("SYNCLINE_SIM_SEEDS", default: 3)
-    )
-    func firstSeeds(_ seed: UInt64) {
-        #expect(Simulation(SimulationOptions(seed: seed, scenario: .mix)).run().violation == nil)
-    }
-
     @Test("the mix of all faults breaks no rule, and the rare paths are taken", .slow)
     func mix() throws {
         let probes = try run("mix", seeds: 1..<41)

@@ -186,7 +186,8 @@ def suites(bundle: Bundle, tier: str, wanted: Callable[[SwiftTest], bool], env: 
     groups = defaultdict(list)
     # The cache's small worlds and the simulations take longest, and this order starts them first.
     for test in sorted(reversed(tests.values()), key=lambda test: test.suite != "CacheCoreTests.SmallWorldTests"):
-        groups[test.suite].append(test)
+        # The tidy tests spend most of their time on reading the sources, which a process does once.
+        groups[test.module if test.module == "TidyTests" else test.suite].append(test)
     results = bundle.run(groups, {**env, "SYNCLINE_TIER": tier}, at_a_time)
     return [result for result in results
             if result.outcome != "skipped" or not is_run_later(tests[result.name], tier, reason=result.detail)]
