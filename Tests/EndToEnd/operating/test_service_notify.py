@@ -38,8 +38,9 @@ class Manager:
 @contextlib.contextmanager
 def hanging_loop(node):
     """Stops the thread of the node's shard loop alone. The HTTP thread belongs to an earlier group."""
-    threads = [((task / "comm").read_text(), int(task.name))
-               for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()]
+    threads = eventually("no thread ends while all are read", lambda: [
+        ((task / "comm").read_text(), int(task.name))
+        for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()])
     _, thread = max(pair for pair in threads if pair[0].startswith("NIO-ELT"))
     trace = lambda request: same(ctypes.CDLL(None).ptrace(request, thread, None, None), 0)
     trace(PTRACE_SEIZE)

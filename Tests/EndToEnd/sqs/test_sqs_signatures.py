@@ -53,8 +53,9 @@ def test_credentials_are_derived_work_at_every_node_and_are_not_stored(cluster, 
         own.send()
         assert queue.take()["Attributes"]["SenderId"] == "shop"
     assert endpoint(node, token) == derived(node, token)
-    for path in [Path(node.log_path), *filter(Path.is_file, Path(node.data).rglob("*"))]:
-        stored = path.read_bytes()
+    files = eventually("no file is renamed while all are read", lambda: [
+        path.read_bytes() for path in [Path(node.log_path), *Path(node.data).rglob("*")] if not path.is_dir()])
+    for stored in files:
         assert derived(node, token).secret.encode() not in stored and key_of(cluster).encode() not in stored
 
 
