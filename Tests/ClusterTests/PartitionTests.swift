@@ -113,7 +113,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("links that are slow, chop their bytes and break again and again lose nothing")
+        @Test("links that are slow, chop their bytes and break again and again lose nothing", .tags(.alone))
         func slowLinks() throws {
             let network = try ProxyNetwork(nodes: 3)
             try withCluster(network: network) { cluster in

@@ -21,7 +21,7 @@ package final class FaultProxy: Sendable {
         /// Nothing passes, the ends of connections neither; what was held back passes when this ends, as TCP would
         /// send it again after a partition heals.
         package var isBlackholed = false
-        /// Each read waits this long, drawn anew; order is kept.
+        /// Each piece waits this long, drawn anew; order is kept.
         package var delayMilliseconds: ClosedRange<Int64>?
         /// Reads are passed on in pieces of 1 to this many bytes, as long as the proxy keeps up.
         package var maxChunkBytes: Int?

@@ -82,7 +82,10 @@ final class ProxyCore {
 
 /// A proxied connection has a flow in each direction.
 final class Relay {
+    /// What is left of one read.
     private struct Piece {
+        let arrival: NIODeadline
+        /// The time of its next chunk.
         var due: NIODeadline
         var bytes: ByteBuffer
     }
@@ -113,14 +116,14 @@ final class Relay {
 
     private func sink(_ direction: FaultProxy.Direction) -> any Channel { direction == .toServer ? server : client }
 
+    private func drawDelay(_ direction: FaultProxy.Direction) -> TimeAmount {
+        .milliseconds(core.faults(direction).delayMilliseconds?.randomElement(using: &core.random) ?? 0)
+    }
+
     func received(_ bytes: ByteBuffer, _ direction: FaultProxy.Direction) {
-        var due = NIODeadline.now()
-        if let delay = core.faults(direction).delayMilliseconds {
-            let spread = UInt64(delay.upperBound - delay.lowerBound) + 1
-            due = due + .milliseconds(delay.lowerBound + Int64(core.random.below(spread)))
-        }
+        let now = NIODeadline.now()
         flows[direction.rawValue].heldBytes += bytes.readableBytes
-        flows[direction.rawValue].pieces.append(Piece(due: due, bytes: bytes))
+        flows[direction.rawValue].pieces.append(Piece(arrival: now, due: now + drawDelay(direction), bytes: bytes))
         drain(direction)
     }
 
@@ -136,15 +139,22 @@ final class Relay {
         flows[flow].timer = nil
         guard !core.faults(direction).isBlackholed else { return adjustReading(direction) }
         let sink = sink(direction)
-        while let piece = flows[flow].pieces.first {
+        while var piece = flows[flow].pieces.first {
             guard piece.due <= .now() else {
                 let bound = NIOLoopBound(self, eventLoop: core.eventLoop)
                 flows[flow].timer = core.eventLoop.scheduleTask(deadline: piece.due) { bound.value.drain(direction) }
                 break
             }
             flows[flow].pieces.removeFirst()
-            flows[flow].heldBytes -= piece.bytes.readableBytes
-            write(piece, to: sink, maxChunkBytes: core.faults(direction).maxChunkBytes)
+            if let chunk = takeChunk(from: &piece, direction) {
+                flows[flow].heldBytes -= chunk.readableBytes
+                flows[flow].pieces.prepend(piece)
+                // Chunks are flushed one by one, so that the reader can meet them one by one.
+                sink.writeAndFlush(chunk, promise: nil)
+            } else {
+                flows[flow].heldBytes -= piece.bytes.readableBytes
+                sink.write(piece.bytes, promise: nil)
+            }
         }
         sink.flush()
         if flows[flow].isSourceClosed, flows[flow].pieces.isEmpty {
@@ -154,14 +164,13 @@ final class Relay {
         adjustReading(direction)
     }
 
-    /// Chunks are flushed one by one, so that the reader can meet them one by one.
-    private func write(_ piece: Piece, to sink: any Channel, maxChunkBytes: Int?) {
-        var rest = piece.bytes
-        while let maxChunkBytes, let chunk = rest.readSlice(length: 1 + Int(core.random.below(UInt64(maxChunkBytes)))) {
-            sink.writeAndFlush(chunk, promise: nil)
-            if NIODeadline.now() > piece.due + Self.maxChoppingLag { break }
+    /// Gives the rest a delay of its own. Returns nil if the piece passes whole.
+    private func takeChunk(from piece: inout Piece, _ direction: FaultProxy.Direction) -> ByteBuffer? {
+        guard let most = core.faults(direction).maxChunkBytes, .now() <= piece.due + Self.maxChoppingLag else {
+            return nil
         }
-        sink.write(rest, promise: nil)
+        piece.due = max(piece.due, piece.arrival + drawDelay(direction))
+        return piece.bytes.readSlice(length: .random(in: 1...most, using: &core.random))
     }
 
     /// A sink that takes no more bytes, or a flow that holds many back, stops the reading of its source: the source
