@@ -37,6 +37,37 @@ struct CollectionStateTests {
         #expect(effects.discarded.contains { ($0 as? CacheCollection)?.carriedBytes ?? 0 > 2 << 20 })
     }
 
+    @Test("the account of memory leaves out what a stream's compression saves")
+    mutating func compressedStream() throws {
+        let append = CollectionOperation.Action.append(
+            fields: [1, 7, 1, 7],
+            id: .next(now: 1),
+            trims: nil,
+            creates: true
+        )
+        let deletion = CollectionOperation.Action.delete([StreamID(time: 1, sequence: 400).bytes])
+        var saved = 0
+        for action in Array(repeating: append, count: 600) + [deletion, deletion] {
+            _ = write(.collection(CollectionOperation(.stream, action)), at: 1)
+            saved = try #require(state.current(key)?.collection?.savedBytes)
+            try #require(state.store.memoryBytes == state.store.bytes - saved)
+        }
+        _ = write(.delete, at: 1)
+        #expect(saved > 2_000 && state.store.memoryBytes == 0)
+    }
+
+    @Test("a write that passes the home's probe is refused whole for a later member")
+    mutating func refusedAfterProbe() throws {
+        apply(.put([Member(name: [1])], replaces: false))
+        let before = try #require(state.current(key))
+        let long = Member(name: Array(repeating: 0, count: CollectionLimits().memberBytes + 1))
+        let operation = CacheOperation.collection(.init(.set, .put([Member(name: [2]), long], replaces: false)))
+        #expect(operation.probe(before, now: 1).effect != .none)
+        #expect(operation.evaluate(before, now: 1).answer == .collection(.refused(.memberTooLong), isChange: false))
+        _ = write(operation, at: 1)
+        #expect(state.current(key)?.collection == before.collection && state.current(key)?.version == before.version)
+    }
+
     @Test("a write copies no path of a tree unless a snapshot shares that")
     mutating func inPlace() {
         let names = (0..<600).map { Array(String($0).utf8) }

@@ -187,6 +187,19 @@ struct CollectionTests {
         #expect(keys("XADD x * a b").contains("exhausted"))
     }
 
+    @Test("a large stream stores once what its entries share, also when it is loaded")
+    func compressedStream() throws {
+        var keys = Keyspace()
+        for number in 1...1_500 { keys("XADD x \(number / 100)-\(number) event completed job \(number)") }
+        let stream = try #require(keys.values["x"])
+        for copy in try [stream, CollectionValue(encoded: stream.encoded)] {
+            #expect(copy == stream && copy.savedBytes > copy.bytes / 2)
+            keys.values["x"] = copy
+            #expect(keys("XDEL x 7-750 7-99") == ":1" && keys("XTRIM x MINID 7-749") == ":748")
+            #expect(keys("XRANGE x (7-749 + COUNT 1") == "*1 *2 $7-751 *4 $event $completed $job $751")
+        }
+    }
+
     @Test("numbers have the fewest digits, zero has no sign, and nothing overflows")
     func numbers() {
         var keys = Keyspace()

@@ -23,7 +23,7 @@ extension TreeNode {
             nodes.map {
                 Int(
                     bitPattern: $0.isLeaf
-                        ? $0.packed.withUnsafeBytes(\.baseAddress) : $0.children.withUnsafeBytes(\.baseAddress)
+                        ? $0.stored.withUnsafeBytes(\.baseAddress) : $0.children.withUnsafeBytes(\.baseAddress)
                 )
             }
         )
@@ -74,6 +74,33 @@ struct TreeTests {
             try #require(before.tree.all(reversed: true) == before.model.reversed())
         }
         #expect(try highest >= 4 && ItemTree(encoded: tree.encoded).all() == model)
+    }
+
+    @Test("compressed leaves keep their items and their account through changes", arguments: [20, 700] as [UInt64])
+    func compressed(longest: UInt64) throws {
+        var random = SeededRandom(seed: longest)
+        var tree = ItemTree(shape: TreeShape(leafBytes: Int32(longest) * 3 + 80, children: 4))
+        var plain = tree
+        var mostSaved = 0
+        for _ in 0..<200 {
+            let rarity = [1, 10, 1_000][Int(random.below(3))] as UInt64
+            let item = (0..<random.below(longest)).map { _ in random.below(rarity) == 0 ? UInt8(random.below(256)) : 0 }
+            let ranks = (Int.random(in: 0...tree.count, using: &random)..<tree.count).prefix(30)
+            let kind = random.below(12)
+            func change(_ tree: inout ItemTree) {
+                guard kind < 2 else { return _ = tree.replace(item, isPrefix: false, rest: []) }
+                let removed = tree[kind == 0 ? ranks.prefix(3) : ranks]
+                tree.remove(ranks.prefix(removed.count))
+                if kind == 1 { tree.insert(contentsOf: removed, at: ranks.lowerBound) }
+            }
+            if !ranks.isEmpty { tree.compressLeaves(endingIn: ranks) }
+            change(&tree)
+            change(&plain)
+            try #require(tree == plain && tree.rank(of: item) == plain.rank(of: item))
+            try #require(tree.root.nodes.reduce(0) { $0 + $1.stored.count } == tree.bytes - tree.root.savedBytes)
+            mostSaved = max(mostSaved, tree.root.savedBytes)
+        }
+        #expect(mostSaved > tree.bytes / 20)
     }
 
     @Test("a search finds the rank of any key, also among items that begin alike")
@@ -143,7 +170,7 @@ struct TreeTests {
     @Test("leaves stay well filled wherever a tree grows, and give their room back", arguments: [0, 1, 2])
     func memory(halves: Int) {
         func memory(_ tree: ItemTree) -> Int {
-            tree.root.nodes.reduce(0) { $0 + $1.packed.capacity + 32 + MemoryLayout<TreeNode>.stride }
+            tree.root.nodes.reduce(0) { $0 + $1.stored.capacity + 32 + MemoryLayout<TreeNode>.stride }
         }
         var tree = ItemTree()
         for _ in 0..<3_000 { tree.insert([UInt8](repeating: 0, count: 60), at: tree.count * halves / 2) }

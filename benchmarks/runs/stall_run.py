@@ -125,7 +125,7 @@ def collection_cases(kind: str, turn: int) -> Iterator[tuple[str, int, Sequence[
                        "ZREMRANGEBYRANK large 1 8000", "ZREMRANGEBYSCORE large 250000 750000"],
         "list": ["LRANGE large 0 -1", "LPOS large none", "LINSERT large BEFORE none x", "LREM large 0 none",
                  "LPOP large 400000", "LTRIM large 500000 500009"],
-        "stream": ["XRANGE large - +", "XTRIM large MAXLEN 10"],
+        "stream": ["XRANGE large - +", "XTRIM large MAXLEN 10", "XTRIM large MAXLEN 500000"],
     }[kind]
     yield request(whole)
     yield f"{title}: MULTI that reads all", MILLION, transaction([whole.split()])
@@ -146,6 +146,9 @@ def collection_cases(kind: str, turn: int) -> Iterator[tuple[str, int, Sequence[
     yield f"{title}: MULTI of 8,000 {ADD[kind]}s", MILLION, transaction(singles)
     if removal := {"hash": "HDEL", "set": "SREM", "sorted set": "ZREM"}.get(kind):
         yield f"{title}: {removal} of 8,000", MILLION, [(removal, "large", *map(member, range(turn, MILLION, 125)))]
+    if kind == "stream":
+        ids = [f"{number + 1}-0" for number in range(turn, MILLION, 125)]
+        yield f"{title}: XDEL of 8,000", MILLION, [("XDEL", "large", *ids)]
     if kind == "list":
         pushes: list[Command] = [("RPUSH", "large", *["kept", "gone"] * 1_000)] * 500
         yield f"{title}: LREM of every second member", 0, [*pushes, ("LREM", "large", 0, "gone")]

@@ -47,6 +47,7 @@ package struct CacheCollection: Sendable, Equatable {
     package var carriedBytes: Int { isStub ? 0 : bytes }
     /// The bytes that it counts for in the store.
     package var cost: Int { Self.cost(ofBytes: bytes) }
+    var savedBytes: Int { content[0].value.savedBytes }
     var exists: Bool { content[0].value.exists }
 
     /// The members, which a stub must not be asked for.

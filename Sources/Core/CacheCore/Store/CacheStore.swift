@@ -31,6 +31,8 @@ package struct CacheStore: Sendable {
     package var expiringCount: Int { total.expiringCount }
     /// Of keys, values and what each entry costs beside them, tombstones included.
     package var bytes: Int { total.bytes }
+    /// The part of `bytes` that takes memory on this replica.
+    package var memoryBytes: Int { tables.reduce(bytes) { $0 - $1.savedBytes } }
     package var evictableBytes: Int { total.evictableBytes }
     /// What waits to be written back, tombstones included.
     package var dirtyCount: Int { total.dirtyCount }
@@ -195,7 +197,13 @@ package struct CacheStore: Sendable {
 
     private mutating func changeCollection(of key: CacheKey, _ body: (inout CacheCollection) -> Void) {
         guard let found = find(key, key.hash) else { return }
-        tables[found.table][found.place].changeCollection(at: found.place.offset, body)
+        var saved = 0
+        tables[found.table][found.place].changeCollection(at: found.place.offset) { collection in
+            saved -= collection.savedBytes
+            body(&collection)
+            saved += collection.savedBytes
+        }
+        tables[found.table].savedBytes += saved
     }
 
     /// Removes the key if it still has that version, and returns whether it did.
@@ -280,6 +288,11 @@ package struct CacheStore: Sendable {
         guard type != .string else { return }
         collectionCount += sign
         tables[found.table].collections.add(keys: sign, bytes: sign * figures.bytes, of: type)
+        if type == .stream { tables[found.table].savedBytes += sign * savedBytes(at: found) }
+    }
+
+    @inline(never) private func savedBytes(at found: Found) -> Int {
+        tables[found.table][found.place].collection(at: found.place.offset)?.savedBytes ?? 0
     }
 }
 

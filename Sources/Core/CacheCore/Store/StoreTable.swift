@@ -19,6 +19,8 @@ struct StoreTable: Sendable {
     private(set) var buckets = [[StoreSlab]](repeating: [], count: 1 << bucketBits)
     var figures = StoreFigures()
     var collections = TypeFigures()
+    /// The bytes that compression saves in its streams.
+    var savedBytes = 0
 
     private static func bucket(_ hash: UInt64) -> Int { Int(hash >> (64 - bucketBits)) }
 

@@ -58,12 +58,14 @@ extension Evaluation {
     /// Removes runs of matches from the tail on, so that no edit moves those of the next.
     mutating func removeEqual(_ search: Search) -> CollectionAnswer {
         let found = positions(of: search)
-        if found.count > 1_024, let first = found.min(), let last = found.max() {
+        if found.count > 1_024, let first = found.first, let last = found.last {
+            let ranks = min(first, last)..<max(first, last) + 1
             // One pass costs less than so many edits.
-            let kept = search.element.withUnsafeBytes { element in
-                value.items[first..<last + 1].filter { !$0.equals(element) }
+            var kept = TreeBuilder()
+            search.element.withUnsafeBytes { element in
+                value.items[ranks].forEachLeaf { for item in $0 { kept.append(item, if: !item.equals(element)) } }
             }
-            edits.append(.splice(first..<last + 1, kept))
+            edits.append(.splice(ranks, kept.finish()))
             return .count(found.count)
         }
         var run = 0..<0

@@ -21,8 +21,8 @@ package struct ItemTree: Sendable {
     }
 
     /// The inner nodes get some spare room, so that the first changes split none.
-    init(leaves: [TreeNode]) {
-        self.init()
+    init(leaves: [TreeNode], shape: TreeShape = TreeShape()) {
+        self.init(shape: shape)
         let width = Int(shape.children) * 3 / 4
         var level = leaves
         while level.count > 1 {
@@ -64,6 +64,14 @@ package struct ItemTree: Sendable {
     func forEach(reversed: Bool = false, _ body: (Bytes) -> Void) {
         visit(reversed: reversed) { item in
             body(item)
+            return true
+        }
+    }
+
+    /// A loop within `body` is several times as fast as `forEach`, whose closures the compiler does not inline.
+    func forEachLeaf(_ body: (PackedItems) -> Void) {
+        _ = root.visitLeaves(reversed: false) { packed in
+            packed.withUnsafeBytes { body(PackedItems(leaf: $0)) }
             return true
         }
     }
@@ -122,6 +130,8 @@ package struct ItemTree: Sendable {
         lowerRoot()
     }
 
+    mutating func compressLeaves(endingIn ranks: Range<Int>) { root.compress(endingIn: ranks) }
+
     private mutating func lowerRoot() { while root.children.count == 1 { root = root.children[0] } }
 }
 
@@ -139,6 +149,10 @@ extension ItemTree: ByteCodable, Equatable {
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(decoding: &reader, shape: TreeShape())
+    }
+
+    init(decoding reader: inout ByteReader, shape: TreeShape) throws(DecodingError) {
         var leaves: [TreeNode] = []
         let total = try reader.count(limit: reader.remaining, "members")
         var leaf = reader
@@ -146,14 +160,14 @@ extension ItemTree: ByteCodable, Equatable {
         for _ in 0..<total {
             let start = reader.offset
             try reader.skip(reader.count(limit: reader.remaining, "member"))
-            if items > 0, reader.offset - leaf.offset > TreeShape().leafBytes {
+            if items > 0, reader.offset - leaf.offset > shape.leafBytes {
                 leaves.append(TreeNode(packed: try leaf.raw(start - leaf.offset), count: items))
                 items = 0
             }
             items += 1
         }
         leaves.append(TreeNode(packed: try leaf.raw(reader.offset - leaf.offset), count: items))
-        self.init(leaves: leaves)
+        self.init(leaves: leaves, shape: shape)
     }
 
     package static func == (left: ItemTree, right: ItemTree) -> Bool {

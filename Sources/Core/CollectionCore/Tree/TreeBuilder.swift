@@ -11,19 +11,25 @@ struct TreeBuilder: ~Copyable {
 
     deinit { leaf.deallocate() }
 
+    /// An item that is not kept is copied too, which costs less than a branch that the processor cannot predict.
     @inline(__always)
-    mutating func append(_ item: Bytes) {
-        if length + item.count + 2 > leaf.count { endLeaf() }
-        guard item.count + 2 <= leaf.count else { return leaves.append(TreeNode(item: item)) }
+    mutating func append(_ item: Bytes, if isKept: Bool = true) {
+        if length + item.count + 2 > leaf.count {
+            guard isKept else { return }
+            endLeaf()
+            guard item.count + 2 <= leaf.count else { return leaves.append(TreeNode(item: item)) }
+        }
+        var end = length
         // The length of an item that fits is a varint of one or two bytes.
         if item.count >= 0x80 {
-            leaf[length] = UInt8(truncatingIfNeeded: item.count) | 0x80
-            length += 1
+            leaf[end] = UInt8(truncatingIfNeeded: item.count) | 0x80
+            end += 1
         }
-        leaf[length] = UInt8(item.count >= 0x80 ? item.count >> 7 : item.count)
-        UnsafeMutableRawBufferPointer(rebasing: leaf[(length + 1)...]).copyMemory(from: item)
-        length += 1 + item.count
-        count += 1
+        leaf[end] = UInt8(item.count >= 0x80 ? item.count >> 7 : item.count)
+        UnsafeMutableRawBufferPointer(rebasing: leaf[(end + 1)...]).copyMemory(from: item)
+        let kept = isKept ? 1 : 0
+        length &+= kept &* (end + 1 + item.count - length)
+        count &+= kept
     }
 
     mutating func finish() -> ItemTree {
@@ -40,12 +46,6 @@ struct TreeBuilder: ~Copyable {
 }
 
 extension ItemTree {
-    @inline(__always)
-    func filter(_ isKept: (Bytes) -> Bool) -> ItemTree {
-        var builder = TreeBuilder()
-        forEach { if isKept($0) { builder.append($0) } }
-        return builder.finish()
-    }
 
     /// Combines two sorted trees in one pass.
     func merged(with other: ItemTree, as kind: Combination.Kind) -> ItemTree {

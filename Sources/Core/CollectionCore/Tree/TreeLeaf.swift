@@ -19,8 +19,10 @@ struct PackedItems: Sequence, IteratorProtocol {
     }
 
     @inline(__always)
-    mutating func next() -> Bytes? {
-        guard offset < packed.count else { return nil }
+    mutating func next() -> Bytes? { offset < packed.count ? take(takeLength()) : nil }
+
+    @inline(__always)
+    mutating func takeLength() -> Int {
         var length = Int(packed[offset])
         offset &+= 1
         if _slowPath(length >= 0x80) {
@@ -32,6 +34,11 @@ struct PackedItems: Sequence, IteratorProtocol {
                 offset &+= 1
             } while packed[offset &- 1] >= 0x80
         }
+        return length
+    }
+
+    @inline(__always)
+    mutating func take(_ length: Int) -> Bytes {
         defer { offset &+= length }
         return Bytes(start: packed.baseAddress.unsafelyUnwrapped + offset, count: length)
     }
@@ -105,6 +112,12 @@ extension TreeNode {
         self.init(packed: writer.bytes, count: 1)
     }
 
+    /// The items, each behind its length.
+    @inline(__always)
+    var packed: [UInt8] {
+        savedBytes == 0 ? stored : stored.withUnsafeBytes { LeafCompression.expand($0, toBytes: bytes) }
+    }
+
     /// Returns the rank and the bytes of the key's item, and shows `body` its rest. Without one, those bytes are empty.
     @inline(__always)
     func locate(_ key: ItemKey, _ body: (Bytes) -> Void) -> (rank: Int, offsets: Range<Int>) {
@@ -145,7 +158,7 @@ extension TreeNode {
 
     mutating func replaceItems(count replaced: Int, at gap: Range<Int>, with leaf: TreeNode) {
         let length = bytes - gap.count + leaf.bytes
-        var changed = exchange(&packed, with: [])
+        var changed = savedBytes == 0 ? exchange(&stored, with: []) : packed
         // An array would double its room when it grows, and never give any back.
         if (length...length + length / 6 + 32).contains(changed.capacity) {
             changed.replaceSubrange(gap, with: leaf.packed)

@@ -15,13 +15,16 @@ struct TreeNode: Sendable {
     private(set) var bytes = 0
     /// The first item's `head`.
     private(set) var head: UInt64 = 0
-    var packed: [UInt8] = []
+    /// The part of `bytes` that compressed leaves do not hold.
+    private(set) var savedBytes = 0
+    /// A leaf's items, which are compressed if it has `savedBytes`.
+    var stored: [UInt8] = []
     private(set) var children: [TreeNode] = []
 
     init() {}
 
     init(packed: [UInt8], count: Int) {
-        self.packed = packed
+        stored = packed
         self.count = count
         bytes = packed.count
         head = packed.withUnsafeBytes {
@@ -40,10 +43,12 @@ struct TreeNode: Sendable {
     private mutating func addUp() {
         count = 0
         bytes = 0
+        savedBytes = 0
         head = isLeaf ? 0 : children[0].head
         for place in children.indices {
             count += children[place].count
             bytes += children[place].bytes
+            savedBytes += children[place].savedBytes
         }
     }
 
@@ -65,7 +70,7 @@ struct TreeNode: Sendable {
             let (place, start) = child(at: rank)
             return children[place].withItem(at: rank - start, body)
         }
-        return packed.withUnsafeBytes { packed in
+        return (rank == 0 ? stored : packed).withUnsafeBytes { packed in
             var items = rank == 0 ? PackedItems(packed) : PackedItems(leaf: packed)
             items.skip(rank)
             guard let item = items.next() else { invariantFailure("a rank lies beyond its tree") }
@@ -137,10 +142,12 @@ struct TreeNode: Sendable {
             return parts
         }
         let (place, start) = child(at: rank)
+        let saved = children[place].savedBytes
         let added = children[place].insert(leaf, at: rank - start, shape: shape)
         guard !added.isEmpty else {
             count += leaf.count
             bytes += leaf.bytes
+            savedBytes += children[place].savedBytes - saved
             if rank == 0 { head = leaf.head }
             return []
         }
@@ -164,10 +171,11 @@ struct TreeNode: Sendable {
             return true
         }
         let place = place(of: key)
-        let before = (count: children[place].count, bytes: children[place].bytes)
+        let before = (count: children[place].count, bytes: children[place].bytes, saved: children[place].savedBytes)
         guard children[place].replace(key, with: leaf, shape: shape, body) else { return false }
         count += children[place].count - before.count
         bytes += children[place].bytes - before.bytes
+        savedBytes += children[place].savedBytes - before.saved
         if place == 0 { head = children[0].head }
         return true
     }
@@ -185,6 +193,26 @@ struct TreeNode: Sendable {
         }
         join(around: first...place, shape: shape)
         addUp()
+    }
+
+    /// Compresses the leaves whose last item has one of the ranks. A change expands a leaf again.
+    mutating func compress(endingIn ranks: Range<Int>) {
+        guard !isLeaf else {
+            guard ranks.contains(count - 1), count > 1, savedBytes == 0 else { return }
+            let compressed = stored.withUnsafeBytes(LeafCompression.compress)
+            savedBytes = max(0, bytes - compressed.count)
+            if savedBytes > 0 { stored = compressed }
+            return
+        }
+        var (place, start) = child(at: ranks.lowerBound)
+        while start < ranks.upperBound {
+            let part = ranks.part(from: start, count: children[place].count)
+            savedBytes -= children[place].savedBytes
+            children[place].compress(endingIn: part)
+            savedBytes += children[place].savedBytes
+            start += children[place].count
+            place += 1
+        }
     }
 
     /// Joins these children with their neighbours where that leaves room, so that the next change splits none again.

@@ -17,6 +17,9 @@ package enum CollectionType: UInt8, ByteCodable, Sendable, CaseIterable {
         case .stream: .timed
         }
     }
+
+    /// A stream has shorter leaves, because a look into a compressed one expands all of it.
+    var shape: TreeShape { self == .stream ? TreeShape(leafBytes: 1_024) : TreeShape() }
 }
 
 /// One change of a collection.
@@ -43,17 +46,22 @@ package enum CollectionEdit: Sendable, Equatable {
 /// shape of its trees, which differs after a snapshot is loaded.
 package struct CollectionValue: Sendable, Equatable {
     package let type: CollectionType
-    private(set) var items = ItemTree()
+    private(set) var items: ItemTree
     /// A sorted set's members again, by the hashes of their names.
     private var index = ItemTree()
     /// The highest id that a stream has had.
     private(set) var lastID = StreamID.zero
     private var sum: UInt64 = 0
 
-    package init(_ type: CollectionType) { self.type = type }
+    package init(_ type: CollectionType) {
+        self.type = type
+        items = ItemTree(shape: type.shape)
+    }
 
     package var count: Int { items.count }
     package var bytes: Int { items.bytes + index.bytes }
+    /// The part of `bytes` that takes no memory. It differs between replicas, so no result may depend on it.
+    package var savedBytes: Int { items.root.savedBytes }
     /// Whether its key exists. Only a stream does so without members.
     package var exists: Bool { count > 0 || lastID != .zero }
     package var isSmall: Bool { count <= CollectionLimits.smallMembers && items.bytes <= CollectionLimits.smallBytes }
@@ -106,8 +114,14 @@ package struct CollectionValue: Sendable, Equatable {
             if type == .sortedSet {
                 items.replace(Layout.scored.item(name: name, value: new), isPrefix: false, rest: [])
             }
+            compressEntries(from: count - 2)
         }
         return old.map { .put(Member(name: name, value: $0)) } ?? .delete(name: name)
+    }
+
+    /// Compresses the leaves of a large stream that no entry will be appended to.
+    private mutating func compressEntries(from rank: Int) {
+        if type == .stream, !isSmall, count > 1 { items.compressLeaves(endingIn: rank..<count - 1) }
     }
 
     private mutating func splice(_ ranks: Range<Int>, with added: ItemTree) -> CollectionEdit {
@@ -130,7 +144,7 @@ package struct CollectionValue: Sendable, Equatable {
 
     private mutating func updateIndex(_ changed: ItemTree, arePresent: Bool) {
         guard type == .sortedSet else { return }
-        if !arePresent, changed.count > max(256, index.count / 64) { return sweepIndex(of: changed) }
+        if !arePresent, changed.count > max(256, index.count / 128) { return sweepIndex(of: changed) }
         Members(layout: .scored, items: changed).forEach { name, score in
             index.replace(Layout.hashed.item(name: Array(name)), rest: arePresent ? Array(score) : nil)
         }
@@ -143,12 +157,23 @@ package struct CollectionValue: Sendable, Equatable {
         }
         let first = bound(at: 0)
         let last = bound(at: removed.count - 1)
-        index = index.filter { item in
-            let (name, score) = Layout.hashed.split(item)
-            if score.head == first.score, first.name.withUnsafeBytes(name.precedes) { return true }
-            if score.head == last.score { return last.name.withUnsafeBytes { $0.precedes(name) } }
-            return score.head &- first.score > last.score &- first.score
+        @inline(never) func isOutside(_ item: Bytes, score: UInt64) -> Bool {
+            let name = Layout.hashed.split(item).name
+            return score == first.score && first.name.withUnsafeBytes(name.precedes)
+                || score == last.score && last.name.withUnsafeBytes { $0.precedes(name) }
         }
+        var kept = TreeBuilder()
+        index.forEachLeaf { items in
+            for item in items {
+                let score = UInt64(bigEndian: item.loadUnaligned(fromByteOffset: item.count - 8, as: UInt64.self))
+                let isTied = score == first.score || score == last.score
+                kept.append(
+                    item,
+                    if: isTied ? isOutside(item, score: score) : score &- first.score > last.score &- first.score
+                )
+            }
+        }
+        index = kept.finish()
     }
 
     // MARK: The digest
@@ -172,13 +197,16 @@ package struct CollectionValue: Sendable, Equatable {
         var sum: UInt64 = 0
         var last = before
         let ofNothing = StableHash.bytes(Bytes(start: nil, count: 0))
-        members.forEach { name, value in
-            let ofName = StableHash.bytes(name)
-            sum &+= StableHash.combine(ofName, value.isEmpty ? ofNothing : StableHash.bytes(value))
-            guard type == .list else { return }
-            let next = name.count <= Self.linkBytes ? ofName : Self.link(name)
-            sum &+= StableHash.combine(last, next)
-            last = next
+        members.items.forEachLeaf { items in
+            for item in items {
+                let (name, value) = members.layout.split(item)
+                let ofName = StableHash.bytes(name)
+                sum &+= StableHash.combine(ofName, value.isEmpty ? ofNothing : StableHash.bytes(value))
+                guard type == .list else { continue }
+                let next = name.count <= Self.linkBytes ? ofName : Self.link(name)
+                sum &+= StableHash.combine(last, next)
+                last = next
+            }
         }
         return sum &+ StableHash.combine(last, after)
     }
@@ -205,12 +233,13 @@ extension CollectionValue: ByteCodable {
             digest(of: members) == sum && (type != .sortedSet || digest(of: named) == sum),
             "digest of members"
         )
+        compressEntries(from: 0)
     }
 
     /// Reads what this process has written, without checking the members.
     package init(trusting reader: inout ByteReader) throws(DecodingError) {
         type = try reader.read()
-        items = try reader.read()
+        items = try ItemTree(decoding: &reader, shape: type.shape)
         if type == .sortedSet { index = try reader.read() }
         if type == .stream { lastID = try reader.read() }
         sum = try reader.u64() &- digest

@@ -27,7 +27,7 @@ extension ShardLoop {
             let home = hosted.replica.leadership.home.memoryBytes
             let queues = hosted.replica.state.queues.memoryBytes
             let locks = hosted.replica.state.locks.memoryBytes
-            figures[.store] += store.bytes + home.store
+            figures[.store] += store.memoryBytes + home.store
             figures[.copies] += home.copies
             figures[.log] += hosted.replica.raft.logMemoryBytes
             figures[.queues] += queues
