@@ -187,12 +187,13 @@ struct CollectionTests {
         #expect(keys("XADD x * a b").contains("exhausted"))
     }
 
-    @Test("a large stream stores once what its entries share, also when it is loaded")
+    @Test("a stream stores once what its entries share, also when it is loaded")
     func compressedStream() throws {
         var keys = Keyspace()
         for number in 1...1_500 { keys("XADD x \(number / 100)-\(number) event completed job \(number)") }
         let stream = try #require(keys.values["x"])
-        for copy in try [stream, CollectionValue(encoded: stream.encoded)] {
+        var reader = ByteReader(stream.encoded)
+        for copy in try [stream, CollectionValue(loading: &reader)] {
             #expect(copy == stream && copy.savedBytes > copy.bytes / 2)
             keys.values["x"] = copy
             #expect(keys("XDEL x 7-750 7-99") == ":1" && keys("XTRIM x MINID 7-749") == ":748")

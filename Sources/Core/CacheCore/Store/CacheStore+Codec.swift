@@ -72,7 +72,7 @@ extension CacheStore {
             expiresAt: expiresAt,
             isDirty: marks & dirtyMark != 0
         )
-        if marks == collectionMark { entry.collection = CacheCollection(try CollectionValue(decoding: &reader)) }
+        if marks == collectionMark { entry.collection = CacheCollection(try CollectionValue(loading: &reader)) }
         return entry
     }
 }

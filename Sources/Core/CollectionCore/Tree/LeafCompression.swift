@@ -18,8 +18,8 @@ enum LeafCompression {
         writer.bytes += packed.part(0..<items.offset)
         while let item = items.next() {
             writer.varint(UInt64(item.count))
-            func repeated(from start: Int) -> Int {
-                guard start < min(item.count, previous.count) else { return 0 }
+            @inline(__always) func repeated(from start: Int) -> Int {
+                guard start < min(item.count, previous.count), item[start] == previous[start] else { return 0 }
                 return item.part(start..<item.count).sharedLength(with: previous.part(start..<previous.count))
             }
             var end = 0

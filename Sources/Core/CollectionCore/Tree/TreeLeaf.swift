@@ -118,6 +118,9 @@ extension TreeNode {
         savedBytes == 0 ? stored : stored.withUnsafeBytes { LeafCompression.expand($0, toBytes: bytes) }
     }
 
+    @inline(__always)
+    mutating func expand() { if savedBytes > 0 { self = TreeNode(packed: packed, count: count) } }
+
     /// Returns the rank and the bytes of the key's item, and shows `body` its rest. Without one, those bytes are empty.
     @inline(__always)
     func locate(_ key: ItemKey, _ body: (Bytes) -> Void) -> (rank: Int, offsets: Range<Int>) {
@@ -153,12 +156,14 @@ extension TreeNode {
     }
 
     mutating func replaceItems(_ ranks: Range<Int>, with leaf: TreeNode) {
+        expand()
         replaceItems(count: ranks.count, at: offsets(of: ranks), with: leaf)
     }
 
     mutating func replaceItems(count replaced: Int, at gap: Range<Int>, with leaf: TreeNode) {
         let length = bytes - gap.count + leaf.bytes
-        var changed = savedBytes == 0 ? exchange(&stored, with: []) : packed
+        expand()
+        var changed = exchange(&stored, with: [])
         // An array would double its room when it grows, and never give any back.
         if (length...length + length / 6 + 32).contains(changed.capacity) {
             changed.replaceSubrange(gap, with: leaf.packed)

@@ -116,7 +116,11 @@ struct TreeNode: Sendable {
     /// Shares the nodes that lie within the ranks.
     func slice(_ ranks: Range<Int>) -> TreeNode {
         guard ranks.count < count else { return self }
-        guard !isLeaf else { return TreeNode(packed: Array(packed[offsets(of: ranks)]), count: ranks.count) }
+        guard !isLeaf else {
+            var leaf = self
+            leaf.expand()
+            return TreeNode(packed: Array(leaf.stored[leaf.offsets(of: ranks)]), count: ranks.count)
+        }
         var (place, start) = child(at: ranks.lowerBound)
         var parts: [TreeNode] = []
         while start < ranks.upperBound {

@@ -119,9 +119,9 @@ package struct CollectionValue: Sendable, Equatable {
         return old.map { .put(Member(name: name, value: $0)) } ?? .delete(name: name)
     }
 
-    /// Compresses the leaves of a large stream that no entry will be appended to.
+    /// Compresses the leaves of a stream that no entry will be appended to.
     private mutating func compressEntries(from rank: Int) {
-        if type == .stream, !isSmall, count > 1 { items.compressLeaves(endingIn: rank..<count - 1) }
+        if type == .stream, count > 1 { items.compressLeaves(endingIn: rank..<count - 1) }
     }
 
     private mutating func splice(_ ranks: Range<Int>, with added: ItemTree) -> CollectionEdit {
@@ -144,7 +144,7 @@ package struct CollectionValue: Sendable, Equatable {
 
     private mutating func updateIndex(_ changed: ItemTree, arePresent: Bool) {
         guard type == .sortedSet else { return }
-        if !arePresent, changed.count > max(256, index.count / 128) { return sweepIndex(of: changed) }
+        if !arePresent, changed.count > max(256, index.count / 64) { return sweepIndex(of: changed) }
         Members(layout: .scored, items: changed).forEach { name, score in
             index.replace(Layout.hashed.item(name: Array(name)), rest: arePresent ? Array(score) : nil)
         }
@@ -233,6 +233,11 @@ extension CollectionValue: ByteCodable {
             digest(of: members) == sum && (type != .sortedSet || digest(of: named) == sum),
             "digest of members"
         )
+    }
+
+    /// Reads from a snapshot. To compress a whole stream takes too long for the loop that reads messages and the log.
+    package init(loading reader: inout ByteReader) throws(DecodingError) {
+        try self.init(decoding: &reader)
         compressEntries(from: 0)
     }
 
