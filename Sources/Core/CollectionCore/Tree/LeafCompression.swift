@@ -8,7 +8,7 @@ import SynclinePrimitives
 /// bytes that equal those at the same place of the previous item, the number of other bytes, and those other bytes.
 enum LeafCompression {
     private static let longestRun = Int(UInt8.max)
-    /// The bytes that are copied at a time, which is faster than a call for each run. Both forms have room for a last step.
+    /// The bytes of one copy, which is faster than a call for each run. Both forms have room for a last step.
     private static let step = MemoryLayout<UInt128>.size
 
     static func compress(_ packed: Bytes) -> [UInt8] {
