@@ -68,7 +68,7 @@ package struct ItemTree: Sendable {
         }
     }
 
-    /// A loop within `body` is several times as fast as `forEach`, whose closures the compiler does not inline.
+    /// A loop within `body` spares the calls that `forEach` makes for each item.
     func forEachLeaf(_ body: (PackedItems) -> Void) {
         _ = root.visitLeaves(reversed: false) { packed in
             packed.withUnsafeBytes { body(PackedItems(leaf: $0)) }

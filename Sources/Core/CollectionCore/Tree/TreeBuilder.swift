@@ -46,7 +46,6 @@ struct TreeBuilder: ~Copyable {
 }
 
 extension ItemTree {
-
     /// Combines two sorted trees in one pass.
     func merged(with other: ItemTree, as kind: Combination.Kind) -> ItemTree {
         var packed: [UInt8] = []
