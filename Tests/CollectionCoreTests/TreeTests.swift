@@ -103,6 +103,15 @@ struct TreeTests {
         #expect(mostSaved > tree.bytes / 20)
     }
 
+    @Test("a leaf whose lengths have needless bytes expands to what it was")
+    func paddedLengths() throws {
+        let item: [UInt8] = [0x80 | 20, 0] + Array(repeating: 7, count: 20)
+        let encoded: [UInt8] = [9] + repeatElement(item, count: 9).joined()
+        var tree = try ItemTree(encoded: encoded)
+        tree.compressLeaves(endingIn: 0..<9)
+        #expect(tree.root.savedBytes > 0 && tree.encoded == encoded)
+    }
+
     @Test("a search finds the rank of any key, also among items that begin alike")
     func search() throws {
         var random = SeededRandom(seed: 1)

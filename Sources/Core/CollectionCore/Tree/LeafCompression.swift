@@ -16,8 +16,9 @@ enum LeafCompression {
         guard var previous = items.next() else { return [] }
         var writer = ByteWriter(capacity: packed.count)
         writer.bytes += packed.part(0..<items.offset)
-        while let item = items.next() {
-            writer.varint(UInt64(item.count))
+        while case let lengthOffset = items.offset, let item = items.next() {
+            // A decoded length may have more bytes than it needs, and the leaf must expand to the same size.
+            writer.bytes += packed.part(lengthOffset..<items.offset - item.count)
             @inline(__always) func repeated(from start: Int) -> Int {
                 guard start < min(item.count, previous.count), item[start] == previous[start] else { return 0 }
                 return item.part(start..<item.count).sharedLength(with: previous.part(start..<previous.count))
