@@ -52,6 +52,11 @@ struct CollectionStateTests {
             saved = try #require(state.current(key)?.collection?.savedBytes)
             try #require(state.store.memoryBytes == state.store.bytes - saved)
         }
+        var writer = ByteWriter()
+        state.encode(into: &writer)
+        var reader = ByteReader(writer.bytes)
+        let loaded = try CacheState(decoding: &reader).store
+        #expect(loaded.bytes - loaded.memoryBytes >= saved, "a snapshot's stream is compressed as it loads")
         _ = write(.delete, at: 1)
         #expect(saved > 2_000 && state.store.memoryBytes == 0)
     }
