@@ -115,6 +115,39 @@ struct SnapshotTests {
         #expect(solo.receive(3, .snapshotReply(answer)).snapshotReads.first?.offset == 20)
     }
 
+    enum Mishap: CaseIterable { case none, knownFile, lostChunk, manyLosses }
+
+    @Test("Only a loss has chunks sent again, however late the answers to questions come", arguments: Mishap.allCases)
+    func lateAnswers(mishap: Mishap) {
+        // A window is sent in vain behind a lost chunk, and behind the last one before a known file.
+        let bounds: [Mishap: Int] = [.none: 100, .knownFile: 60 + 3, .lostChunk: 100 + 4]
+        for seed in 1...UInt64(20) {
+            var random = SeededRandom(seed: seed)
+            var transfer = SnapshotTransfer(snapshot: metadata(40, 1))
+            // The link carries the offsets of chunks, and nil for a question.
+            var link: [UInt64?] = []
+            var stored: UInt64 = 0
+            var sent = 0
+            for _ in 0..<20_000 where stored < 100 {
+                if link.isEmpty || (link.count < 20 && random.below(2 + seed % 4) == 0) {
+                    transfer.probe(now: .zero)
+                    link.append(nil)
+                    continue
+                }
+                let message = link.removeFirst()
+                if mishap == .manyLosses && random.below(5) == 0 { continue }
+                if message == stored { stored += 1 }
+                if mishap == .knownFile && stored == 10 { stored = 50 }
+                _ = transfer.followerStored(stored, now: .zero)
+                while let piece = transfer.nextRead(chunkBytes: 1) {
+                    sent += 1
+                    if mishap != .lostChunk || sent != 10 { link.append(piece.offset) }
+                }
+            }
+            #expect(stored == 100 && sent <= bounds[mishap, default: .max], "seed \(seed) sent \(sent)")
+        }
+    }
+
     @Test("A snapshot file that is gone is replaced by the newest one")
     func fileIsGone() {
         var solo = leaderWithSnapshot()
