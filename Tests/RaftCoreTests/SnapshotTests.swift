@@ -117,7 +117,7 @@ struct SnapshotTests {
 
     enum Mishap: CaseIterable { case none, knownFile, lostChunk, manyLosses }
 
-    @Test("Only a loss has chunks sent again, however late the answers to questions come", arguments: Mishap.allCases)
+    @Test("A late answer to an earlier question is not taken for a loss", arguments: Mishap.allCases)
     func lateAnswers(mishap: Mishap) {
         // A window is sent in vain behind a lost chunk, and behind the last one before a known file.
         let bounds: [Mishap: Int] = [.none: 100, .knownFile: 60 + 3, .lostChunk: 100 + 4]
@@ -146,6 +146,20 @@ struct SnapshotTests {
             }
             #expect(stored == 100 && sent <= bounds[mishap, default: .max], "seed \(seed) sent \(sent)")
         }
+    }
+
+    @Test("Any number of lost questions delays a resend by at most 64 further ones")
+    func lostQuestions() {
+        var transfer = SnapshotTransfer(snapshot: metadata(40, 1))
+        for _ in 0..<1_000 { transfer.probe(now: .zero) }
+        var sends: [Int] = []
+        // From now on every question is answered, and every chunk is lost.
+        for question in 0..<200 {
+            transfer.probe(now: .zero)
+            _ = transfer.followerStored(0, now: .zero)
+            if transfer.nextRead(chunkBytes: 100) != nil { sends.append(question) }
+        }
+        #expect(sends == [0, 64, 129, 194])
     }
 
     @Test("A snapshot file that is gone is replaced by the newest one")

@@ -5,8 +5,8 @@ import SynclinePrimitives
 struct SnapshotTransfer: Sendable {
     /// Chunks read or sent and not yet stored by the follower.
     static let windowChunks: UInt64 = 4
-    /// The limit of `echoes`. An answer that is expected and was lost can delay a resend by one question.
-    private static let maxEchoes = 64
+    /// The limit of `duplicateAcks`. An answer that is expected and was lost can delay a resend by one question.
+    private static let maxDuplicateAcks = 64
 
     let snapshot: SnapshotMetadata
     /// The follower has stored everything before this byte.
@@ -21,24 +21,24 @@ struct SnapshotTransfer: Sendable {
     private(set) var latency = Interval.zero
     /// The offsets that answers on their way will repeat although nothing was lost. An answer does not say what it
     /// answers, so on a slow link one to an earlier question would pass for one to the latest.
-    private var echoes: [UInt64] = []
+    private var duplicateAcks: [UInt64] = []
 
     init(snapshot: SnapshotMetadata) { self.snapshot = snapshot }
 
     mutating func probe(now: Instant) {
         probeSent = true
         askedAt = askedAt ?? now
-        if echoes.count < Self.maxEchoes { echoes.append(cursor) }
+        if duplicateAcks.count < Self.maxDuplicateAcks { duplicateAcks.append(cursor) }
     }
 
     /// True when the transfer goes on.
     mutating func followerStored(_ offset: UInt64, now: Instant) -> Bool {
         // The follower passes over the files that it has.
         if offset > cursor { seek(to: offset) }
-        let isEcho = takeEcho(offset)
+        let isExpected = takeDuplicateAck(offset)
         if let asked = askedAt.take() {
             // If the follower has come further, the chunks were only slow, and the others are still on their way.
-            let isLost = offset <= stored && offset < cursor && !isEcho
+            let isLost = offset <= stored && offset < cursor && !isExpected
             latency = isLost ? .zero : now.since(asked)
             if isLost { seek(to: offset) }
         } else if offset <= stored {
@@ -51,14 +51,15 @@ struct SnapshotTransfer: Sendable {
     /// Goes on from another byte. The follower will name that one in answer to all that is still on its way.
     private mutating func seek(to offset: UInt64) {
         cursor = offset
-        echoes = Array(repeating: offset, count: min(echoes.count + Int(Self.windowChunks) - 1, Self.maxEchoes))
+        let inFlight = duplicateAcks.count + Int(Self.windowChunks) - 1
+        duplicateAcks = Array(repeating: offset, count: min(inFlight, Self.maxDuplicateAcks))
     }
 
     /// Returns whether an answer was expected to repeat this offset, and then expects one less.
-    private mutating func takeEcho(_ offset: UInt64) -> Bool {
-        echoes.removeAll { $0 < offset }
-        guard offset == stored, let position = echoes.firstIndex(of: offset) else { return false }
-        echoes.remove(at: position)
+    private mutating func takeDuplicateAck(_ offset: UInt64) -> Bool {
+        duplicateAcks.removeAll { $0 < offset }
+        guard offset == stored, let position = duplicateAcks.firstIndex(of: offset) else { return false }
+        duplicateAcks.remove(at: position)
         return true
     }
 
