@@ -5,12 +5,12 @@
 #
 # This provides the program of a release as .build-old/syncline-COMMIT. It unpacks syncline-COMMIT.xz if the folder in
 # RELEASES has that file, and otherwise builds the commit. Without a commit it provides what the tests of mixed
-# versions need: the last release, linked as .build-old/syncline, and the release of feature level 3.
+# versions need: the last release, linked as .build-old/syncline, and the releases of feature levels 3 and 5.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-last_release=a4bfde6
-level_3_release=fb1f45c
+last_release=177d170
+earlier_releases=(fb1f45c a4bfde6)
 may_build=true
 options=()
 if [ "${1:-}" = --no-build ]; then may_build=false; options=("$1"); shift; fi
@@ -20,7 +20,7 @@ archive=${RELEASES:+$RELEASES/syncline-$commit.xz}
 
 mkdir -p .build-old
 if [ $# = 0 ]; then
-    scripts/old-program.sh "${options[@]}" "$level_3_release"
+    for release in "${earlier_releases[@]}"; do scripts/old-program.sh "${options[@]}" "$release"; done
     ln -sfn "syncline-$commit" .build-old/syncline
 fi
 [ ! -x "$program" ] || exit 0

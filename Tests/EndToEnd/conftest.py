@@ -11,6 +11,8 @@ EVERY_TEST_NEEDS = ["setpriv", "openssl", "curl", "redis-cli"]
 
 
 def pytest_sessionstart():
+    # A node fills two segments with zeros as it starts. The benchmarks share the harness, and keep the real size.
+    harness.Node.default_env = {"SYNCLINE_WAL_SEGMENT_BYTES": "4MiB"}
     if not os.access(harness.program(), os.X_OK):
         raise pytest.UsageError(f"{harness.program()} is missing. Run `make build`, or set SYNCLINE_BINARY.")
 
@@ -34,8 +36,18 @@ def old_program():
     return harness.old_program() or pytest.skip("The last release's program is missing. `make old-program` builds it.")
 
 
+def released_program(commit):
+    path = harness.ROOT / f".build-old/syncline-{commit}"
+    return str(path) if path.exists() else pytest.skip(f"{path} is missing. `make old-program` builds it.")
+
+
 @pytest.fixture(scope="session")
 def level_3_program():
     """The release from before zones, databases and SQS, for tests of what has to wait for an upgrade from it."""
-    path = harness.ROOT / ".build-old/syncline-fb1f45c"
-    return str(path) if path.exists() else pytest.skip(f"{path} is missing. `make old-program` builds it.")
+    return released_program("fb1f45c")
+
+
+@pytest.fixture(scope="session")
+def level_5_program():
+    """The release from before collections and rule set 7."""
+    return released_program("a4bfde6")

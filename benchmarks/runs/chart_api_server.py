@@ -19,7 +19,7 @@ from support.pods import BRIDGE
 
 # This commit has the last chart whose number of nodes was fixed.
 FIXED_MEMBERS = "532d65c"
-RELEASED = "a4bfde6"
+RELEASED = "177d170"
 DEBUG = {"settings": {"log-level": "debug"}}
 ZONE = "topology.kubernetes.io/zone"
 

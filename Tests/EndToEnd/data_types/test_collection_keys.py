@@ -218,9 +218,9 @@ def test_a_backing_redis_rules_out_collections_but_not_channels(tmp_path):
         same(client("PUBLISH", "news", 1), 0)
 
 
-def test_collections_wait_for_the_last_older_node(old_program):
+def test_collections_wait_for_the_last_older_node(level_5_program):
     with Cluster(3, flags=["--shards", 2, "--request-timeout-ms", 20_000]) as cluster:
-        start_old(cluster, old_program)
+        start_old(cluster, level_5_program)
         for node in cluster:
             node.binary = program()
             node.restart()

@@ -29,6 +29,9 @@ class Answer(collections.namedtuple("Answer", "status headers text")):
 class Node:
     """Its `binary`, `flags` and `env` may change between starts. The last two add to those of the cluster."""
 
+    # The settings of every node, unless its cluster or the node itself has others.
+    default_env = {}
+
     def __init__(self, cluster, name, seeded):
         self.cluster, self.name, self.seeded = cluster, name, seeded
         self.binary, self.flags, self.env = cluster.binary, [], {}
@@ -49,8 +52,9 @@ class Node:
                 "--peer-port", self.peer_port, "--data-dir", self.data, *others, *self.cluster.flags, *self.flags]
 
     def start(self, wait=True):
+        env = self.default_env | self.cluster.env | self.env
         with open(self.log_path, "ab") as log:
-            self.process = spawn(*self.command(), env=self.cluster.env | self.env, stdout=log, stderr=log)
+            self.process = spawn(*self.command(), env=env, stdout=log, stderr=log)
         if wait:
             self.wait_ready()
 

@@ -216,11 +216,11 @@ def test_encryption_needs_the_word_of_the_operator_and_an_identity_a_signature(q
         assert outcome(by_form("GetCallerIdentity").to(node)) == (403, "MissingAuthenticationToken")
 
 
-def test_an_upgrade_serves_throughout_and_brings_hidden_letters_to_light(old_program):
+def test_an_upgrade_serves_throughout_and_brings_hidden_letters_to_light(level_5_program):
     with Cluster(3, flags=["--shards", 4]) as cluster:
         new_program = cluster[0].binary
         for node in cluster:
-            node.binary = old_program
+            node.binary = level_5_program
         cluster.start()
         probes = [by_json("GetQueueUrl", QueueName=f"none{number}") for number in range(40)]
         eventually("all shards serve SQS", lambda: all(probe.to(cluster[0]).status == 400 for probe in probes))
