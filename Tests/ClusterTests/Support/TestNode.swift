@@ -54,6 +54,8 @@ final class TestNode {
     }
 
     func start(peers: String) throws {
+        // A node fills two segments with zeros as it starts.
+        let environment = ["SYNCLINE_WAL_SEGMENT_BYTES": "4MiB"].merging(environment) { $1 }
         process = try ChildProcess(command(peers: peers), environment: environment, outputPath: logPath)
         isMeantToBeDown = false
     }

@@ -32,7 +32,7 @@ SET a 0|MULTI|EVAL "redis.call('SELECT', 1) return redis.call('SET', 'a', 1)" 0|
 @pytest.fixture(scope="module")
 def shared():
     with Cluster(3, flags=["--shards", 4, "--cache-namespaces", "v:=volatile", "--cache-flush-ms", 600_000,
-                           "--wal-segment-bytes", "4MiB", "--request-timeout-ms", 20_000]) as cluster:
+                           "--request-timeout-ms", 20_000]) as cluster:
         cluster.start()
         begun(cluster)
         yield cluster

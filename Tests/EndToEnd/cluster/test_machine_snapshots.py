@@ -17,7 +17,7 @@ def take_snapshot(node):
 
 
 def test_the_newest_snapshot_starts_last_and_undoes_no_later_write():
-    with Cluster(3, flags=["--shards", 1, "--wal-segment-bytes", "4MiB", "--snapshot-log-bytes", "64KiB"]) as cluster:
+    with Cluster(3, flags=["--shards", 1, "--snapshot-log-bytes", "64KiB"]) as cluster:
         cluster.start()
         settled(cluster)
         preferred = leaders(cluster[0])[0]

@@ -13,7 +13,7 @@ from support.peer_tap import SlowNode, tap_peers
 pytestmark = pytest.mark.needs("c-compiler")
 
 KEYS = [f"key{number}" for number in range(32)]
-FLAGS = ["--shards", 6, "--wal-segment-bytes", "4MiB"]
+FLAGS = ["--shards", 6]
 
 
 def set_syncs(cluster, milliseconds):

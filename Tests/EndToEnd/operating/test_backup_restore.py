@@ -15,7 +15,7 @@ from harness import Cluster, eventually, fields, same
 from support import certificates
 from support.backups import backup, fencing_token, restore
 
-FLAGS = ["--shards", 8, "--loops", 2, "--snapshot-log-bytes", "64KiB", "--wal-segment-bytes", "4MiB",
+FLAGS = ["--shards", 8, "--loops", 2, "--snapshot-log-bytes", "64KiB",
          "--cache-sealed", "sealed:", "--cache-flush-ms", 600_000, "--request-timeout-ms", 20_000]
 BODIES = [secrets.token_hex(20_000) for _ in range(80)] + ["", "last"]
 LARGE = {f"large:{number}": secrets.token_hex(450_000) for number in range(17)}

@@ -21,7 +21,7 @@ SET_BOTH = "redis.call('SET', KEYS[1], 1) return redis.call('SET', ARGV[1], 1)"
 @contextlib.contextmanager
 def protected(port):
     flags = ["--shards", 4, "--memory", "redis", "--redis-url", f"redis://{HOST}:{port}", "--cache-namespaces",
-             "through:=through,volatile:=volatile", "--wal-segment-bytes", "4MiB", "--request-timeout-ms", 20_000]
+             "through:=through,volatile:=volatile", "--request-timeout-ms", 20_000]
     with Cluster(3, flags=flags, env={"SYNCLINE_CACHE_SEALED": "sealed:"}) as cluster:
         cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", secrets.token_hex(32) + "\n")
         cluster.use_admin_token()
