@@ -2,7 +2,7 @@
 """Runs units of the tests in a checkout of Valkey 8.0.1 against three nodes.
 
 Every test must pass, except those that compatibility/valkey-left-out.txt names and those whose own tags say that they
-need replication, DEBUG, `maxmemory`, several databases or a server of their own.
+need replication, DEBUG, `maxmemory` or a server of their own.
 """
 
 import argparse
@@ -28,7 +28,7 @@ BEYOND_REDIS = ["~ ZRANK/ZREVRANK basics - *", "~ ZRANK - after deletion - *", "
 
 
 def run_unit(checkout: pathlib.Path, port: int, unit: str, skip_path: str) -> dict[str, list[str]]:
-    """Returns the lines of the tests by their outcome: ok, err, skip or ignore."""
+    """Returns the lines of the tests by their outcome: ok, err, skip, ignore, variant or group."""
     done = subprocess.run(["tclsh", FOLDER / "valkey.tcl", str(port), skip_path, f"unit/{unit}"], cwd=checkout,
                           stdout=subprocess.PIPE, errors="replace", timeout=900)
     outcomes = collections.defaultdict(list)
@@ -38,6 +38,13 @@ def run_unit(checkout: pathlib.Path, port: int, unit: str, skip_path: str) -> di
     if done.returncode or not outcomes["ok"]:
         outcomes["err"].append(f"{unit} ended early or passed no test.")
     return outcomes
+
+
+def report(title: str, counts: collections.Counter[str]) -> None:
+    print(f"{title}: {counts['ok']} passed, {counts['err']} failed, "
+          f"{counts['skip'] + counts['ignore'] + counts['variant']} left out ({counts['skip']} by the list, "
+          f"{counts['ignore']} by their tags, {counts['variant']} as variants of scripts), "
+          f"and {counts['group']} whole groups left out by their tags", flush=True)
 
 
 @contextlib.contextmanager
@@ -65,13 +72,16 @@ def main() -> None:
     lines = (FOLDER / "valkey-left-out.txt").read_text().splitlines()
     left_out, skipped, failures = [line for line in lines if line and not line.startswith("#")], set(), []
     left_out += BEYOND_REDIS if options.redis else []
+    total = collections.Counter[str]()
     with Cluster(3, flags=["--request-timeout-ms", 30_000]) as cluster, server(cluster, options.redis) as port:
         for unit in options.units or UNITS:
             outcomes = run_unit(options.checkout, port, unit, cluster.write("skip", "\n".join(left_out)))
-            print(f"{unit}: {len(outcomes['ok'])} passed, {len(outcomes['err'])} failed, "
-                  f"{len(outcomes['skip'])} left out by the list, {len(outcomes['ignore'])} by their tags", flush=True)
+            counts = collections.Counter({outcome: len(tests) for outcome, tests in outcomes.items()})
+            report(unit, counts)
+            total += counts
             skipped.update(outcomes["skip"])
             failures += ["\n    ".join(part[:500] for part in text.split("\t")[:3]) for text in outcomes["err"]]
+    report("All units", total)
     if not options.units:
         failures += [f"The list names a test that is not there: {name}" for name in left_out if name not in skipped]
     if failures:

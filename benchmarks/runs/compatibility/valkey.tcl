@@ -18,7 +18,6 @@ eval [string range $helper 0 [string first "# parse arguments" $helper]-1]
 set ::port [lindex $argv 0]
 set ::left_out [split [contents [lindex $argv 1]] \n]
 set ::external 1
-set ::singledb 1
 set ::durable 1
 set ::ignoreencoding 1
 set ::ignoredigest 1
@@ -26,7 +25,9 @@ set ::test_server_fd none
 set ::denytags {repl needs:repl needs:debug needs:config-maxmemory}
 
 proc send_data_packet {channel status text {elapsed 0}} {
-    if {$status in {ok err skip ignore}} { puts "$status\t[string map {\n \t} $text]" }
+    # Nobody enters a group that its tags rule out, so its tests cannot be counted.
+    if {$status eq "ignore" && [lindex [info level -1] 0] ne "valkey_test"} { set status group }
+    if {$status in {ok err skip ignore variant group}} { puts "$status\t[string map {\n \t} $text]" }
     if {$status eq "err" && [llength $::servers]} reconnect
 }
 
@@ -61,12 +62,14 @@ proc ::valkey::valkey_read_reply {id channel} {
 rename test valkey_test
 proc test {name args} {
     upvar is_eval is_eval script_compatibility_api api
-    if {[info exists is_eval] && !($is_eval && $api eq "redis")} return
+    if {[info exists is_eval] && !($is_eval && $api eq "redis")} { return [send_data_packet none variant $name] }
     foreach line $::left_out {
         if {$line eq $name || ([string match "~ *" $line] && [string match [string range $line 2 end] $name])} {
             return [send_data_packet none skip $line]
         }
     }
+    # It counts on the FLUSHDB at the end of the test before it, which is left out.
+    if {$name eq "MOVE basic usage"} { r flushdb }
     uplevel 1 [list valkey_test $name {*}$args]
 }
 
