@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 if [ $# -eq 0 ]; then
-    echo "The tests that are marked .slow are left to make test-slow."
+    echo "The tests with the tags .slow and .deep are left to make test-slow and make test-deep."
 else
     export SYNCLINE_TIER=${SYNCLINE_TIER:-slow}
 fi

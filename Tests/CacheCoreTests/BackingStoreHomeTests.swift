@@ -198,7 +198,8 @@ struct BackingStoreHomeTests {
 
     @Test(
         "whatever is written back, released and filled while requests are under way, answers are those of one table",
-        .slow
+        .tags(.slow),
+        .tiered
     )
     func random() {
         var fills = 0

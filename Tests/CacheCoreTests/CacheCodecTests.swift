@@ -38,7 +38,11 @@ struct CacheCodecTests {
         }
     }
 
-    @Test("requests, notices, commands and answers come back; what is cut or changed is never taken for them", .slow)
+    @Test(
+        "requests, notices, commands and answers come back; what is cut or changed is never taken for them",
+        .tags(.slow),
+        .tiered
+    )
     func roundTrips() throws {
         var samples = CacheSamples(seed: 11)
         for _ in 0..<1_500 {
@@ -161,7 +165,8 @@ struct CacheCodecTests {
 
     @Test(
         "no command makes a replica trap, whatever is in it, and two replicas stay equal",
-        .slow,
+        .tags(.deep),
+        .tiered,
         arguments: [false, true]
     )
     func anyCommand(isWrittenBack: Bool) throws {

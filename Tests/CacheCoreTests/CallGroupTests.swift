@@ -105,7 +105,8 @@ struct CallGroupTests {
     /// Writes of several callers never remove, but the operations of one transaction may.
     @Test(
         "operations in one entry answer and leave what the same ones in entries of their own would",
-        .slow,
+        .tags(.deep),
+        .tiered,
         arguments: [false, true],
         [false, true]
     )

@@ -5,7 +5,7 @@ import SynclinePrimitives
 import SynclineTestSupport
 import Testing
 
-@Suite("Eviction by traces", .slow)
+@Suite("Eviction by traces", .tags(.deep), .tiered)
 struct EvictionTraceTests {
     struct Trace: CustomStringConvertible {
         var description: String

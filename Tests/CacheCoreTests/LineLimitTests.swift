@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Limits of line tables")
 struct LineLimitTests {
-    @Test("keys and values of any allowed size are kept, and change size in place", .slow)
+    @Test("keys and values of any allowed size are kept, and change size in place", .tags(.slow), .tiered)
     func sizes() {
         var table = LineTable()
         var model = LineModel()
@@ -97,7 +97,11 @@ struct LineLimitTests {
         }
     }
 
-    @Test("a line of a hundred bytes has at most 48 bytes beside key and value, in all that the table holds", .slow)
+    @Test(
+        "a line of a hundred bytes has at most 48 bytes beside key and value, in all that the table holds",
+        .tags(.slow),
+        .tiered
+    )
     func metadata() {
         var table = LineTable()
         var beside: [Double] = []
@@ -122,7 +126,7 @@ struct LineLimitTests {
         #expect(Double(held) / 100_000 - 116 <= 56, "\(held)")
     }
 
-    @Test("what the lines are said to take is what is held, whatever sizes come and go", .slow)
+    @Test("what the lines are said to take is what is held, whatever sizes come and go", .tags(.slow), .tiered)
     func accounting() {
         var random = SeededRandom(seed: 8)
         var table = LineTable()
@@ -146,7 +150,7 @@ struct LineLimitTests {
         #expect(table.bytes == 0 && table.heldBytes < 40_000, "\(table.heldBytes)")
     }
 
-    @Test("looking for what is not there stays quick after many lines have come and gone", .slow)
+    @Test("looking for what is not there stays quick after many lines have come and gone", .tags(.slow), .tiered)
     func churn() {
         for count in [3, 11, 40, 700, 20_000] {
             var table = LineTable()

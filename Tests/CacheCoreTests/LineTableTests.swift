@@ -32,7 +32,12 @@ struct LineTableTests {
         return randomBytes(&random, count: Int(random.below(limits[Int(random.below(5))])))
     }
 
-    @Test("a table is a dictionary of its lines, whatever is done to it", .slow, arguments: EvictionPolicy.allCases)
+    @Test(
+        "a table is a dictionary of its lines, whatever is done to it",
+        .tags(.deep),
+        .tiered,
+        arguments: EvictionPolicy.allCases
+    )
     func differential(policy: EvictionPolicy) {
         for seed in 0..<6 as Range<UInt64> {
             var random = SeededRandom(seed: seed)

@@ -215,7 +215,7 @@ struct OperationTests {
         #expect(CacheOperation.append([1, 2]).evaluate(almost, now: 0) == CacheChange(.refused(.tooLong)))
     }
 
-    @Test("SETRANGE overwrites, fills the gap with zeros, and creates nothing out of nothing", .slow)
+    @Test("SETRANGE overwrites, fills the gap with zeros, and creates nothing out of nothing", .tags(.slow), .tiered)
     func setRange() {
         #expect(Self.evaluate(.setRange(offset: 9, []), on: nil) == CacheChange(.count(0)))
         #expect(Self.evaluate(.setRange(offset: .max, []), on: "abc") == CacheChange(.count(3)))

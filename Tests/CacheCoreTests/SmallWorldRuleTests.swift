@@ -5,7 +5,7 @@ import Testing
 @testable import SynclineCacheCore
 
 /// Each rule of the protocol, left out, has to be missed in a world that is clean with it.
-@Suite("Every rule of coherence is needed", .deep)
+@Suite("Every rule of coherence is needed", .tags(.deep), .tiered)
 struct SmallWorldRuleTests {
     @Test("without it a small world goes wrong", arguments: PlantedCacheBug.allCases)
     func isNeeded(_ bug: PlantedCacheBug) throws {

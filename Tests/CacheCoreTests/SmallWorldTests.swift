@@ -8,16 +8,13 @@ import Testing
 
 /// All states that three caches, one key and one home after the other can get into, with the real machines:
 /// whoever acts next, whatever is delivered next, and whatever goes wrong next, within each plan's bounds.
-@Suite("Small worlds", .slow)
+@Suite("Small worlds", .tags(.deep), .tiered)
 struct SmallWorldTests {
     static var isLong: Bool { ProcessInfo.processInfo.environment["SYNCLINE_EXHAUSTIVE"] == "1" }
 
     @Test("nobody reads an old value and no write is lost, whatever happens when", arguments: plans)
     func isCoherent(_ plan: SmallWorldPlan) {
-        // A debug build can afford the smaller worlds, and a part of each of the others.
-        let isWhole = Tier.current == .deep
-        let explorer = SmallWorldExplorer.explored(plan, maxStates: isWhole ? .max : 10_000)
-        #expect(explorer.isComplete || !isWhole, "\(plan.name): more than \(explorer.states) states")
+        let explorer = SmallWorldExplorer.explored(plan)
         if let found = explorer.found { Issue.record("\(plan.name): \(found)") }
     }
 

@@ -7,7 +7,7 @@ import Testing
 @testable import SynclineCacheCore
 
 /// Longer lives than can be explored to the end, at random: everything may go wrong in each, and all at once.
-@Suite("Random walks through small worlds", .deep)
+@Suite("Random walks through small worlds", .tags(.deep), .tiered)
 struct SmallWorldWalkTests {
     @Test("no walk ends badly") func walks() {
         let env = ProcessInfo.processInfo.environment

@@ -90,7 +90,7 @@ struct StoreModelTests {
         }
     }
 
-    @Test("any series of changes leaves what a dictionary would hold", .slow, arguments: [false, true])
+    @Test("any series of changes leaves what a dictionary would hold", .tags(.deep), .tiered, arguments: [false, true])
     func model(isWrittenBack: Bool) throws {
         for seed in 0..<8 {
             var random = SeededRandom(seed: UInt64(seed))

@@ -231,7 +231,7 @@ extension LockResponse {
     }
 }
 
-@Suite("Lock state against a model", .slow)
+@Suite("Lock state against a model", .tags(.deep), .tiered)
 struct LockDifferentialTests {
     /// `SYNCLINE_SEEDS` in the environment runs more.
     static let seeds = Int(ProcessInfo.processInfo.environment["SYNCLINE_SEEDS"] ?? "") ?? 24

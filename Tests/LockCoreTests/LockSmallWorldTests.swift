@@ -8,7 +8,7 @@ import Testing
 /// Three sessions, two locks, every mode: all states that can be reached, up to renaming sessions and locks, each
 /// with every move. A state is who holds what and who waits in which order; slots, tokens and times are
 /// left out.
-@Suite("Lock small world", .slow)
+@Suite("Lock small world", .tags(.deep), .tiered)
 struct LockSmallWorldTests {
     static let sessions = ["s1", "s2", "s3"]
     static let locks = ["a", "b"]

@@ -10,7 +10,7 @@ import Testing
 /// A plain ring's evenness is luck: a node's part of the circle has a relative standard deviation of 8 % (1/√150).
 /// Of 1,000 clusters with different node names, the busiest node was above 1.25 times the mean in none with 3 nodes, in
 /// 3 with 5, in 11 with 10 and in 90 with 50. The bounded load holds the bar for every set of names.
-@Suite("Distribution", .slow)
+@Suite("Distribution", .tags(.slow), .tiered)
 struct DistributionTests {
     /// Debug builds are too slow for the full number.
     #if DEBUG

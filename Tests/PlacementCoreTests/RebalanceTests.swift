@@ -26,7 +26,8 @@ struct RebalanceTests {
     /// docs/PERFORMANCE.md has these bounds.
     @Test(
         "from 3 nodes up and back, one at a time, little moves and no node has much more than the mean",
-        .deep,
+        .tags(.deep),
+        .tiered,
         arguments: [(shards: 256, nodes: 100, busiest: 1.12), (16, 12, 1.15)]
     )
     func differential(shards: Int, nodes: Int, busiest: Double) throws {

@@ -255,7 +255,7 @@ struct QueueDuel {
     }
 }
 
-@Suite("Queue state against a model", .slow)
+@Suite("Queue state against a model", .tags(.deep), .tiered)
 struct QueueDifferentialTests {
     /// `SYNCLINE_SEEDS` in the environment runs more.
     static let seeds = Int(ProcessInfo.processInfo.environment["SYNCLINE_SEEDS"] ?? "") ?? 12

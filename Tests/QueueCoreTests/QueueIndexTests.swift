@@ -123,7 +123,7 @@ struct QueueIndexTests {
         }
     }
 
-    @Test("the table agrees with a plain array through any changes", .slow, arguments: 0..<6)
+    @Test("the table agrees with a plain array through any changes", .tags(.deep), .tiered, arguments: 0..<6)
     func table(seed: Int) throws {
         var random = SeededRandom(seed: UInt64(seed) &* 31 &+ 5)
         var layout = IndexLayout.tiny

@@ -380,7 +380,7 @@ struct QueueRuleTests {
         world.state.checkInvariants()
     }
 
-    @Test("a plain queued message takes a few bytes", .slow)
+    @Test("a plain queued message takes a few bytes", .tags(.slow), .tiered)
     func memory() {
         var world = QueueWorld()
         world.checksSnapshots = false

@@ -7,7 +7,7 @@ import Testing
 
 /// Two consumers and three messages, two of them of one key: every history of a few moves, up to equal states. Checked
 /// are the promises themselves, by an observer that knows only what clients see: commands, answers, deliveries.
-@Suite("Queue small world", .slow)
+@Suite("Queue small world", .tags(.deep), .tiered)
 struct QueueSmallWorldTests {
     /// States are visited nearest first; this many in a normal run. `SYNCLINE_EXHAUSTIVE=1` visits all within `depth`.
     static let limit = ProcessInfo.processInfo.environment["SYNCLINE_EXHAUSTIVE"] == "1" ? Int.max : 500

@@ -7,7 +7,7 @@
     @testable import SynclineRaftCore
 
     /// The random runs are worth something only if they find the mistakes people really make.
-    @Suite(.deep)
+    @Suite(.tags(.deep), .tiered)
     struct PlantedBugTests {
         @Test("Each planted bug is found by some seed", arguments: PlantedRaftBug.allCases)
         func isFound(_ bug: PlantedRaftBug) {

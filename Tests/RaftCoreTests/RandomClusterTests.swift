@@ -6,7 +6,7 @@ import Testing
 @testable import SynclineRaftCore
 
 /// Random faults against the paper's safety properties, then healing and liveness. A seed replays exactly.
-@Suite(.slow)
+@Suite(.tags(.deep), .tiered)
 struct RandomClusterTests {
     @Test(
         "Three nodes under drops, duplicates, reordering, crashes and partitions stay safe and recover (Raft figure 3)"

@@ -269,7 +269,11 @@ struct QueueReplicaTests {
         guard case .refused(.invalid) = redrive else { throw SoloReplica.UnexpectedReply() }
     }
 
-    @Test("most of what a snapshot held is gone: another one lets the bodies go, however small the log", .slow)
+    @Test(
+        "most of what a snapshot held is gone: another one lets the bodies go, however small the log",
+        .tags(.slow),
+        .tiered
+    )
     func sweptSnapshot() throws {
         var solo = try SoloReplica()
         let batch = Array(repeating: [UInt8(1)], count: 4_000)

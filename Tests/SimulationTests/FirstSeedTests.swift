@@ -3,7 +3,6 @@ import SynclineSimulator
 import SynclineTestSupport
 import Testing
 
-/// This has a file of its own, because the slow tier repeats every file that has a slow test.
 @Suite("Simulation in the tests' own build")
 struct FirstSeedTests {
     @Test(

@@ -5,7 +5,7 @@ import SynclineSimulator
 import SynclineTestSupport
 import Testing
 
-@Suite("Linearizability of random histories", .slow)
+@Suite("Linearizability of random histories", .tags(.deep), .tiered)
 struct LinearizabilityRandomTests {
     private func checker(slack: UInt64 = 0) -> LinearizabilityChecker {
         var checker = LinearizabilityChecker()
@@ -155,7 +155,7 @@ struct LinearizabilityRandomTests {
         #expect(planted > 10)
     }
 
-    @Test("a long history of many clients is searched in one go", .deep, .timeLimit(.minutes(1)))
+    @Test("a long history of many clients is searched in one go")
     func long() {
         var shape = RandomHistory(clients: 10, keys: 20, operations: 10_000)
         expectPasses(shape.make(seed: 1), 1)

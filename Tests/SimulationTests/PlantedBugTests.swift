@@ -4,7 +4,7 @@ import SynclineTestSupport
 import Testing
 
 /// The simulator has to find classic bugs: otherwise its silence would mean nothing.
-@Suite("Planted bugs", .deep, .enabled(if: PlantedBug.isAvailable, "make test-deep runs it"))
+@Suite("Planted bugs", .tags(.deep), .tiered, .enabled(if: PlantedBug.isAvailable, "make test-deep runs it"))
 struct PlantedBugTests {
     /// The search begins at the seed that found the bug last. Most changes to the server change every run, and it then
     /// goes on from there.

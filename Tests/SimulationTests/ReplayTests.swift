@@ -3,7 +3,7 @@ import Foundation
 import SynclineTestSupport
 import Testing
 
-@Suite("Replay", .slow)
+@Suite("Replay", .tags(.slow, .seeds), .tiered)
 struct ReplayTests {
     @Test(
         "the same seeds give the same trace hashes in two processes",

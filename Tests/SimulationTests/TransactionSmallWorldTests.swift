@@ -137,7 +137,7 @@ struct CommitWorldPlan: CustomTestStringConvertible {
 }
 
 /// Two nodes commit two keys of two shards with the real machines, in every order of events.
-@Suite("Small worlds of commits", .slow)
+@Suite("Small worlds of commits", .tags(.deep), .tiered)
 struct TransactionSmallWorldTests {
     private static let isLong = ProcessInfo.processInfo.environment["SYNCLINE_EXHAUSTIVE"] == "1"
 
@@ -151,12 +151,11 @@ struct TransactionSmallWorldTests {
         #expect(world.ends > 1, "only \(world.states) states")
     }
 
-    @Test("reads under shared holds are of one moment, and end", .deep, arguments: CommitWorldPlan.readers)
+    @Test("reads under shared holds are of one moment, and end", arguments: CommitWorldPlan.readers)
     func sharesHolds(_ plan: CommitWorldPlan) throws { try isSerializable(plan) }
 
     @Test(
         "without a rule they go wrong",
-        .deep,
         arguments: (CommitWorldPlan.usual + CommitWorldPlan.readers).flatMap(\.needs)
     )
     func isNeeded(_ bug: PlantedTransactionBug) throws {

@@ -29,7 +29,11 @@ struct ColdArenaTests {
         block.withBytes { $0.elementsEqual(bytes) }
     }
 
-    @Test("blocks keep their bytes while others come and go, and the file shrinks when they are gone", .slow)
+    @Test(
+        "blocks keep their bytes while others come and go, and the file shrinks when they are gone",
+        .tags(.slow),
+        .tiered
+    )
     func churn() throws {
         let directory = TestDirectory()
         let arena = try Self.arena(directory)

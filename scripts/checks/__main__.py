@@ -40,7 +40,7 @@ def main() -> int:
     rows = [f"{result.outcome}\t{result.seconds:.2f}\t{result.name}\n" for result in results]
     log_path(" ".join(arguments.tiers), ".tsv").write_text("".join(rows))
     print()
-    print(*filter(None, [summary(results), run.appendix, counts(results)]), sep="\n\n")
+    print(*filter(None, [run.processor_times(), summary(results), run.appendix, counts(results)]), sep="\n\n")
     return int(any(result.outcome == "failed" for result in results))
 
 

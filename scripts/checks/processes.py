@@ -4,11 +4,14 @@
 import contextlib
 import os
 import re
+import select
 import signal
 import subprocess
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from .results import Result
@@ -20,6 +23,8 @@ SKIP_LINE = re.compile(r"^skipped: (.*)", re.MULTILINE)
 TIMED_OUT = 124
 SECONDS_BETWEEN_LOOKS = 20
 
+# The processor seconds of each process that the current step has run, with those of the children that it waited for.
+processor_seconds: ContextVar[list[float]] = ContextVar("processor_seconds")
 _groups: set[int] = set()
 
 
@@ -79,9 +84,21 @@ def execute(name: str, words: Sequence[str | Path], minutes: int, env: Mapping[s
         child = subprocess.Popen(["timeout", "--kill-after=10", "0" if show else f"{minutes}m", *words], cwd=ROOT,
                                  env={**os.environ, **env}, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
     _groups.add(child.pid)
-    status = wait_while_it_advances(child.wait, Progress(log, show), minutes) if show else child.wait()
+    wait = partial(_wait, child)
+    status = wait_while_it_advances(wait, Progress(log, show), minutes) if show else wait(None)
     _kill(child.pid)
     return Ending(status, time.monotonic() - start, log)
+
+
+def _wait(child: subprocess.Popen[bytes], seconds: float | None) -> int:
+    """Waits as `Popen.wait` does, which would throw the child's processor time away."""
+    with open(os.pidfd_open(child.pid), "rb", buffering=0) as end:
+        if not select.select([end], [], [], seconds)[0]:
+            raise subprocess.TimeoutExpired(child.args, seconds or 0)
+    _, status, usage = os.wait4(child.pid, 0)
+    processor_seconds.get([]).append(usage.ru_utime + usage.ru_stime)
+    child.returncode = os.waitstatus_to_exitcode(status)
+    return child.returncode
 
 
 def wait_while_it_advances(wait: Callable[[float], int], progress: Progress, minutes: int) -> int:

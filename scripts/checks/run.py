@@ -9,13 +9,14 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
-from .processes import command
+from .processes import command, processor_seconds
 from .results import Result, counts
 
 
 class Run:
     def __init__(self, only: str = "") -> None:
         self.results: list[Result] = []
+        self._processor_seconds: dict[str, float] = {}
         # A text to show before the count of results.
         self.appendix = ""
         self._only, self._start = re.compile(only), time.monotonic()
@@ -26,16 +27,24 @@ class Run:
             return True
         self._say(f"{name} …")
         start = time.monotonic()
+        used: list[float] = []
+        processor_seconds.set(used)
         try:
             results = work() or [Result(name, "failed", detail="The step found nothing to check.", is_test=False)]
         except Exception:
             results = [Result(name, "failed", detail=traceback.format_exc(), is_test=False)]
         self.results += results
-        self._say(f"{name}: {counts(results)} in {time.monotonic() - start:.0f} s")
+        self._processor_seconds[name] = self._processor_seconds.get(name, 0) + sum(used)
+        self._say(f"{name}: {counts(results)} in {time.monotonic() - start:.0f} s, "
+                  f"with {sum(used):.0f} s of processor time")
         return all(result.outcome != "failed" for result in results)
 
     def command(self, name: str, *words: str | Path) -> bool:
         return self.step(name, lambda: command(name, *words, show=lambda line: self._say(f"{name}: {line}")))
+
+    def processor_times(self) -> str:
+        rows = [*self._processor_seconds.items(), ("All steps", sum(self._processor_seconds.values()))]
+        return "\n".join(["── Processor time", *(f"{seconds:6.0f} s  {name}" for name, seconds in rows)])
 
     def _say(self, text: str) -> None:
         minutes, seconds = divmod(int(time.monotonic() - self._start), 60)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from .processes import Ending, execute, log_path
+from .processes import Ending, execute, log_path, processor_seconds
 from .results import Outcome, Result
 
 # The first variable adds tags and the reasons of cancellations to the events. The second keeps a process that crashes
@@ -26,8 +26,6 @@ class SwiftTest:
     # The form that `--filter` takes, such as `LockCoreTests.LockScriptTests/script(_:)`.
     name: str
     tags: frozenset[str]
-    # The name of its source file, without a folder.
-    file: str
 
     @property
     def module(self) -> str:
@@ -66,7 +64,9 @@ class Bundle:
             ending, records = self._launch(f"{self.folder.parent.name} {label}", options, env, minutes=60)
             return judged(label, names, records, ending)
 
-        with ThreadPoolExecutor(at_a_time) as pool:
+        # New threads do not know the step for which they work.
+        step = processor_seconds.get([])
+        with ThreadPoolExecutor(at_a_time, initializer=processor_seconds.set, initargs=(step,)) as pool:
             return [result for results in pool.map(one, groups) for result in results]
 
     def _launch(self, label: str, options: list[str], env: Mapping[str, str], minutes: int) -> tuple[Ending, list[Any]]:
@@ -91,9 +91,8 @@ def listed(records: list[Any]) -> list[SwiftTest]:
             yield from tags.get(name, [])
             name = name.rpartition("/")[0]
 
-    files = {name_of(record["id"]): record["id"].rpartition("/")[2].partition(":")[0]
-             for record in records if record["kind"] == "function"}
-    return [SwiftTest(name, frozenset(inherited(name)), files[name]) for name in sorted(files)]
+    names = {name_of(record["id"]) for record in records if record["kind"] == "function"}
+    return [SwiftTest(name, frozenset(inherited(name))) for name in sorted(names)]
 
 
 def judged(label: str, names: list[str], records: list[Any], ending: Ending) -> list[Result]:

@@ -2,10 +2,11 @@
 """What the three tiers run, and in which order.
 
 A build keeps only one core busy for much of its time, and tests of real processes mostly wait. So work without
-deadlines runs beside them, on whatever processor time they leave.
+deadlines runs beside them, on whatever processor time they leave. It ends before the tests that run alone.
 """
 
 import os
+import subprocess
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -19,6 +20,7 @@ from .swift_tests import Bundle, SwiftTest
 
 DEBUG, OPTIMISED = Bundle(ROOT / ".build/debug"), Bundle(ROOT / ".build-planted/release")
 RELEASE = ROOT / ".build/release"
+RELEASE_SIMULATOR = {"SYNCLINE_SIM": f"{RELEASE}/syncline-sim"}
 # The modules with searches, which the optimised build has too.
 SEARCHING = {"RaftCoreTests", "LockCoreTests", "QueueCoreTests", "CacheCoreTests", "PlacementCoreTests", "ReplicaTests",
              "SimulationTests"}
@@ -28,12 +30,8 @@ COMPUTING = SEARCHING | {"PrimitivesTests", "CChecksumTests", "AccessCoreTests",
 STORAGE = {"StorageTests"}
 CLUSTER = {"ClusterTests"}
 CLUSTERS_AT_A_TIME = 3
+SIDE_BY_SIDE = f"--numprocesses={CLUSTERS_AT_A_TIME}"
 CORES = os.cpu_count() or 1
-# The reasons that the traits `.slow` and `.deep` give.
-SLOW = "make test-slow runs it"
-DEEP = "make test-deep runs it"
-# The suites that only drive the simulator's program, whose release build the slow tier gives them.
-SEEDS = {"SimulationTests.ScenarioTests", "SimulationTests.ReplayTests"}
 # The instrumented simulator is not optimised, so it gets only a few seeds of these scenarios.
 COVERING_SEEDS = {"trouble": 6, "damage": 2, "queue-snapshots": 1, "cache-volatile": 2, "commits-redis": 1, "sqs": 4,
                   "convoys": 1, "membership": 3}
@@ -98,62 +96,93 @@ def quick_tests(run: Run, bundle: Bundle) -> None:
              lambda: suites(bundle, "quick", lambda test: test.module in STORAGE and "realDisk" not in test.tags,
                             env={"SYNCLINE_SIMULATED_DISK": "1"}))
     run.step("tests of the server and its clients", server)
+    computing.result()
     run.step("clusters of the debug program",
              lambda: clusters(bundle, bundle.folder, lambda test: "quick" in test.tags, at_a_time=1))
-    computing.result()
 
 
 def slow(run: Run) -> None:
     def slow_tests(name: str, wanted: Callable[[SwiftTest], bool]) -> None:
         if has_debug:
-            run.step(name, lambda: suites(DEBUG, "slow", lambda test: wanted(test) and may_be_slow(test),
-                                          env={"SYNCLINE_SIM": f"{RELEASE}/syncline-sim"}))
+            run.step(name, lambda: suites(DEBUG, "slow", wanted, env=RELEASE_SIMULATOR))
+
+    def cores() -> None:
+        slow_tests("slow unit tests", lambda test: test.module not in STORAGE | CLUSTER and "seeds" not in test.tags)
 
     def simulate() -> None:
-        if build_release(run, "release build of the simulator", "--product", "syncline-sim"):
-            slow_tests("seeds of the simulator", lambda test: test.suite in SEEDS)
+        if build_simulator(run):
+            slow_tests("seeds of the simulator", lambda test: "seeds" in test.tags)
 
     def count_costs() -> None:
         run.command("costs by stage", "python3", "-B", "-m", "benchmarks.stages", "--check", "--nodes",
                     RELEASE / "syncline")
 
-    def set_up() -> None:
-        run.command("set-up of the slow tier", "scripts/setup.sh", "test")
-        if not os.environ.get("SYNCLINE_OLD_BINARY") and not os.environ.get("SYNCLINE_PREVIOUS_BINARY"):
-            run.command("last release", "scripts/old-program.sh", *([] if os.environ.get("CI") else ["--no-build"]))
+    def cluster_tests(name: str, wanted: Callable[[SwiftTest], bool], at_a_time: int) -> None:
+        if has_debug:
+            run.step(name, lambda: clusters(DEBUG, RELEASE, wanted, at_a_time))
 
     has_debug = build_debug(run)
     run.command("declared imports", "scripts/swift.sh", "debug", "build",
                 "--explicit-target-dependency-import-check", "error")
     slow_tests("slow tests of storage", lambda test: test.module in STORAGE)
-    others = [beside(lambda: slow_tests("searches", is_search), is_idle=True)]
-    installed = beside(set_up, is_idle=False)
+    background = [beside(cores, is_idle=True)]
+    installed = beside(lambda: set_up_real_processes(run), is_idle=False)
     # The cores use none of the system's headers, which a package may update meanwhile.
     build_release(run, "release build of the cores", "--target", "SynclineReplica")
     installed.result()
     is_released = build_release(run, "release build", "--product", "syncline")
-    others.append(beside(simulate, is_idle=True))
+    background.append(beside(simulate, is_idle=True))
     if is_released:
-        others.append(beside(count_costs, is_idle=True))
-        real_processes(run, has_debug)
-    for work in others:
+        background.append(beside(count_costs, is_idle=True))
+        end_to_end(run, "end-to-end tests", "-m", "not alone and not deep", SIDE_BY_SIDE)
+        cluster_tests("cluster tests", lambda test: "alone" not in test.tags, CLUSTERS_AT_A_TIME)
+    for work in background:
         work.result()
+    if is_released:
+        end_to_end(run, "end-to-end tests that run alone", "-m", "alone")
+        cluster_tests("cluster tests that run alone", lambda test: "alone" in test.tags, at_a_time=1)
 
 
 def deep(run: Run) -> None:
-    if run.command("optimised build with planted bugs", "scripts/swift.sh", "planted", "build", "--build-tests"):
-        run.step("whole searches and planted bugs", lambda: suites(OPTIMISED, "deep", is_search))
-        run.step("optimised tests of storage", lambda: suites(OPTIMISED, "deep", lambda test: test.module in STORAGE))
+    def deep_tests(name: str, wanted: Callable[[SwiftTest], bool], env: Mapping[str, str] = {}) -> None:
+        if is_optimised:
+            run.step(name, lambda: suites(OPTIMISED, "deep", wanted, env))
+
+    def search() -> None:
+        deep_tests("whole searches and planted bugs",
+                   lambda test: test.module in SEARCHING and "seeds" not in test.tags)
+
+    def simulate() -> None:
+        if build_simulator(run):
+            first = first_seed()
+            deep_tests(f"fresh seeds from {first}", lambda test: {"seeds", "deep"} <= test.tags,
+                       env={**RELEASE_SIMULATOR, "SYNCLINE_FIRST_SEED": first})
+
+    set_up_real_processes(run)
+    is_optimised = run.command("optimised build with planted bugs", "scripts/swift.sh", "planted", "build",
+                               "--build-tests")
+    deep_tests("optimised tests of storage", lambda test: test.module in STORAGE)
+    background = [beside(search, is_idle=True)]
+    is_released = build_release(run, "release build", "--product", "syncline")
+    background.append(beside(simulate, is_idle=True))
+    if is_released:
+        end_to_end(run, "deep end-to-end tests", "-m", "deep and not alone", SIDE_BY_SIDE)
+    for work in background:
+        work.result()
 
 
-def is_search(test: SwiftTest) -> bool:
-    return test.module in SEARCHING and test.suite not in SEEDS
+def first_seed() -> str:
+    """Each commit searches other seeds, and the same ones in every run."""
+    if given := os.environ.get("SYNCLINE_FIRST_SEED"):
+        return given
+    commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True).stdout
+    return str(int(commit[:8] or "1", 16))
 
 
-def may_be_slow(test: SwiftTest) -> bool:
-    """A list of tests does not show their conditions, so the slow tier takes each file that has the trait."""
-    sources = (ROOT / "Tests" / test.module).rglob(test.file)
-    return test.module in SEARCHING | STORAGE and any(".slow" in source.read_text() for source in sources)
+def set_up_real_processes(run: Run) -> None:
+    run.command("set-up of the slow tier", "scripts/setup.sh", "test")
+    if not os.environ.get("SYNCLINE_OLD_BINARY") and not os.environ.get("SYNCLINE_PREVIOUS_BINARY"):
+        run.command("last release", "scripts/old-program.sh", *([] if os.environ.get("CI") else ["--no-build"]))
 
 
 def build_debug(run: Run) -> bool:
@@ -164,40 +193,32 @@ def build_release(run: Run, name: str, *selection: str) -> bool:
     return run.command(name, "scripts/swift.sh", "release", "build", *selection)
 
 
-def real_processes(run: Run, has_debug: bool) -> None:
-    env = {"SYNCLINE_BINARY": str(RELEASE / "syncline")}
+def build_simulator(run: Run) -> bool:
+    return build_release(run, "release build of the simulator", "--product", "syncline-sim")
 
-    def end_to_end(name: str, *options: str) -> None:
-        run.step(name, lambda: pytest(name, "Tests/EndToEnd", *options, env=env))
 
-    end_to_end("end-to-end tests", "-m", "not alone", f"--numprocesses={CLUSTERS_AT_A_TIME}")
-    end_to_end("end-to-end tests that run alone", "-m", "alone")
-    if has_debug:
-        run.step("cluster tests",
-                 lambda: clusters(DEBUG, RELEASE, lambda test: "alone" not in test.tags, CLUSTERS_AT_A_TIME))
-        run.step("cluster tests that run alone",
-                 lambda: clusters(DEBUG, RELEASE, lambda test: "alone" in test.tags, at_a_time=1))
+def end_to_end(run: Run, name: str, *options: str) -> None:
+    run.step(name, lambda: pytest(name, "Tests/EndToEnd", *options, env={"SYNCLINE_BINARY": f"{RELEASE}/syncline"}))
 
 
 def suites(bundle: Bundle, tier: str, wanted: Callable[[SwiftTest], bool], env: Mapping[str, str] = {},
            at_a_time: int = CORES) -> list[Result]:
     """Gives the wanted tests of each suite a process, so that a crash in one hides nothing of the others."""
-    tests = {test.name: test for test in bundle.tests() if wanted(test)}
+    # The deep tier's build has other flags and further tests, so it runs those of the earlier tiers too.
+    tests = [test for test in bundle.tests() if wanted(test) and tier in (tier_of(test), "deep")]
     groups = defaultdict(list)
     # The cache's small worlds and the simulations take longest, and this order starts them first.
-    for test in sorted(reversed(tests.values()), key=lambda test: test.suite != "CacheCoreTests.SmallWorldTests"):
+    for test in sorted(reversed(tests), key=lambda test: test.suite != "CacheCoreTests.SmallWorldTests"):
         # The tidy tests spend most of their time on reading the sources, which a process does once.
         groups[test.module if test.module == "TidyTests" else test.suite].append(test)
-    results = bundle.run(groups, {**env, "SYNCLINE_TIER": tier}, at_a_time)
-    return [result for result in results
-            if result.outcome != "skipped" or not is_run_later(tests[result.name], tier, reason=result.detail)]
+    return bundle.run(groups, {**env, "SYNCLINE_TIER": tier}, at_a_time)
 
 
-def is_run_later(test: SwiftTest, tier: str, reason: str) -> bool:
-    """A test that no later tier would pick counts as skipped, so that it cannot drop out unseen."""
-    if SLOW in reason:
-        return tier == "quick" and may_be_slow(test)
-    return DEEP in reason and tier != "deep" and is_search(test)
+def tier_of(test: SwiftTest) -> str:
+    """A deep test that the optimised build lacks stays in an earlier tier, so that it cannot drop out unseen."""
+    if "deep" in test.tags and test.module in SEARCHING | STORAGE:
+        return "deep"
+    return "slow" if "slow" in test.tags else "quick"
 
 
 def clusters(bundle: Bundle, programs: Path, wanted: Callable[[SwiftTest], bool], at_a_time: int) -> list[Result]:

@@ -12,11 +12,17 @@ from support.released_data import BACKUP, FLAGS, set_clocks, state, three_nodes,
 pytestmark = pytest.mark.needs("c-compiler")
 
 ARCHIVES = sorted(path.name for path in RELEASED.glob("data-*"))
+OF_RELEASES = [f"data-{commit}.tar.xz" for commit in ("51e23a5", "fb1f45c", "a4bfde6", "177d170")]
 WITHOUT_BACKUP = [f"data-{commit}.tar.xz" for commit in ("51e23a5", "c75f07f", "f8239c2", "85d7c6d")]
 # A restore ends sessions and deliveries, and the key `onlocal` was written after the backup.
 NOT_RESTORED = {"tokens held", "x is taken", "update lock", "leader", "jobs", "receipt", "local", "count"}
 # Archives from before there were databases have no key in another, and their grants open none.
 ONLY_DATABASE_0 = {"databases": {}, "access to database 1": []}
+
+
+def by_tier(archives):
+    """The formats that main had only between two releases are left to the deep tier."""
+    return [pytest.param(name, marks=[] if name in OF_RELEASES else [pytest.mark.deep]) for name in archives]
 
 
 def check_state(cluster, kept, wanted):
@@ -36,10 +42,10 @@ def check_state(cluster, kept, wanted):
 
 
 def test_no_archive_has_gone_missing():
-    assert {*WITHOUT_BACKUP, "data-fb1f45c.tar.xz", "data-a4bfde6.tar.xz"} <= set(ARCHIVES)
+    assert {*WITHOUT_BACKUP, *OF_RELEASES} <= set(ARCHIVES)
 
 
-@pytest.mark.parametrize("archive", ARCHIVES)
+@pytest.mark.parametrize("archive", by_tier(ARCHIVES))
 def test_what_a_release_stored_opens_whole(archive):
     with three_nodes() as cluster:
         noted = unpack(RELEASED / archive, cluster)
@@ -56,7 +62,7 @@ def test_an_upgrade_after_a_long_outage_keeps_leases_and_dedup_ids():
         check_state(cluster, noted["kept"], noted["state"])
 
 
-@pytest.mark.parametrize("archive", [name for name in ARCHIVES if name not in WITHOUT_BACKUP])
+@pytest.mark.parametrize("archive", by_tier(name for name in ARCHIVES if name not in WITHOUT_BACKUP))
 def test_what_a_release_backed_up_is_restored_whole(archive):
     def contents(messages):
         return [[name, *message[:4]] for name, _, *message in messages]

@@ -5,17 +5,18 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from harness import ROOT, old_program, program, run
-from scripts.checks import processes
+from scripts.checks import processes, tiers
 from scripts.checks.processes import TIMED_OUT, Ending, Progress, command, wait_while_it_advances
 from scripts.checks.python_tests import pytest as run_pytest
 from scripts.checks.results import Result, allowed_skips, forbid_skips
 from scripts.checks.run import Run
-from scripts.checks.swift_tests import SwiftTest, judged, listed
-from scripts.checks.tiers import DEEP, SLOW, is_run_later
+from scripts.checks.swift_tests import Bundle, SwiftTest, judged, listed
+from scripts.checks.tiers import first_seed, tier_of
 
 
 @pytest.fixture(autouse=True)
@@ -80,18 +81,51 @@ def test_a_build_shows_its_progress_and_is_ended_only_by_silence(tmp_path, silen
     assert shown == steps[:lines]
 
 
-@pytest.mark.parametrize("suite, tier, reason, is_later", [
-    ("CacheCoreTests.SmallWorldTests", "quick", SLOW, True),
-    ("CacheCoreTests.SmallWorldTests", "slow", SLOW, False),
-    ("CacheCoreTests.SmallWorldTests", "slow", DEEP, True),
-    ("CacheCoreTests.SmallWorldTests", "deep", DEEP, False),
-    ("CacheCoreTests.SmallWorldTests", "quick", "No tool.", False),
-    ("RaftCoreTests.RaftLogTests", "quick", SLOW, False),
-    ("WireTests.HandshakeTests", "quick", DEEP, False),
+@pytest.mark.parametrize("module, tags, tier", [
+    ("CacheCoreTests", [], "quick"),
+    ("CacheCoreTests", ["slow"], "slow"),
+    ("CacheCoreTests", ["slow", "deep"], "deep"),
+    ("WireTests", ["slow"], "slow"),
+    ("WireTests", ["deep"], "quick"),
 ])
-def test_a_skip_is_excused_only_if_a_later_tier_runs_the_test(suite, tier, reason, is_later):
-    test = SwiftTest(f"{suite}/a()", frozenset(), suite.partition(".")[2] + ".swift")
-    assert is_run_later(test, tier, reason) == is_later
+def test_tags_leave_a_test_only_to_a_tier_that_runs_it(module, tags, tier):
+    assert tier_of(SwiftTest(f"{module}.S/a()", frozenset(tags))) == tier
+
+
+def test_a_step_counts_the_processor_time_of_its_own_processes_and_their_children(tmp_path):
+    bundle = Bundle(tmp_path)
+    bundle.executable.write_text(
+        f"#!/bin/sh\n{sys.executable} -c 'import time\nwhile time.process_time() < 0.5: pass'\nexit\n")
+    bundle.executable.chmod(0o755)
+    checks = Run()
+    checks.step("busy", lambda: bundle.run({"one": [], "two": []}, env={}, at_a_time=2))
+    checks.command("idle", "true")
+    assert checks.processor_times().splitlines()[1:] == ["     1 s  busy", "     0 s  idle", "     1 s  All steps"]
+
+
+def test_background_work_ends_before_the_tests_that_run_alone(monkeypatch):
+    steps = []
+    checks = Run()
+    monkeypatch.setattr(checks, "step", lambda name, work: steps.append(name) or True)
+    # This work is as late as it can be: it happens when somebody waits for it.
+    monkeypatch.setattr(tiers, "beside", lambda work, is_idle: SimpleNamespace(result=work))
+    tiers.slow(checks)
+    assert {"slow unit tests", "seeds of the simulator", "costs by stage"} < set(steps)
+    assert steps[-2:] == ["end-to-end tests that run alone", "cluster tests that run alone"]
+
+
+def test_each_commit_has_its_own_seeds(tmp_path, monkeypatch):
+    def commit():
+        run("git", "-c", "user.name=Test", "-c", "user.email=test@example.invalid", "commit", "--allow-empty",
+            "--no-gpg-sign", "--message=Test", cwd=tmp_path)
+        return first_seed()
+
+    monkeypatch.setattr(tiers, "ROOT", tmp_path)
+    monkeypatch.delenv("SYNCLINE_FIRST_SEED", raising=False)
+    run("git", "init", tmp_path)
+    assert commit() == first_seed() != commit()
+    monkeypatch.setenv("SYNCLINE_FIRST_SEED", "7")
+    assert first_seed() == "7"
 
 
 def test_each_outcome_of_pytest_is_read(tmp_path):
@@ -128,7 +162,7 @@ def test_one_case_decides_for_its_swift_test(tmp_path, middle, outcome):
 def test_a_swift_test_has_the_tags_of_its_suites():
     [test] = listed([{"id": "M.Outer", "kind": "suite", "_tags": [".alone"]}, {"id": "M.Outer/S", "kind": "suite"},
                      {"id": "M.Outer/S/a()/File.swift:3:5", "kind": "function", "_tags": [".quick"]}])
-    assert (test, test.suite) == (SwiftTest("M.Outer/S/a()", {"alone", "quick"}, "File.swift"), "M.Outer/S")
+    assert (test, test.suite) == (SwiftTest("M.Outer/S/a()", {"alone", "quick"}), "M.Outer/S")
 
 
 @pytest.mark.parametrize("variable", ["SYNCLINE_OLD_BINARY", "SYNCLINE_PREVIOUS_BINARY"])

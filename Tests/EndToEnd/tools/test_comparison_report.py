@@ -19,6 +19,8 @@ from benchmarks.compare import loads, measure, report, results
 from benchmarks.compare.servers import base, etcd, rabbitmq, resp
 from harness import ROOT, environment, program, run, same
 
+pytestmark = pytest.mark.deep
+
 CALL, TRAILERS = etcd.frame(etcd.DATA, 0, 1), etcd.frame(etcd.HEADERS, etcd.END_STREAM, 3)
 DELIVERY = rabbitmq.method((60, 60), rabbitmq.short("worker"), struct.pack(">Q", 7))
 

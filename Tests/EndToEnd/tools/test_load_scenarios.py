@@ -13,6 +13,8 @@ import pytest
 from harness import DEADLINE, HOST, ROOT, Cluster, eventually, run, same, spawn
 from support.certificates import Authority, protect, settled
 
+pytestmark = pytest.mark.deep
+
 LOCUST = [sys.executable, "-m", "locust", "-f", f"{ROOT}/benchmarks/load_test_scenarios.py", "--headless",
           "--only-summary", "--users", 5, "--spawn-rate", 100, "--think-ms", 10]
 ONE_LOCK = ["LockHeavyUser", "--tags", "locks", "--locks", 1, "--wait-ms", 0]

@@ -14,27 +14,35 @@ package enum Tier: String {
     }()
 }
 
-// scripts/checks knows these traits by their reasons.
-extension Trait where Self == ConditionTrait {
-    /// A test of the cores or of storage that takes seconds without optimisation.
-    package static var slow: Self { .disabled(if: Tier.current == .quick, "make test-slow runs it") }
-
-    /// A search that needs the optimised build with planted bugs.
-    package static var deep: Self { .enabled(if: Tier.current == .deep, "make test-deep runs it") }
-}
-
-/// A suite whose tests are `.slow` unless they have the tag `.quick`.
-package struct MostlySlow: SuiteTrait, TestTrait {
+/// The condition that skips a test whose tags ask for a later tier. scripts/checks selects tests by their tags, which
+/// a plain `swift test` cannot do.
+package struct TierCondition: SuiteTrait, TestTrait {
     package let isRecursive = true
 
-    package init() {}
-
     package func prepare(for test: Test) async throws {
-        if !test.isSuite, !test.tags.contains(.quick) { try await ConditionTrait.slow.prepare(for: test) }
+        guard !test.isSuite, !test.tags.contains(.quick) else { return }
+        let condition: ConditionTrait =
+            test.tags.contains(.deep)
+            ? .enabled(if: Tier.current == .deep, "make test-deep runs it")
+            : .disabled(if: test.tags.contains(.slow) && Tier.current == .quick, "make test-slow runs it")
+        try await condition.prepare(for: test)
     }
 }
 
+extension Trait where Self == TierCondition {
+    package static var tiered: Self { TierCondition() }
+}
+
 extension Tag {
+    /// A known case that takes seconds without optimisation.
+    @Tag package static var slow: Self
+
+    /// A search, which runs in the optimised build with planted bugs.
+    @Tag package static var deep: Self
+
+    /// A test that only drives the simulator's program, and is given its release build.
+    @Tag package static var seeds: Self
+
     /// A cluster test that `make test` runs too, on the debug program.
     @Tag package static var quick: Self
 

@@ -123,7 +123,7 @@ struct CacheModel {
     // MARK: The end
 
     /// Looks for an order of everything that was asked, in two ways.
-    func checkHistory(_ history: [CacheHistoryOperation], _ violations: inout ViolationLog) {
+    func checkHistory(_ history: [CacheHistoryOperation], probes: inout Tally, _ violations: inout ViolationLog) {
         if let found = LinearizabilityWitness().check(history) {
             violations.report(.cacheHistory, "\(found.text)")
         }
@@ -132,8 +132,13 @@ struct CacheModel {
         // The cluster's clock is paused while it has no leader, so a key that expires may be there or not at almost any
         // time, and the search would find out little.
         let mortals = keys.filter { $0.kind == .mortal }.map(\.key)
-        if case .violation(let found) = checker.check(history.filter { !mortals.contains($0.key) }) {
-            violations.report(.cacheHistory, "key \(found.key): \(found.text)")
+        for (key, positions) in CacheHistory.byKey(history) where !mortals.contains(key) {
+            probes.hit(.historySearched)
+            switch checker.check(positions.map { history[$0] }) {
+            case .linearizable: break
+            case .tooLarge: probes.hit(.historyTooLarge)
+            case .violation(let found): violations.report(.cacheHistory, "key \(found.key): \(found.text)")
+            }
         }
     }
 

@@ -20,7 +20,7 @@ extension Simulation {
     func checkService() -> Bool {
         guard let application else { return true }
         guard let check = serviceCheck else {
-            if now >= nemesis.quietUntil || !isWitnessed { beginServiceCheck() }
+            if faultScript.steps.isEmpty, now >= nemesis.quietUntil || !isWitnessed { beginServiceCheck() }
             return false
         }
         guard let process = check.node?.process else { return true }
@@ -44,14 +44,14 @@ extension Simulation {
         return false
     }
 
-    private func beginServiceCheck() {
+    func beginServiceCheck() {
         endAllFaults()
         for node in nodes { restart(node) }
         nemesis.quietUntil = WorldTime(nanoseconds: .max)
         nemesis.isFrozen = true
         let kinds = swarm.lastingFaults + (swarm.hasRedis ? [.redisCutOff] : [])
         // The replicas of another history are replaced first.
-        for _ in 0..<(isWitnessed ? 1 + nemesis.random.below(UInt64(min(3, kinds.count))) : 0) {
+        for _ in 0..<(isWitnessed && !kinds.isEmpty ? 1 + nemesis.random.below(UInt64(min(3, kinds.count))) : 0) {
             _ = draw(kinds).map(strike)
         }
         // A cluster that can commit has to be able to elect too.

@@ -310,7 +310,7 @@ extension Simulation {
             )
         }
         history += checkers.evictions.removals(in: history, client: cacheClients.count + 1, end: now)
-        checkers.cache.checkHistory(history, &violations)
+        checkers.cache.checkHistory(history, probes: &probes, &violations)
     }
 }
 

@@ -22,9 +22,7 @@ extension Simulation {
             node.disk.files.fill(leaving: Int(nemesis.random.below(3)) * 4_096)
         case .fullMemory: node.isMemoryFull = true
         case .slowLinks: node.linkDelay = nemesis.random.interval(from: .milliseconds(100), to: .milliseconds(1_500))
-        case .narrowLinks:
-            let heartbeats = swarm.shards * 40 * 1_000 / Int(swarm.heartbeat.milliseconds)
-            node.bandwidth = heartbeats + (2 << 10) << Int(nemesis.random.below(5))
+        case .narrowLinks: node.bandwidth = swarm.heartbeatBandwidth + (2 << 10) << Int(nemesis.random.below(5))
         case .drain: node.process?.engine?.context.setDrained(true)
         case .redisCutOff: node.isCutOffFromRedis = true
         case .redisDown: redis.isDown = true

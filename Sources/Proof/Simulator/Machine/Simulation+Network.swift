@@ -12,6 +12,7 @@ extension Simulation {
     // MARK: Sending
 
     func send(_ messages: [PeerMessage], from node: SimNode, to peer: Int) {
+        onSend?(messages)
         if isWitnessed { inspect(messages, from: node, to: peer) }
         guard network.isUp(node.index, peer) else { return }
         let link = network.position(node.index, peer)

@@ -19,6 +19,10 @@ final class SQSUsers {
 
     static let pairs: [(source: Name, dead: Name)] = [("jobs", "jobs-dead"), ("tasks.fifo", "tasks-dead.fifo")]
 
+    /// The time after healing for which the workers keep their pace. They wait for no answer, so they may ask twice as
+    /// much as the narrowest window commits. Then they ask a tenth as often, and the cluster has to recover.
+    private static let rush = Interval.milliseconds(20_000)
+
     unowned let world: Simulation
     var random: SeededRandom
     /// The operator's steps, of which the first is repeated until its outcome is known.
@@ -30,8 +34,6 @@ final class SQSUsers {
     var isWiping: Name?
     var endedTasks = LookupTable<UInt64, MoveTask>()
     private var jobs: [Job] = []
-    /// When each receive without an answer was sent.
-    private var openReceives: [WorldTime] = []
 
     init(in world: Simulation, seed: UInt64) {
         self.world = world
@@ -48,9 +50,10 @@ final class SQSUsers {
         guard world.phase == .chaos else {
             // A slow node would never be level with a log that receives keep growing.
             guard world.checkers.witnesses.contains(where: { $0.state.queues.messageCount > 0 }) else { return }
-            // With the narrowest windows, workers that wait for no answer would ask more than a shard can commit.
-            openReceives.removeAll { [now = world.now] in $0 + .milliseconds(2_000) < now }
-            guard openReceives.count < 8 else { return }
+            if world.now.since(world.healedAt) > Self.rush {
+                world.probes.hit(.overloadEnded)
+                guard random.chance(1, in: 10) else { return }
+            }
             return receive(from: random.chance(1, in: 2) ? pair.source : pair.dead)
         }
         switch random.pick(weights: [8, 1, 8, 1]) {
@@ -133,9 +136,7 @@ final class SQSUsers {
     }
 
     private func work(_ receive: Receive) {
-        openReceives.append(world.now)
         ask(.receive(receive)) { [unowned self, asked = world.now] in
-            openReceives.removeAll { $0 == asked }
             guard case .received(let messages) = $0 else { return }
             for message in messages {
                 let number = SerialOrder.list(message.content.body)[0]

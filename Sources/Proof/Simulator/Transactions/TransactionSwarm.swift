@@ -180,7 +180,7 @@ extension Scenario {
         },
     ]
 
-    private static func transactions(
+    static func transactions(
         _ name: String,
         _ summary: String,
         _ tune: @escaping @Sendable (inout Swarm, inout TransactionSwarm, inout SeededRandom) -> Void

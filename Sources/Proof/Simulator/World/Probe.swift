@@ -21,10 +21,12 @@ package enum Probe: Int, Sendable, CaseIterable {
     case messageDied, deadLetterMoved, messageRedriven, messageExpired, messageDropped, messageCancelled
     case queuePurged, queueDeleted, queuePaused, wrongLanes
     case consumerOpened, consumerExpired, consumerResumed, notResumed, noCredit
-    case bodyReadFromDisk, messageDrained, publishGathered, runSplit
+    case bodyReadFromDisk, messageDrained, publishGathered, runSplit, overloadEnded
     case cacheHit, cacheFilled, cacheWritten, cacheConditionFailed, cacheSilentWrite, cacheExpired
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether
     case cacheSetsShared, storeEvicted
+    /// The histories of keys in which an order was searched, and those among them on which the search gave up.
+    case historySearched, historyTooLarge
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
     case commitNeedsUpgrade, redisFetched, convoyShared, convoyRidden, homePeeked, scriptOnLines, shareConfirmed

@@ -57,9 +57,9 @@ extension Scenario {
             swarm.ioThreads = Int(random.below(3))
             swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
             swarm.snapshotLogBytes = Swarm().snapshotLogBytes
-            // Each new segment takes several syncs, so slow disks could not keep up with such short ones.
+            // Only short segments bring the log to its bound.
             swarm.segmentBytes = 8 << 10
-            swarm.lastingFaults = [.drain]
+            swarm.makeSlowDisksBearable()
         },
         steady("blocking-pops", "workers wait for jobs in lists, give up and go, in calm or while nodes die") {
             swarm,
@@ -84,7 +84,7 @@ extension Scenario {
     ]
 
     /// Clocks and links are as good as real ones, so that the checkers can hold the cluster to times.
-    private static func steady(
+    static func steady(
         _ name: String,
         _ summary: String,
         _ tune: @escaping @Sendable (inout Swarm, inout SeededRandom) -> Void

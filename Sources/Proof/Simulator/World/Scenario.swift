@@ -25,7 +25,7 @@ package struct Scenario: Sendable {
         swarm.addTrouble(&random)
     }
 
-    package static let all: [Scenario] = fixed + lasting + growing + committing
+    package static let all: [Scenario] = fixed + lasting + growing + committing + scripted
 
     private static let fixed: [Scenario] = [
         mix,
@@ -166,12 +166,21 @@ package struct Scenario: Sendable {
         },
         Scenario("sqs", "SQS clients work while their queues are changed, purged and deleted") { swarm, random in
             swarm.faults = [.kill, .killLeader, .isolateLeader, .powerCut, .transferLeadership, .connectionReset]
-            swarm.clients = 1
-            swarm.cache.clients = 0
-            swarm.queues.clients = 0
-            swarm.hasSQSUsers = true
+            swarm.useSQS()
             swarm.chaos = .milliseconds(15_000)
             swarm.calmMax = .milliseconds(3_000 << random.below(3))
+        },
+        Scenario("sqs-overload", "SQS workers ask more than a shard can commit, and later less") { swarm, _ in
+            swarm.useSQS()
+            swarm.faults = []
+            swarm.nodes = 3
+            swarm.shards = 1
+            // The shard commits one entry in each round trip.
+            swarm.maxInflightAppends = 1
+            swarm.maxBatchBytes = 64
+            swarm.latencyMin = .milliseconds(8)
+            swarm.latencyMax = .milliseconds(12)
+            swarm.chaos = .milliseconds(5_000)
         },
         Scenario("queue-snapshots", "messages leave the log and are read back") { swarm, random in
             swarm.faults = [.isolateNode, .kill, .powerCut, .clusterPowerCut, .transferLeadership, .slowDisk]
@@ -201,15 +210,7 @@ package struct Scenario: Sendable {
             swarm.queues.workload.resume = 6
         },
         Scenario("dead-letters", "dead letters and redrives between shards, under all kinds of fault") {
-            swarm,
-            random in
-            (swarm.clients, swarm.cache.clients, swarm.shards) = (1, 0, max(2, swarm.shards))
-            (swarm.queues.clients, swarm.queues.isApart, swarm.queues.thinkMax) = (3, true, .milliseconds(120))
-            (swarm.queues.workload.acks, swarm.queues.workload.nacks, swarm.queues.workload.redrive) = (20, 45, 10)
-            for queue in swarm.queues.settings.indices {
-                swarm.queues.settings[queue].maxAttempts = 1 + random.below(3)
-                swarm.queues.settings[queue].deadLetter = swarm.queues.drawDeadLetter(of: queue, &random)
-            }
+            $0.sendDeadLettersApart(&$1)
         },
         Scenario("tokens", "principals come and go under all kinds of fault") { swarm, _ in
             swarm.nodes = 3

@@ -17,7 +17,7 @@ extension Simulation {
 
     func checkPhase() {
         switch phase {
-        case .chaos: if !isScriptRunning, checkService() { heal() }
+        case .chaos: if !isScriptRunning, checkService(), faultScript.steps.isEmpty { heal() }
         case .healing:
             removeDeadNodes()
             checkSpread(isAtRest: false)

@@ -84,6 +84,9 @@ package final class Simulation {
     var checkers: Checkers
     var violations = ViolationLog()
     var nemesis: Nemesis
+    var faultScript: FaultScript
+    /// What is shown all that nodes send to each other. The fuzzer takes its seeds from it.
+    var onSend: (([PeerMessage]) -> Void)?
     var phase = Phase.chaos
     var trace = TraceHash()
     var probes = Tally.probes
@@ -110,6 +113,7 @@ package final class Simulation {
         random = SeededRandom(seed: seeds.next())
         diskRandom = SeededRandom(seed: seeds.next())
         nemesis = Nemesis(random: SeededRandom(seed: seeds.next()), swarm: swarm)
+        faultScript = swarm.makeFaultScript()
         checkers = Checkers(
             swarm: swarm,
             founders: firstMap.shards.map(\.founders),
@@ -218,6 +222,7 @@ package final class Simulation {
             violations.now = time
             eventCount += 1
             handle(event)
+            followFaultScript()
         }
         if violations.isClean && phase != .finished { violations.report(.liveness, "nothing is left to happen") }
         // The engines and their timers must go while the world is still there.

@@ -118,3 +118,22 @@ extension QueueSwarm {
         if random.chance(1, in: 8) { limits.consumers = 1 }
     }
 }
+
+extension Swarm {
+    /// Most messages die soon, and their dead-letter queues may lie in other shards.
+    mutating func sendDeadLettersApart(_ random: inout SeededRandom) {
+        clients = 1
+        cache.clients = 0
+        shards = max(2, shards)
+        queues.clients = 3
+        queues.isApart = true
+        queues.thinkMax = .milliseconds(120)
+        queues.workload.acks = 20
+        queues.workload.nacks = 45
+        queues.workload.redrive = 10
+        for queue in queues.settings.indices {
+            queues.settings[queue].maxAttempts = 1 + random.below(3)
+            queues.settings[queue].deadLetter = queues.drawDeadLetter(of: queue, &random)
+        }
+    }
+}

@@ -77,6 +77,7 @@ package struct Swarm: Sendable {
     package var workload = Workload()
 
     package var faults: [FaultKind] = []
+    var makeFaultScript: @Sendable () -> FaultScript = { FaultScript() }
     package var calmMin = Interval.milliseconds(100)
     package var calmMax = Interval.milliseconds(3_000)
     package var faultMin = Interval.milliseconds(100)
@@ -112,6 +113,9 @@ package struct Swarm: Sendable {
 
     /// Whether slow disks keep up with the load, which they cannot with tiny windows and segments.
     var hasWideWindows: Bool { maxInflightAppends == Swarm().maxInflightAppends }
+
+    /// The bytes per second that the heartbeats take on a link.
+    var heartbeatBandwidth: Int { shards * 40 * 1_000 / Int(heartbeat.milliseconds) }
 
     var staysAtFirstLevel: Bool {
         prefersFirstLevel && growth == nil && transactions == nil && !faults.contains(where: \.costsNode)
@@ -179,10 +183,24 @@ extension Swarm {
     mutating func addTrouble(_ random: inout SeededRandom) {
         patience = [1, 2, 8, 8][Int(random.below(4))]
         hasApplication = true
-        if hasWideWindows { segmentBytes = 256 << 10 }
+        makeSlowDisksBearable()
         hasRedis = random.chance(1, in: 4)
         if hasRedis { faults += [.redisDown, .redisCutOff, .redisEvicts, .redisEvicts, .redisEmptied] }
         faults += [.wrongWallClock, .clocksBehind, .hostPause].filter { _ in random.chance(1, in: 4) }
+    }
+
+    /// With wide windows, nodes on slow disks must serve. Each segment costs the simulated log's thread seven syncs,
+    /// so it must hold the writes of more time than those take, as a real one of 1 MiB or more does.
+    mutating func makeSlowDisksBearable() {
+        if hasWideWindows { segmentBytes = 256 << 10 }
+    }
+
+    /// Leaves the queues to `SQSUsers`.
+    mutating func useSQS() {
+        clients = 1
+        cache.clients = 0
+        queues.clients = 0
+        hasSQSUsers = true
     }
 
     private mutating func drawRaft(_ random: inout SeededRandom) {

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePlacementCore
+import SynclinePrimitives
+import SynclineRaftCore
+import SynclineReplica
+
+/// The scenarios whose only faults are those of a `FaultScript`.
+extension Scenario {
+    static let scripted: [Scenario] = [
+        transactions("commits-snapshot", "a node misses commits, gets a snapshot and starts from it") {
+            swarm,
+            transactions,
+            _ in
+            swarm.follow(FaultScript.catchUpBySnapshot)
+            swarm.snapshotLogBytes = 2048
+            swarm.compactionTailEntries = 0
+            transactions.ambushGap = .zero
+        },
+        steady("narrow-leader", "a leader behind narrow links counts as hindered, and the others serve") { swarm, _ in
+            swarm.follow(FaultScript.narrowLeader)
+            swarm.nodes = 3
+            swarm.patience = 8
+            swarm.hasApplication = true
+            swarm.lastingFaults = []
+        },
+        steady("lost-transfer", "the nodes die when a dead letter is in both shards") { swarm, random in
+            swarm.follow(FaultScript.loseAnswerToTransfer)
+            swarm.sendDeadLettersApart(&random)
+        },
+        growth("zone-outage", "a zone stays away until it holds nothing, and returns") { swarm, growth, _ in
+            swarm.follow(FaultScript.zoneOutage)
+            growth.zones = "aabbcc".map { Zone(String($0)) }
+            growth.replaceAfter = .milliseconds(2_000)
+            swarm.nodes = growth.zones.count
+        },
+    ]
+}
+
+extension Swarm {
+    fileprivate mutating func follow(_ script: @escaping @Sendable () -> FaultScript) {
+        makeFaultScript = script
+        faults = []
+        chaos = .milliseconds(1_000)
+    }
+}
+
+extension FaultScript {
+    fileprivate static func catchUpBySnapshot() -> FaultScript {
+        var ends: [LogIndex] = []
+        var missed: Int?
+        return FaultScript(steps: [
+            .reach(.commitDecided),
+            .act { world in
+                ends = world.nodes[0].replicas.map { $0?.replica.raft.lastIndex ?? .zero }
+                world.kill(world.nodes[0])
+            },
+            .wait(until: "node 0 has a snapshot to catch up with") { world in
+                missed = ends.indices.first { shard in
+                    world.nodes.dropFirst().allSatisfy {
+                        $0.replicas[shard]?.replica.raft.firstIndex ?? .zero > ends[shard].next
+                    }
+                }
+                return missed != nil
+            },
+            .act { $0.start($0.nodes[0]) },
+            .wait(until: "node 0 has that snapshot on its disk") { world in
+                missed.map { world.nodes[0].disk.durable[$0].snapshot > ends[$0] } == true
+            },
+            .act { $0.killForAWhile($0.nodes[0]) },
+            .reach(.snapshotInstalled),
+            .reach(.recoveredFromSnapshot),
+        ])
+    }
+
+    fileprivate static func narrowLeader() -> FaultScript {
+        FaultScript(steps: [
+            .reach(.orderReceived),
+            .act { $0.anyLeader().bandwidth = $0.swarm.heartbeatBandwidth + 1_024 },
+            .reach(.nodeHindered),
+            .act { $0.beginServiceCheck() },
+            .reach(.servedInTrouble),
+            .act { for node in $0.nodes { node.bandwidth = nil } },
+        ])
+    }
+
+    fileprivate static func loseAnswerToTransfer() -> FaultScript {
+        var stored: UInt64 = 0
+        return FaultScript(steps: [
+            // A node that leads both shards may have logged the answer already, and then the next letter is hit.
+            .wait(until: "a transfer is repeated") { world in
+                if exchange(&stored, with: world.probes[.deadLetterTransferred]) != stored {
+                    for node in world.nodes { world.killForAWhile(node) }
+                }
+                return world.probes[.transferRepeated] > 0
+            }
+        ])
+    }
+
+    fileprivate static func zoneOutage() -> FaultScript {
+        FaultScript(steps: [
+            .wait(until: "the shards are spread over the zones") { world in
+                world.committedMap.map { $0.nodes.allSatisfy { $0.zone != nil } && world.isPlanned($0) } == true
+            },
+            .act { for node in $0.nodes.suffix(2) { $0.kill(node) } },
+            .wait(until: "the lost zone is down and holds nothing") { world in
+                guard let map = world.committedMap else { return false }
+                return world.nodes.suffix(2).allSatisfy { map.node($0.id)?.state == .down && map.holdsNothing($0.id) }
+            },
+            .act { for node in $0.nodes.suffix(2) { $0.start(node) } },
+            .reach(.zoneAwaited),
+            .reach(.zoneReturned),
+            .reach(.shardSpread),
+        ])
+    }
+}
