@@ -63,7 +63,7 @@ package: $(BUILT) ## Write a .deb and a tarball to .build-package/dist (PROGRAM=
 	@deploy/package/build.sh "$(BINARY)" .build-package/dist
 
 clean: ## Remove everything that was built.
-	@rm -rf .build .build-{core,planted,coverage,logs,tools,docker,package,old}
+	@rm -rf .build .build-{core,planted,coverage,fuzz,logs,tools,docker,package,old}
 
 ##@ Test
 .PHONY: test test-slow test-deep check test-one test-end-to-end core lint coverage sim-coverage old-program
@@ -71,10 +71,10 @@ clean: ## Remove everything that was built.
 test: ## Run the linters, the unit tests, a few simulations and some real clusters, on one debug build.
 	@$(CHECKS) quick $(ARGS)
 
-test-slow: ## Run the simulator's seeds, the cost gate, and all cluster and end-to-end tests on the release build.
+test-slow: ## Run a few seeds of each scenario, the cost gate, and the cluster and end-to-end tests on the release build.
 	@$(CHECKS) slow $(ARGS)
 
-test-deep: ## Search for planted bugs and through the largest state spaces, in a third build that CI leaves out.
+test-deep: ## Run what CI leaves out: fresh seeds, planted bugs, small worlds and the other searches.
 	@$(CHECKS) deep $(ARGS)
 
 check: ## Run all three of the above.
@@ -123,11 +123,14 @@ docs: test-build ## Write the generated pages, and copy the version to the chart
 	@git --no-pager diff --stat -- docs deploy clients Tests/HTTPFrontEndTests/Scripts
 
 ##@ Long runs under faults
-.PHONY: sim kill-run cache-run growth-run soak-run upgrade-run transaction-run backup-run
+.PHONY: sim fuzz kill-run cache-run growth-run soak-run upgrade-run transaction-run backup-run
 
 sim: tools ## Simulate clusters under faults. SEEDS=50 sets how many, and SEED=7 replays one.
 	@scripts/swift.sh release build --product syncline-sim
 	@.build/release/syncline-sim $(if $(SEED),--seed $(SEED) --trace,--seeds $(SEEDS)) $(ARGS)
+
+fuzz: tools ## Run libFuzzer on each of our parsers for SPAN=600 seconds, or on some (ARGS="resp json").
+	@scripts/fuzz.sh $(SPAN) $(ARGS)
 
 kill-run: $(BUILT) test-build ## Kill nodes at random while producers and consumers work, for SPAN=600 seconds.
 	@SYNCLINE_KILL_SECONDS=$(SPAN) $(CLUSTER_TEST) '^ClusterTests\.RealProcesses/Queues/randomKills'

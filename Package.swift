@@ -361,6 +361,10 @@ let outer: [Target] = [
     tests("TidyTests", []),
 ]
 
+// The modules whose parsers Tests/Fuzz tries.
+let fuzzed: [Target.Dependency] = cores + ["ScriptCore", "RESP", "Formats", "Wire", "Storage", "SQSFrontEnd"]
+let fuzzerUses: [Target.Dependency] = fuzzed + ["Simulator", nioCore]
+
 let package = Package(
     name: "syncline",
     // `Mutex` needs this version. Only the client is meant for macOS, and nobody has built it there yet.
@@ -381,9 +385,20 @@ case "planted":
     // These have no deep test, and the debug build runs all that they have.
     let unused = ["CChecksum", "Primitives", "AccessCore", "Wire", "ScriptCore", "CollectionCore"].map { $0 + "Tests" }
     package.targets = inner.filter { !unused.contains($0.name) } + simulated
+case "fuzz":
+    package.dependencies = simulatorPackages + otherPackages
+    let fuzzer = program("Tests/Fuzz", fuzzerUses, common, link: [.unsafeFlags(["-sanitize=fuzzer"])])
+    fuzzer.exclude = ["words.txt"]
+    package.targets = inner + simulated + outer + [fuzzer]
+    // The parsers are optimised, but keep the debug build's checks of the bounds of unsafe buffers.
+    for case .byNameItem(let folder, _) in fuzzed {
+        package.targets.first { $0.name == name(folder) }?.swiftSettings?
+            .append(.unsafeFlags(["-sanitize=fuzzer", "-O", "-assert-config", "Debug", "-gline-tables-only"]))
+    }
 default:
     package.dependencies = simulatorPackages + otherPackages
-    package.targets = inner + simulated + outer
+    // The fuzzer's targets are compiled with the tests, so that a change cannot break them unseen.
+    package.targets = inner + simulated + outer + [tests("Fuzz", fuzzerUses, data: "main.swift", "words.txt")]
     package.products = [
         .library(name: "SynclineClient", targets: ["SynclineClient"]),
         .executable(name: "syncline", targets: ["syncline"]),

@@ -1,13 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-#   scripts/swift.sh release|debug|core|planted|coverage build|test [ARGUMENTS …]
+#   scripts/swift.sh release|debug|core|planted|coverage|fuzz build|test [ARGUMENTS …]
 #
 # This runs `swift build` or `swift test` for one of the project's builds. CONTRIBUTING.md says what they are for.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-usage() { echo "usage: scripts/swift.sh release|debug|core|planted|coverage build|test [ARGUMENTS …]" >&2; exit 2; }
+usage() {
+    echo "usage: scripts/swift.sh release|debug|core|planted|coverage|fuzz build|test [ARGUMENTS …]" >&2
+    exit 2
+}
 [ $# -ge 2 ] || usage
 name=$1 verb=$2
 shift 2
@@ -33,7 +36,7 @@ whole_modules() {
 select_part() {
     local root=$folder/syncline
     mkdir -p "$root"
-    [ -e "$root/Package.swift" ] || ln -sf ../../{Sources,Tests,docs,Package.swift} "$root"
+    [ -e "$root/Package.swift" ] || ln -sf ../../{Sources,Tests,docs,examples,Package.swift} "$root"
     export SYNCLINE_PART=$name
     flags+=(--package-path "$root" --scratch-path "$folder" --traits PlantedBugs)
 }
@@ -72,6 +75,12 @@ case $name in
     core)
         lean
         select_part
+        whole_modules
+        ;;
+    fuzz)
+        lean
+        select_part
+        precompile_headers
         whole_modules
         ;;
     planted)
