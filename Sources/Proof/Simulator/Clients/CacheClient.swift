@@ -40,6 +40,7 @@ struct CacheClientCall {
     let key: Int
     let action: Action
     let sentAt: WorldTime
+    var hasArrived = false
     /// Nil while it is under way; afterwards the client hears nothing more of it.
     var answeredAt: WorldTime?
     /// Nil: nobody knows.

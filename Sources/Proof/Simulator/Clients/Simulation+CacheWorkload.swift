@@ -122,6 +122,7 @@ extension Simulation {
 
     /// As a front end does, it first tries what needs no more than the node's own line.
     private func begin(_ number: Int, by caller: CacheCaller, at process: SimProcess) {
+        cacheCalls[number].hasArrived = true
         let key = checkers.cache.keys[cacheCalls[number].key]
         let answered = process.whileAlive { [unowned self] in cacheCompleted(number, $0, process.node) }
         switch cacheCalls[number].action {
@@ -289,7 +290,8 @@ extension Simulation {
         guard !cacheClients.isEmpty else { return }
         let keys = checkers.cache.keys
         var history: [CacheHistoryOperation] = []
-        for call in cacheCalls where checkers.cache.isKept(call.key) {
+        // A write that reached no process cannot have happened, and an outage leaves too many of them for the search.
+        for call in cacheCalls where call.hasArrived && checkers.cache.isKept(call.key) {
             if let entry = call.history(keys[call.key].key) { history.append(entry) }
         }
         for number in keys.indices {
