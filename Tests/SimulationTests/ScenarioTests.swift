@@ -52,7 +52,7 @@ struct ScenarioTests {
         while !search.missed.isEmpty || search.givesUpOften, search.seeds < 10 * plan.seeds { try search.run(seeds: 4) }
         #expect(search.missed == [], "\(search.seeds) seeds from \(search.first) never take these paths.")
         let histories = "\(search[.historyTooLarge]) of \(search[.historySearched]) histories were too large to search"
-        #expect(!search.givesUpOften, "\(histories).")
+        if search.givesUpOften { Issue.record("\(histories).") }
         print("In \(search.seeds) seeds of \(plan.scenario), \(histories).")
     }
 

@@ -128,12 +128,12 @@ struct CacheModel {
             violations.report(.cacheHistory, "\(found.text)")
         }
         var checker = LinearizabilityChecker()
-        checker.configurationLimit = 50_000
         // The cluster's clock is paused while it has no leader, so a key that expires may be there or not at almost any
         // time, and the search would find out little.
         let mortals = keys.filter { $0.kind == .mortal }.map(\.key)
         for (key, positions) in CacheHistory.byKey(history) where !mortals.contains(key) {
             probes.hit(.historySearched)
+            checker.configurationLimit = 50_000 + 20 * positions.count
             switch checker.check(positions.map { history[$0] }) {
             case .linearizable: break
             case .tooLarge: probes.hit(.historyTooLarge)

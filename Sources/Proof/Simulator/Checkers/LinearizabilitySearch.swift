@@ -118,7 +118,10 @@ struct LinearizabilitySearch {
         let called = Array(sequence(first: next[ends]) { [next] in next[$0] }.prefix { $0 < operations.count })
         let lost = called.filter { isLost($0) && twins[$0].map(called.contains) != true }
         var moves: [Move] = []
-        for index in called.filter({ !isLost($0) }) + lost {
+        // Versions only suggest what to try first, which spares a busy key most wrong turns.
+        let answered = called.filter { !isLost($0) }
+            .sorted { operations[$0].version ?? .zero < operations[$1].version ?? .zero }
+        for index in answered + lost {
             for state in choices(index) {
                 let move = Move(operation: index, state: state)
                 // A read that fits now gains nothing by coming later.
