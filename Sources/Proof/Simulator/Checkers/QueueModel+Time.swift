@@ -147,6 +147,7 @@ extension QueueModel {
         )
         probes.append(.messageRedriven)
         redriven += 1
+        if message.place == .dead { redrivenFrom.append(lane) }
         lanes[lane].redrive?.moved += 1
         move(position, to: target, step)
         messages[position].letter = nil

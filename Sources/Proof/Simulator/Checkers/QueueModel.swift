@@ -148,6 +148,8 @@ struct QueueModel {
     var arrived: UInt64 = 0
     var delivered: UInt64 = 0
     var redriven: UInt64 = 0
+    /// The lane of each dead letter that the present entry has redriven.
+    var redrivenFrom: [Int] = []
     private var acked: UInt64 = 0
     private var lost: UInt64 = 0
     private var purged: UInt64 = 0
@@ -173,6 +175,7 @@ struct QueueModel {
     /// `state` is that after the entry.
     mutating func apply(_ outcome: Witness.Outcome, _ state: QueueState, _ violations: inout ViolationLog) {
         redelivered.removeAll(keepingCapacity: true)
+        redrivenFrom = []
         probes.removeAll(keepingCapacity: true)
         (endedTransfers, rules) = ([], state.rules)
         let effects = outcome.queueEffects
@@ -296,7 +299,8 @@ struct QueueModel {
         let isReady = message.place == .ready || (message.place == .delayed && message.due <= step.stamp)
         var mayDrop = isReady && lane.settings.overflow == .dropOldest
         if message.place == .dead {
-            let dead = lane.live.reduce(0) { $0 + (messages[$1].place == .dead ? 1 : 0) }
+            // A tick may drop it for a newer letter, and then redrive that one.
+            let dead = lane.live.count { messages[$0].place == .dead } + redrivenFrom.count { $0 == message.lane }
             mayDrop = message.leftFrom == nil && (dead > limits.deadPerQueue || lane.redrive != nil)
         }
         violations.expect(
