@@ -22,6 +22,13 @@ extension Scenario {
             swarm.patience = 8
             swarm.hasApplication = true
             swarm.lastingFaults = []
+            // Whatever else is drawn, the leader has more to send than the narrowest links of the mix carry.
+            swarm.shards = 1
+            swarm.heartbeat = Swarm().heartbeat
+            swarm.electionMin = Swarm().electionMin
+            swarm.electionMax = Swarm().electionMax
+            swarm.queues.clients = 3
+            swarm.queues.thinkMax = .milliseconds(120)
         },
         steady("lost-transfer", "the nodes die when a dead letter is in both shards") { swarm, random in
             swarm.follow(FaultScript.loseAnswerToTransfer)
@@ -75,7 +82,7 @@ extension FaultScript {
     fileprivate static func narrowLeader() -> FaultScript {
         FaultScript(steps: [
             .reach(.orderReceived),
-            .act { $0.anyLeader().bandwidth = $0.swarm.heartbeatBandwidth + 1_024 },
+            .act { $0.anyLeader().bandwidth = $0.swarm.heartbeatBandwidth + (2 << 10) },
             .reach(.nodeHindered),
             .act { $0.beginServiceCheck() },
             .reach(.servedInTrouble),
