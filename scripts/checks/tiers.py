@@ -210,7 +210,9 @@ def suites(bundle: Bundle, tier: str, wanted: Callable[[SwiftTest], bool], env: 
     # The cache's small worlds and the simulations take longest, and this order starts them first.
     for test in sorted(reversed(tests), key=lambda test: test.suite != "CacheCoreTests.SmallWorldTests"):
         # The tidy tests spend most of their time on reading the sources, which a process does once.
-        groups[test.module if test.module == "TidyTests" else test.suite].append(test)
+        label = test.module if test.module == "TidyTests" else test.suite
+        # The label names a log, and the seeds run beside the step that has the rest of their suite.
+        groups[f"{label} seeds" if "seeds" in test.tags else label].append(test)
     return bundle.run(groups, {**env, "SYNCLINE_TIER": tier}, at_a_time)
 
 

@@ -114,6 +114,13 @@ def test_background_work_ends_before_the_tests_that_run_alone(monkeypatch):
     assert steps[-2:] == ["end-to-end tests that run alone", "cluster tests that run alone"]
 
 
+def test_the_seeds_share_no_log_with_the_rest_of_their_suite():
+    tests = [SwiftTest("SimulationTests.S/a()", {"deep", "seeds"}), SwiftTest("SimulationTests.S/b()", set())]
+    bundle = SimpleNamespace(tests=lambda: tests, run=lambda groups, *_: list(groups))
+    seeds, rest = (tiers.suites(bundle, "deep", test.__eq__) for test in tests)
+    assert len({*seeds, *rest}) == 2
+
+
 def test_each_commit_has_its_own_seeds(tmp_path, monkeypatch):
     def commit():
         run("git", "-c", "user.name=Test", "-c", "user.email=test@example.invalid", "commit", "--allow-empty",
