@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Dispatch
+import Synchronization
 
 #if canImport(Glibc)
     import Glibc
@@ -9,8 +10,24 @@ import Dispatch
 
 /// Signals as values, instead of handlers that may hardly do anything.
 package enum Signals {
+    private static let terminating = [SIGINT, SIGTERM, SIGHUP]
+    private static let postponed = Atomic<Int32>(0)
+
     /// Reports the signals that ask a program to end.
-    package static func terminations() -> AsyncStream<Int32> { stream([SIGINT, SIGTERM, SIGHUP]) }
+    package static func terminations() -> AsyncStream<Int32> { stream(terminating) }
+
+    /// Lets those signals take effect only after `body`. Calls must not overlap.
+    package static func postponingTermination(during body: () async throws -> Void) async rethrows {
+        let handlers = terminating.map { number in
+            signal(number) { Signals.postponed.store($0, ordering: .relaxed) }
+        }
+        defer {
+            for (number, handler) in zip(terminating, handlers) { signal(number, handler) }
+            let number = postponed.exchange(0, ordering: .relaxed)
+            if number != 0 { kill(getpid(), number) }
+        }
+        try await body()
+    }
 
     package static func ignoreBrokenPipes() { ignore(SIGPIPE) }
 
