@@ -3,6 +3,7 @@ import pytest
 
 from harness import Client, Cluster
 from support.certificates import settled
+from support.imports import target
 from support.redis_server import redis_server
 
 
@@ -28,3 +29,16 @@ def real(tmp_path):
     """A connection to an empty Redis."""
     with redis_server(tmp_path) as (port, _):
         yield Client(port)
+
+
+@pytest.fixture(scope="module")
+def lone_node():
+    with target() as node:
+        yield node
+
+
+@pytest.fixture
+def node(lone_node):
+    """An empty cluster of one node."""
+    lone_node.resp().must("FLUSHALL")
+    return lone_node

@@ -5,40 +5,28 @@ import SynclineRESP
 
 typealias RedisWords = [[UInt8]]
 
-/// An error that a server has answered, or a reason not to copy a key.
-struct ImportRefusal: Error {
-    let reason: String
-
-    var code: Substring { reason.prefix { $0 != " " } }
-    var isPassing: Bool { ["BUSY", "UNAVAILABLE", "UNKNOWN", "LOADING"].contains(code) }
-}
-
-/// A connection to one side of an import, logged in and in one database.
+/// A connection to one side of an import.
 struct ImportLink: Sendable {
-    private let pipeline: RedisPipeline
+    let pipeline: RedisPipeline
 
-    /// - Parameter login: The arguments of AUTH, or none.
-    init(to endpoint: Endpoint, login: [String], database: Int) async throws {
-        pipeline = try await RedisPipeline(to: endpoint)
-        if !login.isEmpty { try await send([(["AUTH"] + login).map { Array($0.utf8) }]) }
-        if database != 0 { try await ask("SELECT \(database)") }
-    }
+    init(to endpoint: Endpoint) async throws { pipeline = try await RedisPipeline(to: endpoint) }
 
-    static func words(_ command: String, key: [UInt8]? = nil, then rest: String = "") -> RedisWords {
-        func split(_ text: String) -> RedisWords { text.split(separator: " ").map { Array($0.utf8) } }
-        return split(command) + (key.map { [$0] } ?? []) + split(rest)
+    func logIn(with arguments: [String]) async throws {
+        try await send([RedisWords("AUTH") + arguments.map { Array($0.utf8) }])
     }
 
     @discardableResult
     func ask(_ command: String, key: [UInt8]? = nil, then rest: String = "") async throws -> RESPValue {
-        try await send([Self.words(command, key: key, then: rest)])[0]
+        try await send([RedisWords(command, key: key, then: rest)])[0]
     }
 
-    /// Throws the first error among the answers.
+    /// Throws the first error among the answers, including those within that of EXEC.
     @discardableResult
     func send(_ commands: [RedisWords]) async throws -> [RESPValue] {
         let answers = try await pipeline.send(commands)
-        for case .error(let line) in answers { throw ImportRefusal(reason: line) }
+        for answer in answers {
+            for case .error(let line) in answer.elements ?? [answer] { throw ImportRefusal(reason: line) }
+        }
         return answers
     }
 
@@ -52,11 +40,20 @@ struct ImportLink: Sendable {
         return (page[1].words, next == "0" ? nil : next)
     }
 
-    /// Returns the lines `name:value` of a section of INFO.
-    func info(_ section: String) async throws -> [(name: String, value: String)] {
-        (try await ask("INFO \(section)").string ?? "").split(whereSeparator: \.isNewline).compactMap { line in
-            line.firstIndex(of: ":").map { (String(line[..<$0]), String(line[$0...].dropFirst())) }
-        }
+    func info(_ section: String = "") async throws -> RedisInfo {
+        RedisInfo(try await ask("INFO \(section)").string ?? "")
+    }
+
+    /// Returns nil if the server lacks the setting or does not tell it.
+    func setting(_ name: String) async throws -> String? {
+        try await unlessRefused { try await ask("CONFIG GET \(name)")[name]?.string }
+    }
+}
+
+extension RedisWords {
+    init(_ command: String, key: [UInt8]? = nil, then rest: String = "") {
+        func split(_ text: String) -> RedisWords { text.split(separator: " ").map { [UInt8]($0.utf8) } }
+        self = split(command) + (key.map { [$0] } ?? []) + split(rest)
     }
 }
 

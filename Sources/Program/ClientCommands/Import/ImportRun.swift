@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclineCommandSupport
+
+/// Copies all keys, and then compares both sides.
+struct ImportRun {
+    let source: ImportSource
+    let target: ImportTarget
+    let removesExtra: Bool
+
+    func run() async throws -> ImportReport {
+        var report = ImportReport()
+        // They go first, because the new keys may need their room.
+        if removesExtra { report.removed = try await ExtraKeys(source: source, target: target).remove() }
+        var refused: Set<UInt64> = []
+        try await KeyPass(source: source, target: target, work: { try await $0.copy() }).run { key, verdict in
+            report.count(key, as: verdict)
+            if case .failure = verdict { refused.insert(key.hash) }
+        }
+        let present = try await source.confirmed()
+        try await compare(with: present, skipping: refused, into: &report)
+        report.judgeDatabases(of: present)
+        let extra = try await ExtraKeys(source: present, target: target).find()
+        report.extra = extra.count
+        // After the removal, only a writer can have made more.
+        if removesExtra { report.problems += extra.findings } else { report.warnings += extra.findings }
+        report.warnings += try await FeatureSurvey.leftBehind(in: present)
+        try await source.confirmed()
+        return report
+    }
+
+    /// - Parameter refused: The hashes of the keys that have been reported already.
+    private func compare(with source: ImportSource, skipping refused: Set<UInt64>, into report: inout ImportReport)
+        async throws
+    {
+        let pass = KeyPass(source: source, target: target, label: "comparing ") { pair in
+            if !refused.contains(pair.key.hash) { try await pair.compare() }
+        }
+        let listed = try await pass.run { key, verdict in
+            if case .failure(let difference) = verdict { report.count(key, difference: difference) }
+        }
+        if report.different > 0 {
+            report.problems.append(
+                "the sides differ in \(counted(report.different, "key")); stop all writers, "
+                    + "see with --check whether the store has room, and run this command again"
+            )
+        }
+        for (number, count) in listed.sorted(by: <) {
+            guard let figures = source.databases[number], count < figures.lastingKeys else { continue }
+            report.problems.append("database \(number) has \(counted(figures.keys, "key")), but SCAN shows \(count)")
+        }
+    }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineClient
+import SynclineRESP
+
+/// The servers that together have all keys of the Redis that a URL leads to.
+struct ImportSource {
+    private(set) var servers: [SourceServer] = []
+    private var slots: [Endpoint: Set<[Int64]>] = [:]
+    private let access: SourceAccess
+
+    init(access: SourceAccess) async throws {
+        self.access = access
+        let named = try await SourceServer(at: access.url.endpoint, access: access)
+        if named.info.isCluster {
+            slots = try await named.slots()
+            for endpoint in slots.keys.sorted(by: { $0.description < $1.description }) {
+                let master = try await SourceServer(at: endpoint, access: access)
+                guard try await master.slots() == slots else {
+                    throw master.unfit("and \(named.endpoint) disagree on the slots of their cluster; try again later")
+                }
+                servers.append(master)
+            }
+        } else {
+            servers = [named.info.isSentinel ? try await named.master() : named]
+        }
+        for server in servers { try server.requireWhole() }
+    }
+
+    /// Whether the URL asks for this database.
+    func includes(database: Int) -> Bool { access.url.database ?? database == database }
+
+    /// The figures of all servers together.
+    var databases: [Int: RedisInfo.Database] {
+        Dictionary(servers.flatMap { $0.info.databases.map { ($0, $1) } }) { one, other in
+            RedisInfo.Database(
+                keys: one.keys + other.keys,
+                lastingKeys: one.lastingKeys + other.lastingKeys,
+                hasExpiringFields: one.hasExpiringFields || other.hasExpiringFields
+            )
+        }
+    }
+
+    /// Returns the same servers with their present figures, or throws if others have the keys now.
+    @discardableResult
+    func confirmed() async throws -> ImportSource {
+        let now = try await ImportSource(access: access)
+        guard now.slots == slots, now.servers.map(\.info.identity) == servers.map(\.info.identity) else {
+            throw UnfitSource.changed
+        }
+        return now
+    }
+
+    func requireDistinct(from target: ImportTarget) async throws {
+        guard let id = target.info.identity else { return }
+        let fence = Array("syncline:\(id.prefix(id.count / 2)):{0}:fence".utf8)
+        for server in servers where server.info.identity == id {
+            throw server.unfit("belongs to the target itself; name the Redis that has the keys")
+        }
+        for database in Set(servers.flatMap(\.databases)) where target.hasBackingStore {
+            guard try await unlessRefused({ try await absent(among: [fence], in: database) }) == [] else { continue }
+            throw servers[0].unfit("is the backing store of the target itself; name the Redis that has the keys")
+        }
+    }
+
+    /// Returns the keys of which a server has said that they do not exist.
+    func absent(among keys: RedisWords, in database: Int) async throws -> RedisWords {
+        guard servers.contains(where: { $0.databases.contains(database) }) else { return keys }
+        var open = keys
+        var absent: RedisWords = []
+        for server in servers where !open.isEmpty {
+            let answers = try await server.links(database: database).withLink { link in
+                try await link.pipeline.send(open.map { RedisWords("EXISTS", key: $0) })
+            }
+            for (key, answer) in zip(exchange(&open, with: []), answers) {
+                switch answer {
+                case .error(let line) where line.hasPrefix("MOVED"): open.append(key)
+                case .error(let line): throw ImportRefusal(reason: line)
+                default: if answer.int == 0 { absent.append(key) }
+                }
+            }
+        }
+        guard open.isEmpty else { throw UnfitSource.changed }
+        return absent
+    }
+}

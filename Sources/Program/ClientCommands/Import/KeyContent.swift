@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclineCollectionCore
+
+/// All that a key holds. A collection is kept as the store keeps it, so it has the same size, limits and equality.
+struct KeyContent {
+    enum Value {
+        case string([UInt8])
+        case collection(CollectionValue)
+    }
+
+    let value: Value
+    /// The milliseconds that it had left when it was read, or nil if it does not expire.
+    let life: Int64?
+    private let readAt = ContinuousClock.now
+
+    /// The milliseconds that are left now. They stay above zero, which commands would refuse.
+    var remaining: Int64? { life.map { max(1, $0 - Int64(readAt.duration(to: .now) / .milliseconds(1))) } }
+
+    var collection: CollectionValue? { if case .collection(let collection) = value { collection } else { nil } }
+
+    var bytes: Int {
+        switch value {
+        case .string(let bytes): bytes.count
+        case .collection(let collection): collection.bytes
+        }
+    }
+
+    var isHyperLogLog: Bool { if case .string(let bytes) = value { bytes.starts(with: "HYLL".utf8) } else { false } }
+
+    func storeBytes(as key: CacheKey) -> Int {
+        key.bytes.count + (collection.map { CacheCollection($0).cost } ?? bytes) + CacheEntry.overhead
+    }
+
+    /// Leaves out the last id of a stream, which Syncline does not tell.
+    func hasValue(of other: KeyContent) -> Bool {
+        switch (value, other.value) {
+        case (.string(let own), .string(let other)): own == other
+        case (.collection(let own), .collection(let other)): own.type == other.type && own.members == other.members
+        default: false
+        }
+    }
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclineCollectionCore
+import SynclineRESP
+
+/// Reads all of one key, at either side.
+struct KeyReader {
+    /// The key is a large collection, which may not be read yet.
+    struct TooLarge: Error {}
+
+    private static let pageMembers = 512
+
+    let key: [UInt8]
+    let link: ImportLink
+    let isOriginal: Bool
+    let takesLarge: Bool
+    /// Whether a collection must keep its size meanwhile, since one that changes may be read with gaps.
+    var needsRest = false
+
+    /// Returns nil if the key does not exist, and throws a refusal if Syncline could not hold it.
+    func read() async throws -> KeyContent? {
+        guard key.count <= CacheLimits.keyBytes else {
+            throw ImportRefusal(reason: "a key may have \(CacheLimits.keyBytes) bytes")
+        }
+        let name = try await link.ask("TYPE", key: key).string ?? "none"
+        guard name != "none" else { return nil }
+        guard name != "string" else { return try await readString() }
+        guard let type = CollectionType.allCases.first(where: { KeyType($0).word == name }) else {
+            throw ImportRefusal(reason: "Syncline has no type \(name)")
+        }
+        var collection = try await readMembers(of: type)
+        let found = try await link.send([RedisWords(type.commands.count, key: key), RedisWords("PTTL", key: key)])
+        guard found[1].int != -2, collection.count > 0 || type == .stream else { return nil }
+        guard found[0].int == Int64(collection.count) || !needsRest else {
+            throw ImportRefusal(reason: "it has changed while it was read, so stop its writers")
+        }
+        if isOriginal, type == .stream { collection.apply(.lastID(try await lastID())) }
+        return content(.collection(collection), life: found[1])
+    }
+
+    private func content(_ value: KeyContent.Value, life: RESPValue) -> KeyContent? {
+        life.int == -2 ? nil : KeyContent(value: value, life: life.int == -1 ? nil : life.int)
+    }
+
+    private func readString() async throws -> KeyContent? {
+        if isOriginal, try await link.ask("STRLEN", key: key).int ?? 0 > CacheLimits.valueBytes {
+            throw ImportRefusal(reason: "a value may have \(CacheLimits.valueBytes >> 20) MiB")
+        }
+        let found = try await link.send([RedisWords("GET", key: key), RedisWords("PTTL", key: key)])
+        return found[0].words.first.flatMap { content(.string($0), life: found[1]) }
+    }
+
+    private func readMembers(of type: CollectionType) async throws -> CollectionValue {
+        var collection = CollectionValue(type)
+        var cursor: String? = "0"
+        var count = Self.pageMembers
+        while let place = cursor {
+            do {
+                cursor = try await readPage(from: place, count: count, into: &collection)
+            } catch let refusal as ImportRefusal where refusal.code == "ERR" && count > 1 {
+                // Syncline limits the bytes of an answer.
+                count /= 2
+            }
+            if collection.isLarge, !takesLarge { throw TooLarge() }
+        }
+        return collection
+    }
+
+    /// Returns where the next page begins, or nil after the last.
+    private func readPage(from place: String, count: Int, into collection: inout CollectionValue) async throws
+        -> String?
+    {
+        let command = collection.type.commands.read
+        switch collection.type {
+        case .hash, .set, .sortedSet:
+            let page = try await link.scan(command, key: key, from: place, count: count)
+            try collection.add(words: page.words)
+            return page.next
+        case .list:
+            let page = try await link.ask(command, key: key, then: "\(place) \(collection.count + count - 1)").words
+            try collection.add(words: page)
+            return page.count < count ? nil : String(collection.count)
+        case .stream:
+            let entries = try await link.ask(command, key: key, then: "\(place) + COUNT \(count)").elements ?? []
+            for entry in entries { try collection.add(words: entry.words) }
+            return entries.count < count ? nil : try StreamID(word: entries.last?.words.first).next?.description
+        }
+    }
+
+    private func lastID() async throws -> StreamID {
+        let stream = try await link.ask("XINFO STREAM", key: key)
+        guard stream["groups"]?.int ?? 0 == 0 else { throw ImportRefusal(reason: "Syncline has no consumer groups") }
+        // In Syncline a stream exists only once it has had an entry.
+        return max(try StreamID(word: stream["last-generated-id"]?.words.first), StreamID(time: 0, sequence: 1))
+    }
+}
