@@ -105,7 +105,7 @@ def test_a_collection_that_the_target_refuses_leaves_the_old_value(real):
     real.must("SADD", "sealed:tags", "new")
     real.must("RPUSH", "small", "x" * 900_000)
     real.must("RPUSH", "huge", *HUGE)
-    with target("--cache-store-bytes", "1MiB") as node:
+    with target("--cache-store-bytes", "1MiB", shards=1) as node:
         store(node.resp(), ["sealed:tags", "small", "huge"], "old")
         store(node.resp(), ["ballast"], "x" * 400_000)
         same(report(node, url(real), status=1)["refused"], 3)

@@ -12,8 +12,8 @@ from .growth import begun
 
 
 @contextlib.contextmanager
-def target(*flags):
-    with Cluster(1, flags=["--shards", 2, "--cache-sealed", "sealed:", *flags]) as cluster:
+def target(*flags, shards=2):
+    with Cluster(1, flags=["--shards", shards, "--cache-sealed", "sealed:", *flags]) as cluster:
         cluster.env["SYNCLINE_CACHE_KEYS_FILE"] = cluster.write("keys", "5a" * 32)
         cluster.start()
         begun(cluster)
