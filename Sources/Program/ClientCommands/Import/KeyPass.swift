@@ -37,7 +37,7 @@ struct KeyPass<Outcome: Sendable> {
                 try await visit(page: pairs, collect: collect)
                 done += names.count
                 Console.status(progress)
-                guard !Console.errorIsTerminal, lastNote + .seconds(5) < .now else { return }
+                guard !Console.errorIsTerminal, done != total, lastNote + .seconds(5) < .now else { return }
                 Console.note(progress)
                 lastNote = .now
             }
