@@ -7,9 +7,9 @@ struct FeatureSurvey {
     /// The commands of operators, of their tools and of the import itself, which an application does not miss.
     private static let administration = Set(
         """
-        acl asking bgrewriteaof bgsave cluster command commandlog config debug failover hotkeys lastsave latency lolwut \
-        memory module monitor psync readonly readwrite replconf replicaof restore-asking save shutdown slaveof slowlog \
-        sync trimslots client|capa client|pause client|unpause function|stats xinfo|stream
+        acl asking bgrewriteaof bgsave cluster command commandlog config debug failover hotkeys lastsave latency \
+        lolwut memory module monitor psync readonly readwrite replconf replicaof restore-asking save shutdown slaveof \
+        slowlog sync trimslots client|capa client|pause client|unpause function|stats xinfo|stream
         """.split(separator: " ")
     )
 
