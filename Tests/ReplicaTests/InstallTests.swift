@@ -79,4 +79,29 @@ struct InstallTests {
         replica.step(.message(from: leader, .append(heartbeat)), now: .zero, into: &effects)
         #expect(replica.state.applied == LogIndex(5))
     }
+
+    @Test("it takes the place of an older snapshot that the same turn was to write")
+    func overtakenJob() throws {
+        var replica = try follower()
+        var effects = ReplicaEffects()
+        var append = AppendRequest(
+            term: Term(1),
+            previousIndex: .zero,
+            previousTerm: .zero,
+            entries: entries(5),
+            commit: LogIndex(2)
+        )
+        let (metadata, bytes) = try snapshot(upTo: 3)
+        func job(after inputs: ReplicaInput...) -> LogIndex? {
+            for input in inputs { replica.step(input, now: .zero, into: &effects) }
+            return effects.snapshotJob?.index
+        }
+        #expect(job(after: .message(from: leader, .append(append)), .snapshotWanted) == LogIndex(2))
+        #expect(job(after: .snapshotInstalled(from: leader, metadata, bytes: bytes)) == nil)
+        append.previousIndex = LogIndex(5)
+        append.previousTerm = Term(1)
+        append.entries = []
+        append.commit = LogIndex(5)
+        #expect(job(after: .message(from: leader, .append(append)), .snapshotWanted) == LogIndex(5))
+    }
 }

@@ -131,6 +131,11 @@ extension Replica {
         _ now: Instant,
         _ effects: inout ReplicaEffects
     ) {
+        // A job of this turn would look for its messages among this snapshot's, which lack those that have gone since.
+        if let job = effects.snapshotJob, job.index < metadata.index {
+            effects.snapshotJob = nil
+            snapshots.dropped()
+        }
         // A snapshot may arrive after the log itself has got as far: then the state is ahead of it already, or gets
         // there by the entries that the snapshot commits.
         if metadata.index > state.applied, raft.term(at: metadata.index) != metadata.term {
