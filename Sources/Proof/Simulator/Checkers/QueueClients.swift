@@ -41,10 +41,8 @@ extension Simulation {
     }
 
     /// A successor's cluster time may be ahead by what its clock has gained since the last reading, which is a fifth of
-    /// five seconds here. A node's grace covers that, but some worlds have a shorter one so that their leases do end.
-    private func uncoveredLead(_ shard: Int) -> Interval {
-        .milliseconds(1_000 - min(1_000, checkers.queues[shard].limits.leaseGraceMilliseconds))
-    }
+    /// five seconds here. The grace of a new term only saves the leases that would end within it.
+    private static let successorsLead = Interval.milliseconds(1_000)
 
     /// A message is delivered again. Whoever has it may not count on it any more.
     private func checkLease(of id: MessageID, _ cause: ReturnCause, _ outcome: Witness.Outcome, _ shard: Int) {
@@ -54,7 +52,7 @@ extension Simulation {
             where held.isRelied && held.receipt.message == id && Int(held.receipt.shard.rawValue) == shard {
                 let isSession = held.consumer.map { agent(client).consumers[$0].believedUntil > local } ?? true
                 let hasNewLeader = checkers.queues[shard].termBegan.map { $0.at > held.askedAt } ?? false
-                let lead = hasNewLeader && cause == .leaseExpired ? uncoveredLead(shard) : .zero
+                let lead = hasNewLeader && cause == .leaseExpired ? Self.successorsLead : .zero
                 violations.expect(
                     !isSession || local + lead >= held.believedUntil,
                     .queueLease,
