@@ -3,6 +3,7 @@
 
 import contextlib
 import json
+import socket
 
 import pytest
 
@@ -148,3 +149,12 @@ def test_a_copy_moves_and_five_nodes_shrink_to_three_but_no_further():
         leave(cluster, first, events)
         cancel_and_remove(cluster, first, events)
         too_few(first)
+
+
+def test_a_node_that_hangs_is_sent_no_change_to_carry_out_later():
+    with Cluster(1, flags=["--shards", 1]) as cluster, socket.create_server((HOST, 0)) as hanging:
+        cluster.start()
+        settled(cluster)
+        tool(cluster[0], "set", "replicas=1", "--http", f"{HOST}:{hanging.getsockname()[1]}")
+        with hanging.accept()[0] as connection:
+            same(connection.recv(4), b"GET ")

@@ -71,7 +71,13 @@ enum ClusterRequests {
         return try checked(answer, remedy: remedy(answer)).decoded(UpgradeView.self)
     }
 
-    /// Every change may be repeated, so it is safe to go on to the next address when one does not answer.
+    /// Returns the first address that answers. A change goes to that alone, because a node that hangs would carry out
+    /// its copy when it wakes, long after the answer of the next.
+    private static func oneNode(of addresses: [Endpoint]) async throws -> [Endpoint] {
+        guard addresses.count > 1 else { return addresses }
+        return try await HTTPRequest.send("/livez", to: addresses).sender.map { [$0] } ?? addresses
+    }
+
     static func change(_ method: String, _ path: String, body: String? = nil, _ addresses: [Endpoint]) async throws
         -> ChangeView
     {
@@ -79,7 +85,7 @@ enum ClusterRequests {
             "/v1/cluster" + path,
             method: method,
             body: body ?? (method == "DELETE" ? nil : "{}"),
-            to: addresses,
+            to: oneNode(of: addresses),
             timeout: changeTimeout
         )
         return try checked(answer, remedy: remedy(answer)).decoded(ChangeView.self)
@@ -101,7 +107,7 @@ enum ClusterRequests {
             var target: String?
         }
         let body = JSONText.encode(Body(shard: shard, target: target))
-        var answer = try await HTTPRequest.send("/v1/cluster/transfer", body: body, to: addresses)
+        var answer = try await HTTPRequest.send("/v1/cluster/transfer", body: body, to: oneNode(of: addresses))
         // Only the leader can hand over; the node that was asked says who that is.
         if answer.status == 409, let leader = try? answer.decoded(ProblemView.self).leader {
             let member = try await cluster(addresses).nodes.first { $0.name == leader }
