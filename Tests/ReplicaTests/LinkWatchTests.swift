@@ -8,9 +8,11 @@ import Testing
 struct LinkWatchTests {
     /// Runs three nodes for ten seconds, and returns the last hindrance that each has had at any time.
     ///
+    /// - Parameter kernelsRoundTrip: that of links which carry 10 MB/s, or nil for idle ones.
     /// - Parameter delay: the tenths of a second that a message between two nodes takes, by the tenth of its sending.
     private func hindrances(
         redis: [PulseState.Redis] = [.untried, .untried, .untried],
+        kernelsRoundTrip: Interval? = nil,
         delay: (Set<Int>, Int) -> Int = { _, _ in 0 }
     ) -> [HealthWatch.Hindrance?] {
         let ids = (0..<3).map { NodeID($0) }
@@ -36,10 +38,61 @@ struct LinkWatchTests {
             }
             while let place = flying.firstIndex(where: { $0.due <= step }) {
                 let (_, from, to, pulse) = flying.remove(at: place)
-                if let answer = watches[to].heard(pulse, from: ids[from], now: now) { send(answer, from: to, to: from) }
+                let traffic = kernelsRoundTrip.map { Self.load(at: now, roundTrip: $0) } ?? LinkTraffic()
+                if let answer = watches[to].heard(pulse, from: ids[from], traffic: traffic, now: now) {
+                    send(answer, from: to, to: from)
+                }
             }
         }
         return found
+    }
+
+    private static func load(at now: Instant, roundTrip: Interval = .zero) -> LinkTraffic {
+        var traffic = LinkTraffic()
+        traffic.bytes = Int(now.nanoseconds / 100)
+        traffic.roundTrip = roundTrip
+        return traffic
+    }
+
+    @Test("late pulses on a loaded link count only if the kernel finds it long too")
+    func backlog() {
+        let delay = { (ends: Set<Int>, step: Int) in ends.contains(2) && step > 30 ? 3 : 0 }
+        #expect(hindrances(kernelsRoundTrip: .milliseconds(1), delay: delay) == [nil, nil, nil])
+        #expect(hindrances(kernelsRoundTrip: .milliseconds(600), delay: delay) == [nil, nil, .distant])
+    }
+
+    @Test("late echoes count unless the link is loaded, and also after it has broken", arguments: [true, false])
+    func echoes(isLoaded: Bool) {
+        var watch = LinkWatch()
+        var answer = Pulse()
+        var now = Instant.zero
+        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        for _ in 0..<5 {
+            answer.pong = now.nanoseconds
+            _ = watch.heard(answer, from: NodeID(1), traffic: Self.load(at: isLoaded ? now : .zero), now: now)
+            watch.echoEnded(from: NodeID(1), asked: now, now: now + .milliseconds(1_500))
+            now = now + .milliseconds(1_500)
+        }
+        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        _ = watch.heard(Pulse(), from: NodeID(1), now: now)
+        _ = watch.tick(PulseState(), now: now)
+        #expect(watch.hindrance == (isLoaded ? nil : .distant))
+    }
+
+    @Test("each handover that did not help doubles the pause before the next, and one that did causes none")
+    func pace() {
+        func beginnings(lasting seconds: UInt64) -> [UInt64] {
+            var pace = HandoverPace()
+            var found: [UInt64] = []
+            var isAway = false
+            for second: UInt64 in 0..<100 {
+                let isWanted = !isAway || second - found[found.count - 1] <= seconds
+                let leaves = pace.handsOver(isWanted: isWanted, now: .zero + .milliseconds(second * 1_000))
+                if !exchange(&isAway, with: leaves), leaves { found.append(second) }
+            }
+            return found
+        }
+        #expect(beginnings(lasting: 0) == [0, 13, 36, 79] && beginnings(lasting: 30) == [0, 34, 68])
     }
 
     @Test("three late echoes in a row make a link slow for a minute, although its pulses are prompt")

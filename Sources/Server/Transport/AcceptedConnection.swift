@@ -27,6 +27,7 @@ final class AcceptedConnection: ChannelInboundHandler {
     private let transport: PeerTransport
     private var state = State.handshaking
     private var clock = LinkClock(now: .current)
+    private(set) var receivedBytes = 0
     private var splitter: FrameSplitter
     /// Decoded in this pass of reading.
     private var received: [PeerMessage] = []
@@ -52,6 +53,7 @@ final class AcceptedConnection: ChannelInboundHandler {
         let bytes = unwrapInboundIn(data)
         clock.didRead(.current)
         transport.metrics.bytes.received.increment(by: bytes.readableBytes)
+        receivedBytes += bytes.readableBytes
         splitter.append(bytes)
         do throws(WireError) {
             while let frame = try splitter.next() {

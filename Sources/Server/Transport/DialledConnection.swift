@@ -41,6 +41,7 @@ final class DialledConnection: ChannelInboundHandler {
     private var queue = OutboundQueue()
     /// Given to the channel and not yet to the system.
     private var bytesInChannel = 0
+    private(set) var sentBytes = 0
 
     init(_ opened: PeerChannel, link: PeerLink, transport: PeerTransport) {
         (channel, certificate) = opened
@@ -144,6 +145,7 @@ final class DialledConnection: ChannelInboundHandler {
 
     private func count(bytes: Int, messages: Int) {
         clock.didWrite(.current)
+        sentBytes += bytes
         transport.metrics.bytes.sent.increment(by: bytes)
         transport.metrics.messages.sent.increment(by: messages)
         if messages > 0 { transport.metrics.frames.sent.increment() }

@@ -165,6 +165,14 @@ package final class PeerTransport {
     /// Returns true when the links in both directions are up.
     package func isConnected(_ peer: NodeID) -> Bool { linkOf[peer]?.isConnected ?? false }
 
+    package func traffic(with peer: NodeID) -> LinkTraffic {
+        var traffic = LinkTraffic()
+        guard let dialled = linkOf[peer]?.dialled, let accepted = linkOf[peer]?.accepted else { return traffic }
+        traffic.bytes = dialled.sentBytes + accepted.receivedBytes
+        traffic.roundTrip = .microseconds(UInt64(dialled.channel.tcpInfo?.tcpi_rtt ?? 0))
+        return traffic
+    }
+
     /// Bytes that wait for this peer.
     package func pendingBytes(_ peer: NodeID) -> Int { linkOf[peer]?.dialled?.pendingBytes ?? 0 }
 

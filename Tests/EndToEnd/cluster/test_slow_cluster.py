@@ -3,7 +3,7 @@
 
 import pytest
 
-from harness import Cluster, eventually, same
+from harness import Cluster, eventually, run, same
 from support.cache import pipeline, store
 from support.certificates import metric, settled
 from support.growth import findings, leaders
@@ -122,3 +122,13 @@ def test_no_node_is_ready_while_shards_with_leaders_commit_nothing():
         set_syncs(cluster, 0)
         for each in cluster:
             each.wait_ready()
+
+
+@pytest.mark.deep
+def test_large_values_make_no_link_count_as_slow():
+    with Cluster(3) as cluster:
+        node = start(cluster)[0]
+        run(cluster.binary, "bench", "cache", "set", "--pipeline", 16, "--size", 100_000, "--keys", 2_000,
+            "--clients", 40, "--durability", "replicated", "--seconds", 12, "--endpoint", node.endpoint, status=None)
+        assert metric(node, "cache_writes_total") > 640
+        same([each.name for each in cluster if "more slow links" in each.log()], [])

@@ -38,7 +38,20 @@ package struct PulseState: Sendable, Equatable {
     package init() {}
 }
 
+/// What the sockets of a link tell of it.
+package struct LinkTraffic: Sendable {
+    /// The bytes that it has carried in both directions.
+    package var bytes = 0
+    /// The kernel's measure, which leaves out the time that messages wait in the two processes.
+    package var roundTrip = Interval.zero
+
+    package init() {}
+}
+
 /// Times a node's links, and finds out whether other nodes have better ones.
+///
+/// On a link that carries much, messages wait behind the nodes' own backlog, which no other leader would be spared.
+/// Such a link is not narrow, and only the kernel's round trip shows whether it is long.
 package struct LinkWatch: Sendable {
     private struct Link: Sendable {
         /// The latest round trips, oldest first.
@@ -48,7 +61,20 @@ package struct LinkWatch: Sendable {
         var nextEcho = Instant.zero
         /// The number of late echoes in a row.
         var lateEchoes = 0
-        var congestedUntil = Instant.zero
+        /// Its bytes at the last round trip.
+        var counted: (bytes: Int, at: Instant)?
+        var loadedUntil = Instant.zero
+
+        mutating func note(roundTrip: Interval, _ traffic: LinkTraffic, now: Instant) {
+            if let (bytes, since) = counted, case let elapsed = max(now.since(since), LinkWatch.interval),
+                traffic.bytes - bytes >= LinkWatch.loadedBytesPerSecond * Int(elapsed.milliseconds) / 1_000
+            {
+                loadedUntil = now + LinkWatch.loadMemory
+            }
+            counted = (traffic.bytes, now)
+            let sample = now < loadedUntil ? min(roundTrip, traffic.roundTrip) : roundTrip
+            roundTrips = roundTrips.suffix(LinkWatch.samples - 1) + [sample]
+        }
 
         /// One long round trip is most likely a pause of a process.
         var lasting: Interval? { roundTrips.count == LinkWatch.samples ? roundTrips.min() : nil }
@@ -64,6 +90,9 @@ package struct LinkWatch: Sendable {
     private static let echoInterval = Interval.milliseconds(1_000)
     /// A link that has been relieved of its load would at once seem good again.
     private static let congestionMemory = Interval.milliseconds(60_000)
+    private static let loadedBytesPerSecond = 2 << 20
+    /// Busy nodes work in bursts.
+    private static let loadMemory = Interval.milliseconds(5_000)
     /// Nodes do not reconnect to a Redis that has come back at the same moment.
     private static let redisPatience = Interval.milliseconds(3_000)
 
@@ -71,6 +100,9 @@ package struct LinkWatch: Sendable {
     private var links = OrderedMap<NodeID, Link>()
     private var own = Pulse()
     private var cutOffSince: Instant?
+    /// It outlasts a connection, because congestion breaks those.
+    private var congestedUntil = OrderedMap<NodeID, Instant>()
+    private var pace = HandoverPace()
 
     package init() {}
 
@@ -86,6 +118,9 @@ package struct LinkWatch: Sendable {
         links.contains { $0.value.heard?.state.redis == state }
     }
 
+    /// Whether some link has lately carried so much that it cannot be narrow.
+    package func isLoaded(now: Instant) -> Bool { links.contains { now < $0.value.loadedUntil } }
+
     package func roundTrip(to peer: NodeID) -> Interval? { links[peer]?.lasting }
 
     package mutating func connected(_ peer: NodeID, version: UInt16) {
@@ -95,11 +130,16 @@ package struct LinkWatch: Sendable {
     package mutating func disconnected(_ peer: NodeID) { links[peer] = nil }
 
     /// Returns the answer, if one is due.
-    package mutating func heard(_ pulse: Pulse, from peer: NodeID, now: Instant) -> Pulse? {
+    package mutating func heard(
+        _ pulse: Pulse,
+        from peer: NodeID,
+        traffic: @autoclosure () -> LinkTraffic = LinkTraffic(),
+        now: Instant
+    ) -> Pulse? {
         links.modify(peer) { link in
             link.heard = pulse
             guard let sent = pulse.pong.map(Instant.init(nanoseconds:)) else { return }
-            link.roundTrips = link.roundTrips.suffix(Self.samples - 1) + [now.since(sent)]
+            link.note(roundTrip: now.since(sent), traffic(), now: now)
             link.nextPing = min(sent, now) + Self.interval
         }
         guard let ping = pulse.ping else { return nil }
@@ -112,9 +152,10 @@ package struct LinkWatch: Sendable {
     package mutating func tick(_ state: PulseState, now: Instant) -> [(peer: NodeID, pulse: Pulse)] {
         let before = own
         own.state = state
+        for (peer, end) in congestedUntil where end <= now { congestedUntil[peer] = nil }
         // A slow link is told before it has lasted, or the first node to judge would seem the only one to have it.
         own.slowLinks = links.count {
-            now < $0.value.congestedUntil || $0.value.roundTrips.max() ?? Self.slowRoundTrip >= Self.slowRoundTrip
+            congestedUntil[$0.key] != nil || $0.value.roundTrips.max() ?? Self.slowRoundTrip >= Self.slowRoundTrip
         }
         hindrance = judge(now)
         var due: [(peer: NodeID, pulse: Pulse)] = []
@@ -143,16 +184,17 @@ package struct LinkWatch: Sendable {
     package mutating func echoEnded(from peer: NodeID, asked: Instant, now: Instant) {
         links.modify(peer) { link in
             link.nextEcho = asked + Self.echoInterval
-            link.lateEchoes = now >= link.nextEcho ? link.lateEchoes + 1 : 0
-            if link.lateEchoes >= Self.samples { link.congestedUntil = now + Self.congestionMemory }
+            link.lateEchoes = now >= max(link.nextEcho, link.loadedUntil) ? link.lateEchoes + 1 : 0
         }
+        if links[peer]?.lateEchoes ?? 0 >= Self.samples { congestedUntil[peer] = now + Self.congestionMemory }
     }
 
     private mutating func judge(_ now: Instant) -> HealthWatch.Hindrance? {
         let isCutOff = own.state.redis == .unreachable && hasPeer(whoseRedisIs: .answering)
         cutOffSince = isCutOff ? cutOffSince ?? now : nil
         if let cutOffSince, now.since(cutOffSince) >= Self.redisPatience { return .cutOffFromRedis }
-        let slowLinks = links.count { now < $0.value.congestedUntil || $0.value.lasting ?? .zero >= Self.slowRoundTrip }
-        return links.contains { $0.value.heard?.slowLinks ?? .max < slowLinks } ? .distant : nil
+        let slowLinks = links.count { congestedUntil[$0.key] != nil || $0.value.lasting ?? .zero >= Self.slowRoundTrip }
+        let isWorse = links.contains { $0.value.heard?.slowLinks ?? .max < slowLinks }
+        return pace.handsOver(isWanted: isWorse, now: now) ? .distant : nil
     }
 }

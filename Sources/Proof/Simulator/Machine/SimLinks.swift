@@ -40,6 +40,9 @@ final class SimLinks: PeerLinks {
         world.positions[peer].map { world.network.isUp(process.node.index, $0) } ?? false
     }
 
+    /// Simulated clients send far too little to load a link.
+    func traffic(with peer: NodeID) -> LinkTraffic { LinkTraffic() }
+
     func setPeers(_ wanted: [PeerAddress]) {
         for old in exchange(&peers, with: wanted) where !wanted.contains(where: { $0.id == old.id }) {
             if process.isAlive, let other = world.positions[old.id] { world.breakConnection(process.node.index, other) }

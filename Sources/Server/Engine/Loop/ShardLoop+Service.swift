@@ -26,7 +26,7 @@ extension ShardLoop {
         #if PLANTED_BUGS
             if context.configuration.plantedBug == .slowCommitsIgnored { return }
         #endif
-        if let oldest = leaders.compactMap({ $0.commits.oldest }).min() {
+        if let oldest = leaders.compactMap({ $0.commits.oldest }).min(), !context.vitals.isLoaded {
             context.vitals.note(delay: now.since(oldest + Self.slowCommit))
         }
     }

@@ -58,6 +58,7 @@ package protocol PeerLinks: AnyObject {
     func setPeers(_ peers: [PeerAddress])
     func follow(_ map: ClusterMap)
     func isConnected(_ peer: NodeID) -> Bool
+    func traffic(with peer: NodeID) -> LinkTraffic
 }
 
 /// The queues for work that waits for the disk.

@@ -16,6 +16,7 @@ final class Vitals: Sendable {
         /// For each loop, the shards that it served at its last look.
         var served: [Int: (shards: [ShardID], at: Instant)] = [:]
         var reluctance = Reluctance.willing
+        var isLoaded = false
     }
 
     private let state = Mutex(State())
@@ -24,6 +25,12 @@ final class Vitals: Sendable {
     var reluctance: Reluctance {
         get { state.withLock { $0.reluctance } }
         set { state.withLock { $0.reluctance = newValue } }
+    }
+
+    /// Whether the links carry so much that commits wait for the nodes' backlog, and not for a narrow link.
+    var isLoaded: Bool {
+        get { state.withLock { $0.isLoaded } }
+        set { state.withLock { $0.isLoaded = newValue } }
     }
 
     /// Returns the longest time for which a loop or its oldest write has been paused by now.

@@ -58,6 +58,7 @@ package final class NodeUpkeep {
         state.redis = loop.backingStore?.access(needsProof: needsProof, now: now) ?? .untried
         for (peer, pulse) in links.tick(state, now: now) { loop.enqueue(.pulse(pulse), to: peer) }
         askForEchoes(now)
+        context.vitals.isLoaded = links.isLoaded(now: now)
         let hasLease = loop.cache.keeper?.own(now: now) != nil
         service.note(served: links.served + shardsOfOlderPeers, hasLease: hasLease, now: now)
     }
@@ -76,7 +77,14 @@ package final class NodeUpkeep {
     }
 
     func receive(_ pulse: Pulse, from node: NodeID) {
-        guard let answer = links.heard(pulse, from: node, now: context.clock.now()) else { return }
+        guard
+            let answer = links.heard(
+                pulse,
+                from: node,
+                traffic: context.links.traffic(with: node),
+                now: context.clock.now()
+            )
+        else { return }
         loop.enqueue(.pulse(answer), to: node)
         loop.scheduleTurn()
     }
