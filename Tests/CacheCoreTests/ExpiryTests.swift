@@ -33,7 +33,7 @@ struct ExpiryTests {
         world.apply(.flushed([last]))
         world.apply(.released([last]))
         #expect(world.home.expiries.count == (isWrittenBack ? 1 : 2))
-        world.step { _ = $0.removeAll($1, into: &$2) }
+        world.step { $0.removeAll(by: [.clearing(.zero)], $1, into: &$2) }
         world.settle()
         #expect(world.home.expiries.count == 0)
     }
@@ -96,7 +96,7 @@ struct ExpiryTests {
         var world = LoneHome()
         for (key, life) in [(0, 100_000), (1, 10), (1, 200_000), (2, 900_000)] { world.set(key, .after(Int64(life))) }
         #expect(world.home.expiries.count == 1)
-        world.step { _ = $0.removeAll($1, in: DatabaseSet(rawValue: 2), into: &$2) }
+        world.step { $0.removeAll(by: [.clearing(DatabaseSet(rawValue: 2))], $1, into: &$2) }
         world.settle()
         world.step { $0.receive(LoneHome.member, .synchronised(view: CacheView()), $1, into: &$2) }
         for (stamp, timers, keys) in [

@@ -135,7 +135,6 @@ extension CacheHome {
         hash.add(evictor.pendingBytes << 16 | gatheredEvictions.count << 8 | agreement.otherPolicies.count)
         for feed in feeds.feeds { hash.add(feed.sequence) }
         hash.add(expiries.earliest?.nanoseconds ?? 0)
-        hash.add(clearing == .no ? 0 : clearing == .proposed ? 1 : 2 as UInt64)
         hash.add(history.lastWriter(SmallWorld.key.hash)?.rawValue ?? 0)
         hash.add(history.isShared(SmallWorld.key.hash))
         hash.add(verdicts.worldHash())

@@ -35,7 +35,7 @@ extension SmallWorld {
             refusesNext = isTold
         case .clear(let home):
             budget.clearings -= 1
-            onHome(home) { machine, context, effects in _ = machine.removeAll(context, into: &effects) }
+            onHome(home) { $0.removeAll(by: [.clearing(.zero)], $1, into: &$2) }
         case .squeeze(let home): squeeze(home)
         case .subscribe: subscribe()
         case .hour:
@@ -298,28 +298,27 @@ extension SmallWorld {
             }
         case .request(let request):
             guard let home = homes.lastIndex(where: { $0.node == to }), !homes[home].isStopped else { return }
-            receive(home, envelope, request)
+            if envelope.epoch == homes[home].box.home.epoch { receive(home, from: envelope.member, request) }
         }
     }
 
     /// As the replica does: what the request table knows does not reach the home as a request.
-    private mutating func receive(_ home: Int, _ envelope: Envelope, _ request: HomeRequest) {
-        guard envelope.epoch == homes[home].box.home.epoch else { return }
+    private mutating func receive(_ home: Int, from member: CacheMember, _ request: HomeRequest) {
         let replica = homes[home].replica
         if case .sets(let sets) = request, sets.contains(where: { !replica.isNew($0.id) }) {
-            for set in sets { receive(home, envelope, set.request) }
+            for set in sets { receive(home, from: member, set.request) }
             return
         }
         if case .write(let key, let write) = request {
             if let response = replica.answers[write.id] {
                 return onHome(home) { machine, context, effects in
-                    machine.replay(envelope.member, key, write, response, now: context.now, into: &effects)
+                    machine.replay(member, key, write, response, now: context.now, into: &effects)
                 }
             }
             if write.id.number < replica.floors[write.id.origin] ?? 0 { return }
         }
         onHome(home) { machine, context, effects in
-            machine.receive(envelope.member, request, context, into: &effects)
+            machine.receive(member, request, context, into: &effects)
         }
     }
 
@@ -341,8 +340,10 @@ extension SmallWorld {
         var effects = HomeEffects()
         body(&machine, context(home), &effects)
         if !plan.sharesEntries { machine.proposeGathered(into: &effects) }
+        var resumed: [(from: CacheMember, request: HomeRequest)] = []
         while !effects.isEmpty {
             let wanted = effects
+            resumed += wanted.resumed
             effects.removeAll()
             for (member, notice) in wanted.send {
                 if case .changes(let report) = notice, !report.keys.isEmpty { reported(by: home) }
@@ -357,6 +358,7 @@ extension SmallWorld {
         }
         box.home = machine
         box.hash = machine.worldHash()
+        for (member, request) in resumed { receive(home, from: member, request) }
     }
 
     private mutating func place(_ proposal: HomeProposal, _ home: Int) -> UInt64? {

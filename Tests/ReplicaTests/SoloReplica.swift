@@ -15,6 +15,8 @@ struct SoloReplica {
     private(set) var now = Instant.zero
     private var number: UInt64 = 0
 
+    /// Whether each request says that nobody waits for the earlier ones any more.
+    var acknowledges = true
     private(set) var timeNotices: [TimeNotice] = []
 
     /// - Parameter earlier: the replica from whose log this one starts.
@@ -82,7 +84,7 @@ struct SoloReplica {
         return step(
             .request(
                 from: node,
-                RoutedRequest(shard: .system, id: id, acknowledgedBelow: number, request: request)
+                RoutedRequest(shard: .system, id: id, acknowledgedBelow: acknowledges ? number : 1, request: request)
             )
         )
     }

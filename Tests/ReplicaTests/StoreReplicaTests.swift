@@ -53,6 +53,7 @@ struct StoreReplicaTests {
     func concurrentFlushes() throws {
         var shard = try Shard()
         for database in 0..<4 { shard.set(1, in: database) }
+        shard.solo.acknowledges = false
         for bits: UInt16 in [2, 4, 10] { shard.solo.ask(.cache(.removeAll(DatabaseSet(rawValue: bits)))) }
         for (answered, counts) in [([1], [1, 0, 1, 1]), ([2, 3], [1, 0, 0, 0])] as [([UInt64], [UInt64])] {
             #expect(shard.synchronise().replies.map(\.id.number) == answered)

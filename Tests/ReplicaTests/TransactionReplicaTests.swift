@@ -175,6 +175,7 @@ struct TransactionReplicaTests {
     func removeAll() throws {
         var solo = try SoloReplica.serving()
         solo.commit(prepare)
+        solo.acknowledges = false
         solo.ask(.cache(.removeAll(.zero)))
         let next = TransactionID(origin: 5, number: 2)
         #expect(solo.commit(.prepare(next, decider: other, [TransactionStep(CacheKey("b"))])) == ["crowded"])

@@ -179,9 +179,7 @@ extension CacheHome {
         }
         if let index { proposed[index] = proposal }
         if index != nil, case .expire(let entries) = proposal.command { proposedRemovals += entries.count }
-        if case .removeAll = proposal.command {
-            clearing = index == nil ? .no : .proposed
-        } else if index == nil, !refusePipelined(proposal, refusal, context, &effects) {
+        if index == nil, !refusePipelined(proposal, refusal, context, &effects) {
             for key in proposal.command.keys { refused(key, refusal, context, &effects) }
         }
     }
@@ -312,9 +310,7 @@ extension CacheHome {
                 applied(key, response, isFirst, context, &effects)
             }
         case .sets: applied(proposal.sets, at: index, response, context, &effects)
-        case .removeAll:
-            clearing = .applied
-            forgetExpiries()
+        case .removeAll: forgetExpiries()
         case .expire(let entries):
             proposedRemovals -= entries.count
             for entry in entries { applied(entry.key, response, isFirst, context, &effects) }

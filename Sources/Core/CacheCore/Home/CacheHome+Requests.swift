@@ -46,14 +46,13 @@ extension CacheHome {
     }
 
     private mutating func stall(_ from: CacheMember, _ request: HomeRequest, _ effects: inout HomeEffects) {
-        // It may be in the log already, which only the request table knows, and only when it is asked again.
-        if case .write = request, hasUnapplied { return }
         if stalled.count < configuration.maxStalled { return stalled.append((from, request)) }
         let reason = HomeRefusal.busy(reason: "too many requests are waiting for the shard's home")
         switch request {
         case .read(let key, let number):
             effects.send.append((from, .refused(key, number: number, isWrite: false, reason)))
-        case .write(let key, let write):
+        // It may be in the log already, which the request table knows only when that is applied.
+        case .write(let key, let write) where !hasUnapplied:
             guard case .new = verdicts.lookup(write.id, floor: write.floor, from: from) else { return }
             refuse(write.id, key, from, reason, &effects)
         default: break

@@ -205,7 +205,12 @@ extension CacheHome {
         now: Instant,
         into effects: inout HomeEffects
     ) {
-        guard phase == .active, view.contains(from), hasLease(now) else { return }
+        guard phase != .idle, view.contains(from), hasLease(now) else { return }
+        guard phase == .active else {
+            // Others may still read the old value, so the answer waits for the epoch.
+            if stalled.count < configuration.maxStalled { stalled.append((from, .write(key, write))) }
+            return
+        }
         if let place = directory.find(key), case .write(let present)? = directory[place].lineOperation?.work.kind,
             present.id == write.id, !leavesOut(.answerBeforeAcknowledgements)
         {

@@ -81,17 +81,8 @@ package struct CacheHome: Sendable {
     /// What the node's other replicas leave of their shares.
     package var spareBytes = 0
     var feeds = ChangeFeeds()
-    var clearing = Clearing.no
-    var clearedDatabases: DatabaseSet = []
     /// Tables that take long to free. The replica takes them away, for another thread.
     package var discarded: [any Sendable] = []
-
-    /// FLUSHALL.
-    enum Clearing: Sendable {
-        case no
-        case proposed
-        case applied
-    }
 
     package init(configuration: HomeConfiguration = HomeConfiguration()) {
         self.configuration = configuration
@@ -211,31 +202,29 @@ package struct CacheHome: Sendable {
         forgetExpiries()
         nextGid = 1
         transactions = HomeTransactions()
-        clearing = .no
     }
 
     /// The backing store has lost data: what was granted of it may be what another fill does not find any more. A new
     /// epoch makes everybody drop it.
     package mutating func backingStoreWasLost() { rest() }
 
-    package var isClearing: Bool { clearing != .no }
-
-    /// FLUSHALL and FLUSHDB: a new epoch, in which nobody has kept anything, begins once the keys are removed.
-    /// - Returns: false when there is no epoch to do it in, or while keys are prepared.
+    /// FLUSHALL and FLUSHDB: a new epoch, in which nobody has kept anything, begins once the keys are removed. Nothing
+    /// happens while there is no epoch to do it in, or while keys are prepared.
     package mutating func removeAll(
+        by proposals: [HomeProposal],
         _ context: HomeContext,
-        in databases: DatabaseSet = .zero,
         into effects: inout HomeEffects
-    ) -> Bool {
-        guard phase == .active, newcomers.isEmpty, hasLease(context.now) else { return false }
+    ) {
+        guard phase == .active, newcomers.isEmpty, hasLease(context.now) else { return }
         transactions.isClearWanted = true
-        guard lastApplied >= lastPrepare, context.transactions.preparedCount == 0 else { return false }
+        guard lastApplied >= lastPrepare, context.transactions.preparedCount == 0 else { return }
         begin(context, &effects)
         phase = .synchronising
-        (clearing, clearedDatabases) = (.proposed, databases)
-        effects.proposals.append(HomeProposal(id: nil, floor: 0, command: .removeAll(databases)))
-        return true
+        effects.proposals += proposals
     }
+
+    /// Nobody waits for `removeAll` any more, so keys may be prepared again.
+    package mutating func cancelClearing() { transactions.isClearWanted = false }
 
     var hasUnapplied: Bool { lastApplied < lastPlaced && !leavesOut(.earlyOpening) }
 
@@ -249,17 +238,18 @@ package struct CacheHome: Sendable {
 
     /// All members are synchronised and all that was proposed before, old data included, has taken effect.
     mutating func openIfReady(_ context: HomeContext, _ effects: inout HomeEffects) {
-        guard phase == .synchronising, newcomers.isEmpty, unsynchronised.isEmpty, restoring == 0, clearing != .proposed,
-            !hasUnapplied
+        guard phase == .synchronising, newcomers.isEmpty, unsynchronised.isEmpty, restoring == 0, !hasUnapplied
         else { return }
-        if clearing == .applied {
-            clearing = .no
-            effects.cleared = clearedDatabases
-        }
         phase = .active
         let waiting = stalled
         stalled = []
-        for (from, request) in waiting { receive(from, request, context, into: &effects) }
+        for (from, request) in waiting {
+            if case .write = request {
+                effects.resumed.append((from, request))
+            } else {
+                receive(from, request, context, into: &effects)
+            }
+        }
     }
 }
 

@@ -12,13 +12,13 @@ package struct HomeEffects: Sendable {
     package var fills: [(key: CacheKey, number: UInt64)] = []
     /// The answers to the requests of transactions.
     package var answers: [(id: RequestID, reply: TransactionReply)] = []
-    /// The databases that have been emptied, which their callers may be told.
-    package var cleared: DatabaseSet = []
+    /// The writes that have waited for the epoch. They must pass the request table again, since the log may have them.
+    package var resumed: [(from: CacheMember, request: HomeRequest)] = []
 
     package init() {}
 
     package var isEmpty: Bool {
-        send.isEmpty && proposals.isEmpty && suspects.isEmpty && fills.isEmpty && answers.isEmpty && cleared.isEmpty
+        send.isEmpty && proposals.isEmpty && suspects.isEmpty && fills.isEmpty && answers.isEmpty && resumed.isEmpty
     }
 
     package mutating func removeAll() {
@@ -27,7 +27,7 @@ package struct HomeEffects: Sendable {
         suspects.clear()
         fills.clear()
         answers.clear()
-        cleared = []
+        resumed = []
     }
 }
 
@@ -40,6 +40,16 @@ package struct HomeProposal: Sendable, Equatable {
     package var acknowledged: [UInt64] = []
     /// The SETs of a command that has them as bytes.
     var sets: [PlainSet] = []
+
+    /// Returns the entry of a FLUSHALL or FLUSHDB.
+    package static func clearing(
+        _ databases: DatabaseSet,
+        id: RequestID? = nil,
+        floor: UInt64 = 0,
+        acknowledged: [UInt64] = []
+    ) -> HomeProposal {
+        HomeProposal(id: id, floor: floor, command: .removeAll(databases), acknowledged: acknowledged)
+    }
 }
 
 package struct HomeConfiguration: Sendable {

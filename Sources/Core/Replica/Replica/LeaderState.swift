@@ -32,8 +32,7 @@ package struct LeaderState: Sendable {
     /// Renewals of sessions whose expiry has been proposed, which are answered once the log has decided.
     var heldRenewals: [(session: SessionID, id: RequestID, from: NodeID)] = []
     var heldConsumerRenewals: [(consumer: Name, id: RequestID, from: NodeID)] = []
-    /// The callers of FLUSHALL.
-    var clearCallers: [(id: RequestID, node: NodeID, databases: DatabaseSet)] = []
+    var clearCallers = OrderedMap<RequestID, ClearCaller>()
     /// The callers who wait for the backing store to have a write (mode through).
     var storeWaiters: [StoreWaiter] = []
     var transactionCallers = TransactionCallers()
@@ -104,12 +103,12 @@ package struct LeaderState: Sendable {
         drafts.expire(now: .distantFuture)
         homeEffects.removeAll()
         resolver = TransactionResolver(configuration: configuration.home)
-        for (id, node, _) in clearCallers { interrupt(id, node) }
+        for (id, caller) in exchange(&clearCallers, with: OrderedMap()) { interrupt(id, caller.node) }
         for waiter in storeWaiters { interrupt(waiter.id, waiter.node) }
         for (id, caller) in transactionCallers.callers { interrupt(id, caller.call.from) }
         for (id, listing) in listings { interrupt(id, listing.node) }
         callers.removeAll(interrupt)
-        (clearCallers, storeWaiters, heldRenewals, heldConsumerRenewals) = ([], [], [], [])
+        (storeWaiters, heldRenewals, heldConsumerRenewals) = ([], [], [])
         (transactionCallers, listings, orphans) = (TransactionCallers(), OrderedMap(), OrderedMap())
     }
 }

@@ -68,7 +68,7 @@ extension Replica {
         }
         leadership.home.tick(homeContext(now), into: &leadership.homeEffects)
         leadership.drafts.expire(now: now)
-        if !leadership.clearCallers.isEmpty, !leadership.home.isClearing { clear(now) }
+        if !leadership.clearCallers.isEmpty { beginClearing(now, &effects) }
         answerStoreWaiters(now, &effects)
         keepCommitTime(now, &effects)
         emitHome(now, &effects)
@@ -79,11 +79,6 @@ extension Replica {
         for member in leadership.cacheTimekeeper.due(now) {
             if !proposeInternal(.cache(.remove(member)), now, &effects) { leadership.cacheTimekeeper.retry(member) }
         }
-    }
-
-    private mutating func clear(_ now: Instant) {
-        let databases = DatabaseSet(leadership.clearCallers.map(\.databases))
-        _ = leadership.home.removeAll(homeContext(now), in: databases, into: &leadership.homeEffects)
     }
 
     mutating func homeIsConfirmed(_ ticket: HomeTicket, _ now: Instant, _ effects: inout ReplicaEffects) {
@@ -135,13 +130,9 @@ extension Replica {
             effects.cacheFills.append(CacheFill(key: key, number: number, epoch: leadership.home.epoch))
         }
         for (id, answer) in leadership.homeEffects.answers { answerCommit(id, answer, &effects) }
-        if case let cleared = leadership.homeEffects.cleared, !cleared.isEmpty {
-            for (id, node, databases) in leadership.clearCallers where cleared.contains(databases) {
-                reply(.answer(.cache(.done)), id, to: node, &effects)
-            }
-            leadership.clearCallers.removeAll { cleared.contains($0.databases) }
-        }
+        let resumed = exchange(&leadership.homeEffects.resumed, with: [])
         leadership.homeEffects.removeAll()
+        for (from, request) in resumed { cache(.request(from: from, leadership.home.epoch, request), now, &effects) }
     }
 
     /// At the end of a turn.
@@ -189,22 +180,19 @@ extension Replica {
     /// Answers the queries that need no confirmed leadership.
     mutating func inquire(
         _ query: CacheQuery,
-        _ id: RequestID,
+        _ routed: RoutedRequest,
         from: NodeID,
         _ now: Instant,
         _ effects: inout ReplicaEffects
     ) {
+        let id = routed.id
         switch query {
         case .suspect(let member):
             leadership.cacheTimekeeper.suspect(member)
             reply(.answer(.cache(.done)), id, to: from, &effects)
         case .removeAll(let databases):
-            leadership.clearCallers.removeAll { $0.id == id }
-            leadership.clearCallers.append((id, from, databases))
-            if !leadership.home.isClearing {
-                clear(now)
-                emitHome(now, &effects)
-            }
+            leadership.clearCallers[id] = ClearCaller(of: routed, clearing: databases, from: from, heardAt: now)
+            beginClearing(now, &effects)
         case .consult(_, isBehind: false): answerAtOnce(query, id, from: from, now, &effects)
         case .peek(let keys, let maxBytes):
             var room = min(Int(clamping: maxBytes), ConvoyLimits.bytes)

@@ -39,7 +39,10 @@ extension Replica {
         }
         if let command = routed.request.command {
             propose(command, routed, from: from, now, &effects)
-        } else if leadership.callers.count < configuration.maxCallers || routed.request.isAboutAccess {
+        } else if leadership.callers.count < configuration.maxCallers || routed.request.isAboutAccess
+            // A FLUSHDB that comes again may have been carried out, so it must not be refused.
+            || routed.request.isMutation
+        {
             read(routed, from: from, now, &effects)
         } else {
             refuse(routed, to: from, Self.full, &effects)
@@ -152,7 +155,7 @@ extension Replica {
             read(.request(routed.request, routed.id, from: from), mode, now, &effects)
         case .renew, .renewConsumer, .accessTable:
             read(.request(routed.request, routed.id, from: from), .readIndex, now, &effects)
-        case .cache(let query): inquire(query, routed.id, from: from, now, &effects)
+        case .cache(let query): inquire(query, routed, from: from, now, &effects)
         case .lock, .queue, .access, .cluster, .commit: break
         }
     }

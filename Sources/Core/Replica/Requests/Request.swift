@@ -20,7 +20,7 @@ package enum Request: Sendable, Equatable {
     indirect case queue(QueueCommand)
     indirect case queueQuery(QueueQuery, ReadMode)
     case renewConsumer(Name)
-    /// Of the cache; never in the log by itself.
+    /// Of the cache. Only `removeAll` is a change, which the home proposes.
     case cache(CacheQuery)
     /// A change of the principals. Whoever asks addresses it to the system shard.
     indirect case access(AccessCommand)
@@ -117,7 +117,7 @@ package enum Request: Sendable, Equatable {
     /// Whether an unanswered request may have changed something.
     package var isMutation: Bool {
         switch self {
-        case .lock, .queue, .access, .cluster: true
+        case .lock, .queue, .access, .cluster, .cache(.removeAll): true
         case .commit(let request): request.isLogged
         case .lockQuery, .renew, .queueQuery, .renewConsumer, .cache, .accessTable: false
         }

@@ -18,7 +18,7 @@ extension Simulation {
                 transactions.order.flushed([key])
                 transactions.keys[key].logged = nil
             }
-        case .removeAll(let databases):
+        case .removeAll(let databases) where !outcome.isDuplicate:
             let keys = keys.filter { databases.has(transactions.keys[$0].key.database) }
             probes.hit(.commitFlushed)
             transactions.order.flushed(keys)
