@@ -159,7 +159,7 @@ case ${1:-build} in
             nft:nftables mkfs.ext4:e2fsprogs mount:mount pgrep:procps python3:python3 valgrind:valgrind \
             objcopy:binutils curl:curl jq:jq mkfs.btrfs:btrfs-progs xz:xz-utils
         ensure zsh:zsh fish:fish mandoc:mandoc
-        ensure_packages "${redis_clients[@]}"
+        ensure_packages "${redis_clients[@]}" ruby-sidekiq
         ensure haproxy:haproxy
         [ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || install nginx-light libnginx-mod-stream
         helm_program || skipped "helm is missing, and could not be installed with micromamba."

@@ -198,7 +198,9 @@ struct ScriptStoreTests {
         try near.say("SCRIPT LOAD return(1)")
         exchange(near, far)
         #expect(try far.say(call) == ":1/")
-        #expect(try near.say("SCRIPT FLUSH|\(call)") == "+OK/")
+        #expect(try near.say("SCRIPT FLUSH|\(call)") == "")
+        exchange(near, far)
+        #expect(try near.heard() == "+OK/")
         exchange(near, far)
         #expect(try near.heard() == unknown)
     }

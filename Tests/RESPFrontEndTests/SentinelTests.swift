@@ -42,6 +42,7 @@ struct SentinelTests {
     @Test(arguments: ["SET a 1", "INCR a", "WATCH a", "SUBSCRIBE +sdown", "EVAL return 0"])
     func aStrandedNodeRefusesDataAndTakesNoMoreCommands(command: String) throws {
         let talk = try CacheTalk(world)
+        try talk.say("CLIENT SETINFO LIB-NAME syncline-test")
         board.note(isStranded: true)
         #expect(try talk.say("PING") == "+PONG/" && talk.isOpen)
         let answers = try talk.say("\(command)|PING|\(command)").split(separator: "/").map { $0.prefix { $0 != " " } }
@@ -49,6 +50,45 @@ struct SentinelTests {
         #expect(try CacheTalk(world).say("ROLE|PING") == "")
         board.note(isStranded: false)
         #expect(try CacheTalk(world).say("GET a") == "$-1/")
+    }
+
+    @Test(
+        arguments: [
+            "BRPOP jobs 1", "LPUSH jobs 1", "WATCH a", "EVAL redis.call('INCR','n') 0", "MULTI|INCR n|EXEC",
+            "CLIENT SETINFO LIB-NAME redis-py|SET a 1|SET b 1",
+        ],
+        [true, false]
+    )
+    func aNodeThatIsCutOffSendsARedisLibraryNoError(commands: String, isStranded: Bool) throws {
+        let talk = try CacheTalk(world)
+        board.note(isCutOff: true)
+        board.note(isStranded: isStranded)
+        world.cache.failure = .unknown(reason: "the home did not answer")
+        let heard = try talk.say("PING|\(commands)|ECHO later")
+        #expect(heard.hasPrefix("+PONG/") && !heard.contains("-") && !heard.contains("later") && !talk.isOpen)
+    }
+
+    @Test func aStrandedNodeClosesTheIdleConnectionsThatLibrariesUseForKeys() throws {
+        let named = "CLIENT SETINFO LIB-NAME redis-py"
+        let talks = try ["LLEN jobs", "\(named)|SET a 1", named, "SET a 1"].map { commands in
+            let talk = try CacheTalk(world)
+            try talk.say(commands)
+            return talk
+        }
+        board.note(isStranded: true)
+        #expect(talks.map(\.isOpen) == [false, false, true, true])
+    }
+
+    @Test func otherClientsAndOtherFailuresKeepTheirThreeOutcomes() throws {
+        let library = try CacheTalk(world)
+        let own = try CacheTalk(world, protocol: 3)
+        world.cache.failure = .unknown(reason: "the home did not answer")
+        #expect(try library.say("LPUSH jobs 1").hasPrefix("-UNKNOWN") && library.isOpen)
+        #expect(try library.say("BRPOP jobs 1") == "" && !library.isOpen)
+        board.note(isCutOff: true)
+        #expect(try own.say("INCRBY n 1").hasPrefix("-UNKNOWN") && own.isOpen)
+        board.note(isStranded: true)
+        #expect(try own.say("SET a 1").hasPrefix("-UNAVAILABLE"))
     }
 
     @Test func aMissingFeatureFailsLoudlyAndATypingMistakeAsInRedis() throws {

@@ -29,7 +29,7 @@ struct FailoverTests {
         var watch = FailoverWatch(patience: .milliseconds(5_000))
         let steps: [(second: UInt64, hasLease: Bool, isStranded: Bool)] = [
             (0, false, false), (9, false, false), (10, true, false), (60, false, false), (64, false, false),
-            (65, false, true), (66, true, false),
+            (65, false, true), (66, true, false), (70, true, false),
         ]
         for step in steps {
             _ = watch.tick(
@@ -39,6 +39,7 @@ struct FailoverTests {
                 now: .zero + .milliseconds(step.second * 1_000)
             )
             #expect(watch.isStranded == step.isStranded, "\(step)")
+            #expect(watch.isCutOff == (!step.hasLease || step.second == 66), "\(step)")
         }
     }
 

@@ -91,12 +91,59 @@ struct ChannelHubTests {
         let pair = Pair()
         for number: UInt8 in 1...3 {
             pair.publish(number, bytes: ChannelLimits.backlogBytes / 2)
-            pair.loop.advanceTime(by: ChannelHub.patience)
+            pair.loop.advanceTime(by: ChannelHub.drainPatience)
         }
         pair.carry()
         #expect(pair.heard == ["1", "2"])
         pair.carry()
         #expect(pair.heard == ["1", "2", "loss"])
+    }
+
+    @Test("a transaction's messages leave as the other node takes them, before later ones, and none is lost")
+    func backPressure() {
+        let pair = Pair()
+        let messages = (1...6).map { ChannelMessage(channel: [1], payload: Array(repeating: $0, count: 8 << 20)) }
+        pair.sender.send(messages, on: pair.loop) { _ in pair.heard.append("answer") }
+        pair.publish(7)
+        for _ in 0..<4 { pair.carry() }
+        #expect(pair.heard.filter { $0 != "answer" } == (1...7).map(String.init))
+        #expect(pair.heard.dropFirst(4).contains("answer") && pair.results == [.count(1)])
+    }
+
+    @Test("a node whose report was lost is waited for again")
+    func lostReport() {
+        let pair = Pair()
+        pair.publish(1)
+        pair.forth.empty(into: pair.receiver)
+        pair.back.empty(into: nil)
+        pair.loop.advanceTime(by: ChannelHub.patience)
+        for number: UInt8 in 2...3 {
+            pair.publish(number)
+            pair.carry()
+        }
+        #expect(pair.results.last == .count(1))
+    }
+
+    @Test("a node that starts holds its messages until it is greeted, or its time is up", arguments: [true, false])
+    func opening(isGreeted: Bool) {
+        let pair = Pair()
+        pair.sender.open(on: pair.loop, within: .seconds(5)) { true }
+        pair.publish(1)
+        pair.loop.advanceTime(by: .seconds(1))
+        if isGreeted { pair.receiver.receive(nil, from: NodeID(1)) }
+        pair.carry()
+        #expect(pair.heard.isEmpty && pair.sender.opening != nil)
+        pair.loop.advanceTime(by: .milliseconds(isGreeted ? 10 : 4_000))
+        pair.carry()
+        #expect(pair.heard == ["1"] && pair.sender.opening == nil)
+    }
+
+    @Test("a node that has published before its first link shows a loss")
+    func firstGreeting() {
+        let pair = Pair()
+        pair.receiver.receive(ChannelNote.greeting(origin: 1, published: 1).encoded, from: NodeID(2))
+        pair.loop.run()
+        #expect(pair.heard == ["loss"])
     }
 
     @Test("the room for patterns is bounded and given back")

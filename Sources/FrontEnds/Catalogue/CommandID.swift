@@ -46,6 +46,14 @@ package enum CommandID: UInt8, Sendable, CaseIterable {
             : self == .watch || self == .exec || self == .subscribe || self == .psubscribe
     }
 
+    /// Whether it is for collections, scripts, transactions or channels, which Syncline's own clients do not use.
+    package var isOnlyOfRedisClients: Bool {
+        switch self {
+        case .multi, .watch, .publish, .subscribe, .psubscribe: true
+        default: isOfCollections || isAboutScripts
+        }
+    }
+
     package var isAboutScripts: Bool { (CommandID.eval.rawValue...CommandID.script.rawValue).contains(rawValue) }
 
     /// Whether it only looks at its keys, which does not keep them from eviction, as in Redis.

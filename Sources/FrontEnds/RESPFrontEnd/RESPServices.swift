@@ -59,7 +59,7 @@ package final class RESPServices: Sendable {
         self.startedAt = startedAt
         self.logger = logger
         configuration.failover.listen { [registry] change in
-            for entry in registry.entries where entry.description.withLock({ $0.isListening }) {
+            for entry in registry.entries where change == .stranded || entry.description.withLock({ $0.isListening }) {
                 entry.channel.pipeline.fireUserInboundEventTriggered(ConnectionEvent.failover(change))
             }
         }

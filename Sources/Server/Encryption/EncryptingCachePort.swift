@@ -310,6 +310,8 @@ package final class EncryptingCachePort: CachePort {
         inner.removeAll(in: databases, completion: completion)
     }
 
+    package func putBack(_ popped: PoppedMembers) { inner.putBack(popped) }
+
     package func track(_ key: CacheKey, _ tracker: any CacheTracker) { inner.track(key, tracker) }
 
     package func track(prefixes: [[UInt8]], _ tracker: any CacheTracker, ready: @escaping () -> Void) {

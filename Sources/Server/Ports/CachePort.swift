@@ -46,6 +46,9 @@ package protocol CachePort: AnyObject {
         completion: @escaping (CacheWriteResult) -> Void
     )
 
+    /// Returns what a pop has taken for a client that does not get it, however long its shard takes.
+    func putBack(_ popped: PoppedMembers)
+
     /// Carries out all steps or none. `options.lock` is not looked at.
     /// - Parameter hold: the transaction goes through it and ends it, whatever the result.
     func commit(

@@ -3,13 +3,14 @@ import Synchronization
 
 /// The engine's word to the front end on where Redis clients should be. Any thread may use it.
 package final class FailoverBoard: Sendable {
-    package enum Change: Sendable {
+    package enum Change: Sendable, Equatable {
         /// The client addresses of the old and the new named node.
         case named(old: String, new: String)
         case stranded
     }
 
     private let stranded = Atomic(false)
+    private let cutOff = Atomic(false)
     private let address = Mutex<String?>(nil)
     private let listener = Mutex<@Sendable (Change) -> Void> { _ in }
 
@@ -18,10 +19,15 @@ package final class FailoverBoard: Sendable {
     /// Whether this node cannot serve, and lets its clients go.
     package var isStranded: Bool { stranded.load(ordering: .relaxed) }
 
+    /// Whether a request that fails now may have done so because this node lacks its cluster.
+    package var isCutOff: Bool { cutOff.load(ordering: .relaxed) || isStranded }
+
     /// The client address of the named node, once it is known.
     package var namedAddress: String? { address.withLock { $0 } }
 
     package func listen(_ sink: @escaping @Sendable (Change) -> Void) { listener.withLock { $0 = sink } }
+
+    package func note(isCutOff: Bool) { cutOff.store(isCutOff, ordering: .relaxed) }
 
     package func note(isStranded: Bool) {
         if !stranded.exchange(isStranded, ordering: .relaxed), isStranded { tell(.stranded) }

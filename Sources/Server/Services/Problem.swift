@@ -47,6 +47,9 @@ package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
     package var description: String { detail }
     package var status: Int { kind.names.status }
     package var code: String { kind.names.code }
+    /// Whether the request has failed for want of an answer from the cluster.
+    package var isOutage: Bool { kind == .unavailable || kind == .unknown || kind == .partlyDone }
+
     var firstWord: String {
         switch kind {
         case .unauthenticated: "NOAUTH"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real workers and producers of Celery and RQ go on by Sentinel when their node is killed."""
+"""Real workers and producers of Celery, RQ and Sidekiq go on by Sentinel when their node is killed or cut off."""
 
 import contextlib
 import json
@@ -10,13 +10,17 @@ import pytest
 
 from harness import ROOT, Cluster, eventually, spawn
 from support.certificates import settled
+from support.peer_tap import tap_peers
 from support.sentinel import named
 
 
 @contextlib.contextmanager
 def program(library, ports, *queue, **options):
-    with spawn(sys.executable, "-B", "-Wignore", "-m", "support.sentinel_jobs", library, ",".join(map(str, ports)),
-               *queue, cwd=ROOT / "Tests/EndToEnd", env={"C_FORCE_ROOT": 1}, **options) as process:
+    ports = ",".join(map(str, ports))
+    words = [sys.executable, "-B", "-Wignore", "-m", "support.sentinel_jobs", library, ports, *queue]
+    if library == "sidekiq":
+        words = [*(["sidekiq", "-c", 2, "-q", *queue, "-r"] if queue else ["ruby"]), "./support/sentinel_sidekiq.rb"]
+    with spawn(*words, cwd=ROOT / "Tests/EndToEnd", env={"C_FORCE_ROOT": 1, "PORTS": ports}, **options) as process:
         try:
             yield process
         finally:
@@ -44,16 +48,26 @@ def finish_jobs(library, ports, fault):
             assert ask("results backlog") == results[:20]
 
 
-@pytest.mark.parametrize("library", ["celery", "rq"])
-def test_workers_go_on_by_sentinel_and_lose_no_job_or_result(library):
-    def kill():
+@pytest.mark.parametrize("library, fault", [
+    ("celery", "kill"), ("rq", "kill"), ("celery", "cut"),
+    pytest.param("sidekiq", "cut", marks=pytest.mark.needs("sidekiq")),
+])
+def test_workers_go_on_by_sentinel_and_lose_no_job_or_result(library, fault):
+    def strike():
         eventually("the worker waits at its node", lambda: victim.redis().info("clients")["blocked_clients"])
-        victim.kill()
+        if fault == "kill":
+            victim.kill()
+        else:
+            cut.add(victim.name)
+            # The worker's wait now needs its node's cluster, as that of a busy worker always does.
+            victim.resp()("CACHE.EVICT", "served" if library == "celery" else "queue:served")
+            eventually("the node has given up", lambda: "lost touch" in str(victim.resp()("GET", "probe")))
         named(others)
 
-    with Cluster(3, flags=["--shards", 2, "--request-timeout-ms", 15_000]) as cluster:
+    cut, timeout = set(), 15_000 if fault == "kill" else 5_000
+    with Cluster(3, flags=["--shards", 2, "--request-timeout-ms", timeout]) as cluster, tap_peers(cluster, cut):
         cluster.start()
         settled(cluster)
         victim = named(cluster)
         others = [node for node in cluster if node is not victim]
-        finish_jobs(library, [node.port for node in (victim, *others)], kill)
+        finish_jobs(library, [node.port for node in (victim, *others)], strike)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineCacheCore
 import SynclinePrimitives
 
+@testable import SynclineCacheCore
 @testable import SynclinePorts
 
 /// A cache of one node in memory: what a front end meets when nothing goes wrong, and what a test makes go wrong.
@@ -11,6 +11,7 @@ final class CacheModelPort: CachePort {
         var value: [UInt8]
         var version: CacheVersion
         var expiresAt: UInt64
+        var collection: CacheCollection?
     }
 
     /// A call whose completion waits. What it does was done when it was submitted.
@@ -140,8 +141,7 @@ final class CacheModelPort: CachePort {
     // MARK: Reads and writes
 
     func read(_ key: CacheKey, _ options: CacheReadOptions, completion: @escaping (CacheReadResult) -> Void) {
-        let found = data(key)
-        let read = CacheRead(value: found.value, version: found.version, remaining: found.remaining, state: .shared)
+        let read = CacheRead(data(key), .shared)
         let failure = failure
         deliver("read \(key)") { completion(failure.map { .failed($0) } ?? .found(read)) }
     }
@@ -167,15 +167,21 @@ final class CacheModelPort: CachePort {
     private func data(_ key: CacheKey) -> LineData {
         guard let found = current(key) else { return LineData(value: nil, version: removals[key] ?? .zero) }
         let remaining = found.expiresAt == 0 ? nil : found.expiresAt - clock()
-        return LineData(value: found.value, version: found.version, remaining: remaining)
+        return LineData(value: found.value, version: found.version, remaining: remaining, collection: found.collection)
+    }
+
+    private func standing(_ key: CacheKey) -> CacheCurrent {
+        guard let found = current(key) else { return CacheCurrent(value: nil, version: .zero) }
+        return CacheCurrent(
+            value: found.value,
+            version: found.version,
+            expiresAt: found.expiresAt,
+            collection: found.collection
+        )
     }
 
     private func evaluate(_ operation: CacheOperation, _ key: CacheKey) -> CacheChange {
-        let found = current(key)
-        return operation.evaluate(
-            CacheCurrent(value: found?.value, version: found?.version ?? .zero, expiresAt: found?.expiresAt ?? 0),
-            now: clock()
-        )
+        operation.evaluate(standing(key), now: clock())
     }
 
     private func carryOut(_ operation: CacheOperation, _ key: CacheKey) -> CacheAnswer {
@@ -184,11 +190,16 @@ final class CacheModelPort: CachePort {
         case .none: break
         case .store(let value, let expiresAt): store(key, value, expiresAt: expiresAt)
         case .remove: remove(key)
-        // This model keeps only strings.
-        case .edit: return .refused(.wrongType)
+        case .edit(let edit):
+            var changed = standing(key)
+            changed.apply(edit)
+            if changed.collection == nil { remove(key) } else { store(key, [], expiresAt: changed.expiresAt) }
+            entries[key]?.collection = changed.collection
         }
         return change.answer
     }
+
+    func putBack(_ popped: PoppedMembers) { for write in popped.restorations { _ = carryOut(write, popped.key) } }
 
     // MARK: Several keys
 

@@ -24,7 +24,8 @@ final class CacheWorld {
     init(
         _ configuration: RESPServerConfiguration = RESPServerConfiguration(),
         authenticator: Authenticator = Authenticator(),
-        scripts: ScriptStore = ScriptStore()
+        scripts: ScriptStore = ScriptStore(),
+        channels: ChannelHub = ChannelHub()
     ) {
         cache = CacheModelPort { Self.now }
         port = FakePort(eventLoop: loop)
@@ -36,6 +37,7 @@ final class CacheWorld {
             logger: Logger(label: "test"),
             authenticator: authenticator,
             scripts: scripts,
+            channels: channels,
             wallClock: { Int64(Self.now) }
         )
     }

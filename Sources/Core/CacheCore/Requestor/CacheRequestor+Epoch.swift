@@ -119,6 +119,7 @@ extension CacheRequestor {
         case .reading(let number): effects.send.append(.read(key, number: number))
         case .writing(var write):
             write.floor = writesOpen.first?.key ?? nextWrite
+            if lineOperations[place].isFollowed { write.payload = write.payload.inquiry }
             effects.send.append(.write(key, write))
         case .putting(let gid, let reason, let data): effects.send.append(.put(key, gid: gid, reason, data))
         }
@@ -210,12 +211,16 @@ extension CacheRequestor {
         switch lineOperation.kind {
         case .reading where left.readers.isEmpty && !lineOperation.readers.isEmpty: close(place, now, &effects)
         case .writing(let write) where left.writers.allSatisfy({ $0 == nil }):
-            writesOpen[write.id.number] = nil
             // The home may have carried it out, and may carry it out yet: the line is nothing to go by any more.
             let key = lineOperations.key(place)
             let slot = lines.find(key)
             let unlogged = write.data ?? slot.flatMap { isUnlogged($0) ? data($0, now) : nil }
             if let slot { remove(slot, key, &effects) }
+            lineOperations[place].isFollowed =
+                left.wasSent && unlogged == nil && !left.abandonedPops.isEmpty
+                && nextWrite - write.id.number <= configuration.rememberedWrites
+            guard !lineOperations[place].isFollowed else { return }
+            writesOpen[write.id.number] = nil
             if let unlogged { restore(unlogged, place, now, &effects) } else { close(place, now, &effects) }
         case .reading, .writing, .putting: break
         }

@@ -97,8 +97,12 @@ extension CacheRequestor {
         let unlogged = write.data ?? lines.find(key).flatMap { isUnlogged($0) ? self.data($0, now) : nil }
         settle(key, grant, write, last, data, place, now, &effects)
         var again: [CacheCall] = []
+        var hasLostWriter = false
         for (number, writer) in lineOperations[place].writers.enumerated() {
-            guard let writer else { continue }
+            guard let writer else {
+                hasLostWriter = true
+                continue
+            }
             if !earlier.isEmpty, lineOperations[place].writers.count == 1 {
                 complete(writer, .run(earlier + [last]), &effects)
                 continue
@@ -108,6 +112,12 @@ extension CacheRequestor {
                 again.append(writer)
             } else {
                 complete(writer, .written(outcome.answer, outcome.version), &effects)
+            }
+        }
+        if hasLostWriter {
+            let outcomes = earlier + [last]
+            effects.unclaimed += lineOperations[place].abandonedPops.reversed().compactMap {
+                PoppedMembers(from: key, by: $0.element, answer: outcomes[$0.offset].answer)
             }
         }
         if !again.isEmpty { lineOperations[place].queue.insert(contentsOf: again, at: 0) }
@@ -221,8 +231,9 @@ extension CacheRequestor {
             if let old { lines.remove(old) }
             return .invalid
         }
-        // Counted from the sending of the request: never longer than the home counts.
-        let end = data.remaining.map { max(1, sentAt.milliseconds + min($0, .max - sentAt.milliseconds)) }
+        // The home has counted from some moment between the request and now. Clients are told the latest expiry, so
+        // that a lock which they extend is never cut short, and the line lapses at the earliest.
+        let end = data.remaining.map { max(1, now.milliseconds + min($0, .max - now.milliseconds)) }
         var fields = LineFields(
             state: grant.state,
             version: data.version,
@@ -234,6 +245,10 @@ extension CacheRequestor {
         if let old { fields.durability = lines.durability(old) }
         tick += 1
         if data.collection != nil { fields.flags = .collection }
+        // An owner that may write without the log expires the key itself.
+        if end != nil, !grant.isSilent {
+            fields.flags.formUnion(LineFlags(margin: now.milliseconds - min(sentAt, now).milliseconds))
+        }
         let bytes = data.collection?.lineBytes ?? data.value ?? []
         bytes.withUnsafeBytes { value in
             if var slot = old {

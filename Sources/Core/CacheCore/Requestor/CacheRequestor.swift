@@ -83,8 +83,12 @@ package struct CacheRequestor: ~Copyable {
     /// The line that a read of the key may be answered from now, without anybody being asked.
     package func hit(_ hash: UInt64, _ key: UnsafeRawBufferPointer, now: Instant) -> LineSlot? {
         guard now < leaseEnd || leavesOut(.hitWithoutLease), let slot = lines.find(hash, key) else { return nil }
+        return hasLapsed(slot, now) ? nil : slot
+    }
+
+    @inline(__always) private func hasLapsed(_ slot: LineSlot, _ now: Instant) -> Bool {
         let end = lines.expiresAt(slot)
-        return end == 0 || now.milliseconds < end ? slot : nil
+        return end != 0 && now.milliseconds + lines.flags(slot).margin >= end
     }
 
     func hit(_ key: CacheKey, _ now: Instant) -> LineSlot? { key.bytes.withUnsafeBytes { hit(key.hash, $0, now: now) } }
@@ -144,9 +148,10 @@ package struct CacheRequestor: ~Copyable {
 
     /// A line whose time is up is released; the home says what comes now. Unlogged data is its owner's to remove.
     private mutating func dropLapsed(_ key: CacheKey, _ now: Instant, _ effects: inout RequestorEffects) {
-        guard now < leaseEnd, var slot = lines.find(key), lines.expiresAt(slot) != 0 else { return }
+        guard now < leaseEnd, var slot = lines.find(key), hasLapsed(slot, now), lineOperations.find(key) == nil else {
+            return
+        }
         var fields = lines.fields(slot)
-        guard fields.expiresAt <= now.milliseconds, lineOperations.find(key) == nil else { return }
         if isUnlogged(slot), fields.version.minor < .max {
             fields.exists = false
             fields.expiresAt = 0

@@ -39,7 +39,9 @@ struct CallGroup {
             // A plain SET need not wait for a value that only the backing store has, so it does not go behind what
             // must.
             let mayFollow = (next.needsCurrent || !payload.needsCurrent) && (needsRoom || !next.operation.needsRoom)
-            guard next.token == 0, next.earlier.isEmpty, durability == self.durability, mayFollow, calls.count < max,
+            // Members that are put back are sent for far longer than a client waits, and need no room.
+            let isAlike = durability == self.durability && next.operation.isMove == payload.operation.isMove
+            guard next.token == 0, next.earlier.isEmpty, isAlike, mayFollow, calls.count < max,
                 let more = next.operation.sharedBytes, bytes + more <= CacheWrite.maxGroupBytes
             else {
                 left += queue[place...]

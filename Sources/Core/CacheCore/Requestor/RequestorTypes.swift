@@ -65,6 +65,8 @@ package struct RequestorEffects: Sendable {
     /// Up to these versions the log has what this node wrote without it, or (`isStored` false) has somebody's later
     /// change instead: a journal need not keep it any longer.
     package var settled: [(key: CacheKey, version: CacheVersion, isStored: Bool)] = []
+    /// What pops have taken after their callers' time was up, in the order in which it is to be put back.
+    package var unclaimed: [PoppedMembers] = []
 
     package init() {}
 
@@ -121,6 +123,7 @@ package struct RequestorEffects: Sendable {
         isCleared = false
         journal.clear()
         settled.clear()
+        unclaimed.clear()
     }
 }
 
@@ -152,6 +155,8 @@ package struct RequestorConfiguration: Sendable {
     package var maxCallBytes = 64 << 20
     /// Writes that have waited for one line and go to the home together.
     package var maxGroup = CacheWrite.maxOperations
+    /// The number of later writes after which a shard may have forgotten the outcome of one.
+    package var rememberedWrites = UInt64.max
 
     #if PLANTED_BUGS
         package var plantedBug: PlantedCacheBug?
@@ -178,6 +183,8 @@ struct LineOperation: KeyRecord {
     var sentAt: Instant?
     /// Whether it was ever sent, in whichever epoch.
     var wasSent = false
+    /// Whether it is a write with pops that nobody waits for, of which only the outcome is still asked.
+    var isFollowed = false
     var resendAt = Instant.distantFuture
     /// The highest number of an invalidation or recall since it was sent: a grant that is not above it answers, and
     /// installs nothing.
@@ -203,6 +210,12 @@ struct LineOperation: KeyRecord {
         return next
     }
 
+    /// The pops of a write whose callers' time is up, with their places. Those of a transaction cannot be undone alone.
+    var abandonedPops: [(offset: Int, element: CacheOperation)] {
+        guard case .writing(let write) = kind, write.earlier.count + 1 == writers.count else { return [] }
+        return write.payload.operations.enumerated().filter { writers[$0.offset] == nil && $0.element.isPop }
+    }
+
     /// Queues those who wanted a read behind the line operation, which is no read any more.
     mutating func queueReaders() {
         queue.insert(contentsOf: readers, at: 0)
@@ -219,7 +232,7 @@ struct LineOperation: KeyRecord {
             for place in late { writers[place] = nil }
             return calls
         }
-        var operations = write.payload.earlier + [write.payload.operation]
+        var operations = write.payload.operations
         for place in late.reversed() {
             writers.remove(at: place)
             operations.remove(at: place)
@@ -246,4 +259,16 @@ extension LineFlags {
     static let flushing = LineFlags(rawValue: 1 << 3)
     /// The mark of a value that is a `CacheCollection`.
     package static var collection: LineFlags { LineFlags(rawValue: 1 << 4) }
+
+    private static var marginShift: UInt16 { 5 }
+    private static var marginMask: UInt16 { 0x1f }
+
+    /// Makes the flags of a line whose `margin` is at least so many milliseconds, and less than twice as many.
+    init(margin: UInt64) {
+        let bits = UInt16(UInt64.bitWidth - margin.leadingZeroBitCount)
+        self.init(rawValue: min(bits, Self.marginMask) << Self.marginShift)
+    }
+
+    /// The milliseconds by which the line lapses before its key's expiry, because that may be so much earlier.
+    var margin: UInt64 { (1 << UInt64(rawValue >> Self.marginShift & Self.marginMask)) - 1 }
 }

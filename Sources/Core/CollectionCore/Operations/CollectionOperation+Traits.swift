@@ -76,14 +76,23 @@ extension CollectionOperation {
         }
     }
 
+    /// Whether it removes members that only its answer names.
+    package var isPop: Bool {
+        switch action {
+        case .remove(_, returnsMembers: true), .sample(_, .removing, _): true
+        default: false
+        }
+    }
+
     /// Returns the operation that puts back what this pop has returned.
-    package func restoring(_ members: Members) -> CollectionOperation? {
-        guard case .remove(let end, _) = action else { return nil }
-        guard type == .list else { return Self(type, .score(members.all, .onlyNew), isMove: true) }
-        return Self(
-            type,
-            .push(members.all.reversed().map(\.name), atHead: !end.isReversed, creates: true),
-            isMove: true
-        )
+    package func restoring(_ members: Members) -> CollectionOperation {
+        let restoration: Action =
+            switch (type, action) {
+            case (.list, .remove(let end, _)):
+                .push(members.all.reversed().map(\.name), atHead: !end.isReversed, creates: true)
+            case (.sortedSet, _): .score(members.all, .onlyNew)
+            default: .put(members.all, replaces: false)
+            }
+        return Self(type, restoration, isMove: true)
     }
 }

@@ -8,12 +8,15 @@ package struct FailoverWatch: Sendable {
 
     /// Whether the node has lacked its lease for as long as a request may take. One that never had it is starting.
     package private(set) var isStranded = false
+    /// Whether it has lacked its lease during the time of a request that fails now.
+    package private(set) var isCutOff = false
     /// The system shard's last answer, which is vacant before rule set 9.
     package private(set) var naming: Naming?
 
     private let patience: Interval
     private var hasHadLease = false
     private var lacksLeaseSince: Instant?
+    private var cutOffUntil = Instant.zero
     private var answeredVersion: UInt64 = 0
     private var last: (version: UInt64, isCandidate: Bool, at: Instant)?
     private var isAsking = false
@@ -27,6 +30,8 @@ package struct FailoverWatch: Sendable {
         // The time counts from when the node notices, so that it keeps its clients after a pause of its machine.
         lacksLeaseSince = own == nil && hasHadLease ? lacksLeaseSince ?? now : nil
         isStranded = lacksLeaseSince.map { now.since($0) >= patience } ?? false
+        if lacksLeaseSince != nil { cutOffUntil = now + patience }
+        isCutOff = own == nil || now < cutOffUntil
         guard let own, !isAsking, answeredVersion < view.version || naming?.candidates.contains(own) != isCandidate
         else { return nil }
         if let last, last.version == view.version, last.isCandidate == isCandidate, now < last.at + Self.retry {

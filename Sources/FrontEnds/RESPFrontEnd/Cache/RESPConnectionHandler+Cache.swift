@@ -40,7 +40,7 @@ extension RESPConnectionHandler {
                 if case .watch(let keys) = request {
                     self.remember(keys, result)
                 } else {
-                    SlotReply.cache(shape.showsValues ? result : shape.withoutValues(result), shape)
+                    SlotReply(shape.showsValues ? result : shape.withoutValues(result), shape, to: request)
                 }
             self.answer(number, reply, to: .cache(request))
         }
@@ -53,7 +53,8 @@ extension RESPConnectionHandler {
         let wait = cache?.wait(request, as: table[id].name, by: host) { result in
             waiting.add(-1)
             self.flights.end(call.request)
-            self.answer(slot, .cache(result, call.shape))
+            if case .failed(let problem) = result, problem.isOutage { self.closing.hasFailedWait = true }
+            self.answer(slot, SlotReply(result, call.shape, to: call.request))
         }
         guard let wait, replies.isInFlight(slot) else { return }
         replies.setCancellable(slot, .pop(wait))
@@ -68,7 +69,7 @@ extension RESPConnectionHandler {
         else { return false }
         return cache.writeUnchecked(key, operation, options) { result in
             self.flights.end(request)
-            self.answer(slot, .cache(CacheResult(result), shape), to: .cache(request))
+            self.answer(slot, SlotReply(CacheResult(result), shape, to: request), to: .cache(request))
         }
     }
 
@@ -100,7 +101,6 @@ extension RESPConnectionHandler {
         cache?.perform(request, as: table[id].name, scripts: host, keepsValues: keepsValues, isUse: isUse(id)) {
             outcome in
             host?.riders = []
-            if host != nil { self.services.channels.publishMessages(of: outcome) }
             let result = host == nil ? outcome : self.riders.settle(outcome)
             if case .transacted(let done) = result { self.gate.meter?.spend(operations: done.calls) }
             self.tracker?.endOwnWrites(request, result)

@@ -136,6 +136,7 @@ extension RESPConnectionHandler {
         input.parser.drop(bytes)
         input.stopClock()
         input.lastCommand = last
+        hasUsedKeys = true
     }
 
     private func count(_ id: CommandID, calls: Int, since arrival: NIODeadline) {
@@ -310,7 +311,7 @@ extension RESPConnectionHandler {
             if case .answered(.done, _) = result {
                 writer.simple("OK" as StaticString)
             } else {
-                write(CacheResult(result), .okOrNull)
+                write(.cache(CacheResult(result), .okOrNull))
             }
             if run.writes[run.answered].id == .setex { setexes += 1 }
             run.answered += 1

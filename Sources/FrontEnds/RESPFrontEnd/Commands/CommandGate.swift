@@ -9,7 +9,7 @@ struct CommandGate {
 
     /// The connection's meter, if a rate applies.
     var meter: RateMeter?
-    /// Whether a command waits for its rate or for news of its token, so that no other is taken.
+    /// Whether a command waits for its rate, for news of its token or for links, so that no other is taken.
     var isHolding = false
     private(set) var isScreening = false
 

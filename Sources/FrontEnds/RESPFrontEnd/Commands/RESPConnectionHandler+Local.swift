@@ -46,7 +46,10 @@ extension RESPConnectionHandler {
         case .discard, .unwatch:
             watched = WatchedKeys()
             writer.simple("OK")
-        case .script: script(command)
+        case .script:
+            var pending: EventLoopFuture<String>?
+            script(command, pending: &pending)
+            return pending
         case .hello: hello(command)
         case .client:
             client(command)

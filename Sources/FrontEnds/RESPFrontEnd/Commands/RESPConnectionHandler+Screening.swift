@@ -71,7 +71,7 @@ extension RESPConnectionHandler {
         }
     }
 
-    private func hold(_ command: RESPCommand, until release: EventLoopFuture<Void>) {
+    func hold(_ command: RESPCommand, until release: EventLoopFuture<Void>) {
         gate.isHolding = true
         // A future that is already complete must not take further commands from within this one.
         release.flatMap { release.eventLoop.submit {} }.assumeIsolated().whenComplete { _ in

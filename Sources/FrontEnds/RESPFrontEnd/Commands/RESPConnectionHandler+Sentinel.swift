@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Synchronization
 import SynclineCatalogue
 import SynclineFormats
 import SynclinePorts
@@ -13,12 +14,28 @@ extension RESPConnectionHandler {
 
     func refuseWithoutLease(_ id: CommandID) {
         let text = "this node has lost touch with its cluster; nothing was done, try another node"
-        refuse(id, Problem(.unavailable, text).line)
+        refuse(id, with: .cache(.failed(Problem(.unavailable, text)), .plain))
         closing.isDue = true
     }
 
+    /// Job workers exit on an error that they do not know. Syncline's own clients need it, to tell what was not done.
+    func prefersHangUp(to problem: Problem, as shape: CacheShape) -> Bool {
+        if case .catalogued = shape { return false }
+        return (problem.isOutage || problem.kind == .busy) && (failover.isCutOff || closing.hasFailedWait)
+            && isRedisLibrary
+    }
+
+    private var isRedisLibrary: Bool {
+        let library = entry?.description.withLock { $0.library } ?? ""
+        return library.isEmpty ? hasUsedRedisFeatures : !library.hasPrefix("syncline")
+    }
+
     func follow(_ change: FailoverBoard.Change) {
-        guard case .named(let old, let new) = change else { return close(afterError: nil) }
+        guard case .named(let old, let new) = change else {
+            // A pool replaces a connection that was closed while idle. One that closes later fails a command or a job.
+            if isListening || hasUsedKeys && isRedisLibrary { close(afterError: nil) }
+            return
+        }
         let addresses = [old, new].compactMap { HostPort($0) }.map { " \($0.host) \($0.port)" }
         publish(sentinelName + addresses.joined(), on: "+switch-master")
     }

@@ -9,6 +9,10 @@ struct Closing {
     private(set) var lingers = false
     /// Whether closing begins once the commands that have arrived are taken.
     var isDue = false
+    /// Whether nothing more is sent.
+    private(set) var isMuted = false
+    /// Whether a blocking command has ended because its shard did not answer.
+    var hasFailedWait = false
     private var nextCheck: Scheduled<Void>?
     /// The timer that cuts off a client that does not close its side, from when the last answers are on their way.
     private var deadline: Scheduled<Void>?
@@ -16,6 +20,11 @@ struct Closing {
     var awaitsClient: Bool { deadline != nil }
 
     mutating func begin(lingering: Bool = false) { (hasBegun, lingers) = (true, lingers || lingering) }
+
+    mutating func mute() {
+        hasBegun = true
+        isMuted = true
+    }
 
     mutating func check(at timer: Scheduled<Void>) { nextCheck = timer }
 

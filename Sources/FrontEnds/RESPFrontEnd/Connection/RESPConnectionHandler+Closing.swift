@@ -23,11 +23,27 @@ extension RESPConnectionHandler {
         takeCommands()
     }
 
+    /// Closes as a Redis does that goes away. What is written so far is sent, and nothing after it.
+    func hangUp() {
+        guard let context, !closing.isMuted else { return }
+        let last = isWritable ? takeOutput() : ByteBuffer()
+        closing.mute()
+        replies.removeWaiting(from: riders.end)
+        // The caller is in the middle of the queue, which closing empties.
+        context.eventLoop.assumeIsolated().execute {
+            self.context?.writeAndFlush(self.wrapOutboundOut(last), promise: nil)
+            self.context?.close(promise: nil)
+        }
+    }
+
+    var peer: UndeliveredPops.Peer { UndeliveredPops.Peer(of: socket, hasEnded: input.hasEnded) }
+
     /// Nobody may be there any more for whom to wait.
     var mustNotWait: Bool { isClosing || input.hasEnded }
 
     /// Everything is answered: closes when the client has been sent it. Called again while it takes too little.
     func closeNow() {
+        guard !closing.isMuted else { return }
         flush()
         guard let context, writer.buffer.readableBytes == 0, !output.hasBacklog, !closing.awaitsClient else { return }
         let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: services.configuration.writeTimeout) {
@@ -43,6 +59,14 @@ extension RESPConnectionHandler {
     /// closes too.
     private func closeBehind() {
         guard let context else { return }
+        if !pops.isEmpty {
+            let peer = peer
+            pops.send(to: peer)
+            if case .closing(hasAll: false) = peer {
+                context.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(10)) { self.closeBehind() }
+                return
+            }
+        }
         guard closing.lingers, !input.hasEnded else { return context.close(promise: nil) }
         // Nothing that the client still says counts, so its messages are free for others.
         endSubscriptions()

@@ -58,7 +58,16 @@ extension RESPConnectionHandler {
             if let refusal = refusal(id, count: arguments.count) {
                 return id == .exec && transaction != nil ? refuseExec() : refuse(id, refusal)
             }
-            if failover.isStranded, id.needsLease { return refuseWithoutLease(id) }
+            if id.isOnlyOfRedisClients { hasUsedRedisFeatures = true }
+            if id.needsLease {
+                hasUsedKeys = true
+                if failover.isStranded { return refuseWithoutLease(id) }
+            }
+            if id == .subscribe || id == .psubscribe || id == .pubsub, let opening = services.channels.opening,
+                let eventLoop
+            {
+                return hold(command, until: opening.hop(to: eventLoop))
+            }
             do {
                 try accept(id, command, arguments)
             } catch {
@@ -138,9 +147,11 @@ extension RESPConnectionHandler {
     }
 
     /// A transaction in which a command was refused is not carried out.
-    func refuse(_ id: CommandID, _ line: String) {
+    func refuse(_ id: CommandID, _ line: String) { refuse(id, with: .error(line)) }
+
+    func refuse(_ id: CommandID, with reply: SlotReply) {
         transaction?.abort()
-        replies.append(Slot(id: id, isRefused: true, arrived: input.lastActivity, state: .answered(.error(line))))
+        replies.append(Slot(id: id, isRefused: true, arrived: input.lastActivity, state: .answered(reply)))
     }
 
     func append(_ id: CommandID, _ arrived: NIODeadline, _ state: Slot.State) {

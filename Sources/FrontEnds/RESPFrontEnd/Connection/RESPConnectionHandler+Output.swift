@@ -24,7 +24,7 @@ extension RESPConnectionHandler {
     }
 
     func flush() {
-        guard let context, writer.buffer.readableBytes > 0 else { return }
+        guard let context, writer.buffer.readableBytes > 0, !closing.isMuted else { return }
         guard isWritable else {
             if hasTooMuchUnasked { cutOff("reads too slowly") }
             return
@@ -48,7 +48,7 @@ extension RESPConnectionHandler {
         if replies.hasWaiting { advance() }
     }
 
-    private func takeOutput() -> ByteBuffer {
+    func takeOutput() -> ByteBuffer {
         output.resetAsked()
         channels?.backlog = Reservation()
         let unsent = exchange(&writer.buffer, with: ByteBuffer())
@@ -57,6 +57,7 @@ extension RESPConnectionHandler {
     }
 
     private func charge(sent bytes: Int) {
+        if !pops.isEmpty { pops.send(to: peer) }
         tally.flush(into: services.figures, outputBytes: bytes)
         guard gate.meter != nil else { return }
         gate.meter?.spend(bytes: bytes)
@@ -82,7 +83,7 @@ extension RESPConnectionHandler {
         guard unsent.count > LongOutput.copiedBytes else {
             return output.countAsked(unsent.move(.max, to: &writer.buffer))
         }
-        guard !isSilenced else { return }
+        guard !isSilenced, !closing.isMuted else { return }
         if writer.buffer.readableBytes > 0 { postpone(LongOutput(takeOutput())) }
         charge(sent: unsent.count)
         postpone(unsent)

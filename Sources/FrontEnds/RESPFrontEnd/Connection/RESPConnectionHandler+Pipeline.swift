@@ -32,7 +32,7 @@ extension RESPConnectionHandler {
                 continue
             }
             guard let reply = replies.dueReply else { break }
-            if case .cache = reply, !hasRoom() { return }
+            if case .some = reply.cacheResult, !hasRoom() { return }
             let head = replies.removeFirst()
             self.reply { write(reply) }
             finish(head)
@@ -70,6 +70,10 @@ extension RESPConnectionHandler {
         switch reply {
         case .result(let result, let form): write(result, as: form)
         case .queue(let result, let shape): write(result, shape)
+        case .cache(.failed(let problem), let shape) where prefersHangUp(to: problem, as: shape): hangUp()
+        case .popped(let result, let shape, let popped):
+            if !isSilenced { pops.noteWritten(popped) }
+            write(.cache(result, shape))
         case .cache(let result, let shape):
             guard result.weight > LongOutput.copiedBytes else { return write(result, shape) }
             var output = LongOutput(version: writer.version)
@@ -214,7 +218,10 @@ extension RESPConnectionHandler {
 
     /// Takes the answer for slot `number`, unless the connection has gone. Only the slow log asks for `request`.
     func answer(_ number: UInt64, _ reply: SlotReply, to request: @autoclosure () -> ServiceRequest? = nil) {
-        guard context != nil, let (id, commands, arrived, wasWait) = replies.endFlight(number) else { return }
+        guard context != nil, let (id, commands, arrived, wasWait) = replies.endFlight(number) else {
+            if case .popped(_, _, let popped) = reply, !replyMode.silences(number) { cache?.putBack(popped) }
+            return
+        }
         let reply = wasWait ? waitEnded(reply) : reply
         let elapsed = time(since: arrived)
         if elapsed >= slowThreshold, let request = request() {

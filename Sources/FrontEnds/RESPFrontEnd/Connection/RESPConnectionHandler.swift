@@ -76,6 +76,10 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     /// What the present login lends to its scripts, once it has run any.
     var host: ScriptHost?
     var riders = Riders()
+    var pops = UndeliveredPops()
+    /// Whether it has sent a data command of Redis, and whether one that Syncline's own clients lack.
+    var hasUsedKeys = false
+    var hasUsedRedisFeatures = false
 
     // MARK: Pushes
 
@@ -233,12 +237,14 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
             case .inFlight(.wait(let call)): caller.cancel(call)
             case .inFlight(.pop(let wait)): wait.abandon()
             case .inFlight(.receive(let call, _)): caller.cancel(call)
+            case .answered(.popped(_, _, let popped)): if !isSilenced { pops.noteWritten(popped) }
             // Delivered, and never sent.
             case .answered(.queue(.received(let messages), .receive(_, let queue))):
                 caller.giveBack(inParts: messages.map(\.delivery.receipt), of: queue)
             default: break
             }
         }
+        for popped in pops.takeAll() { cache?.putBack(popped) }
         endPushes()
     }
 }

@@ -171,7 +171,7 @@ struct ReplyQueue {
     mutating func store(_ reply: SlotReply, for number: UInt64) {
         guard let index = index(of: number) else { return }
         slots[index].state = .answered(reply)
-        if case .cache(let result, _) = reply { promise(number, bytes: result.weight) }
+        if let result = reply.cacheResult { promise(number, bytes: result.weight) }
     }
 
     mutating func removeFirst() -> Slot {

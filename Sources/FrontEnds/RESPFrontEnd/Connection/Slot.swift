@@ -1,5 +1,6 @@
-// SPDX-License-Identifier: Apache-2.0
 import NIOCore
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclineCatalogue
 import SynclinePrimitives
 import SynclineQueueCore
@@ -53,6 +54,8 @@ enum SlotReply {
     case result(ServiceResult, RESPOperation)
     indirect case queue(QueueResult, QueueShape)
     case cache(CacheResult, CacheShape)
+    /// The result of a pop, with what has to be put back if the client does not get it.
+    indirect case popped(CacheResult, CacheShape, PoppedMembers)
     case error(String)
     /// An error after which the connection cannot go on.
     case fatal(String)
@@ -61,9 +64,25 @@ enum SlotReply {
     /// Bytes that are RESP already.
     indirect case written(LongOutput)
 
+    init(_ result: CacheResult, _ shape: CacheShape, to request: CacheRequest) {
+        if case .collection = shape, let popped = request.popped(in: result) {
+            self = .popped(result, shape, popped)
+        } else {
+            self = .cache(result, shape)
+        }
+    }
+
+    /// The cache's result, which may be large.
+    @inline(__always) var cacheResult: CacheResult? {
+        switch self {
+        case .cache(let result, _), .popped(let result, _, _): result
+        default: nil
+        }
+    }
+
     init(_ text: Result<String, any Error>, to id: CommandID) {
         switch text {
-        case .success(let text): self = id == .client ? .status(text) : .text(text)
+        case .success(let text): self = id == .client || id == .script ? .status(text) : .text(text)
         case .failure(let error): self = .error("ERR \(error.inWords)")
         }
     }

@@ -22,6 +22,7 @@ extension RESPConnectionHandler {
             host = ScriptHost(services.scripts, loop: loop, accessContext: caller.accessContext) { [services] in
                 ScriptRunner($0, $1, $2, services)
             }
+            host?.channels = services.channels
         }
         // NOLOOP tells the connection's own changes by their versions.
         host?.needsVersions = tracker?.terms.isNoLoop == true
@@ -34,8 +35,8 @@ extension RESPConnectionHandler {
             ? [.wholeCache] : [.someKey(caller.login, in: database)]
     }
 
-    /// Answers `SCRIPT` and its subcommands.
-    func script(_ command: RESPCommand) {
+    /// Answers `SCRIPT` and its subcommands, at once or by `pending`.
+    func script(_ command: RESPCommand, pending: inout EventLoopFuture<String>?) {
         let word = command.text(1).uppercased()
         guard Self.scriptSubcommands.contains(word) else { return unknownSubcommand(command, Self.scriptSubcommands) }
         let (name, permissions, store) = ("SCRIPT \(word)", permissions(ofScript: command), services.scripts)
@@ -51,10 +52,9 @@ extension RESPConnectionHandler {
         case ("FLUSH", _):
             guard command.count == 2 || command.count == 3 && ["ASYNC", "SYNC"].contains(command.text(2).uppercased())
             else { return writeError("ERR SCRIPT FLUSH only support SYNC|ASYNC option") }
-            store.removeAll()
-            store.tellAll(.flushed)
+            pending = eventLoop.flatMap(store.flush)?.map { "OK" }
             caller.accessContext.record(name, permissions, nil)
-            writer.simple("OK")
+            if pending == nil { writer.simple("OK") }
         case ("KILL", 2):
             guard store.kill() else { return writeError("NOTBUSY No scripts in execution right now.") }
             caller.accessContext.record(name, permissions, nil)

@@ -154,7 +154,7 @@ extension RESPConnectionHandler {
             return .status("OK")
         } catch {
             watched.isBroken = true
-            return .error(error.line)
+            return .cache(.failed(error), .plain)
         }
     }
 }

@@ -30,6 +30,7 @@ struct Node: Sendable {
     let resp: RESPServer
     let http: HTTPApplication
     let sqs: SQSServices
+    let channels: ChannelHub
     let logger: Logger
 
     var context: NodeContext { engine.context }
@@ -106,6 +107,7 @@ struct Node: Sendable {
         http = Self.makeHTTP(settings, descriptors, services, administrator, authenticator, clocks: clocks)
         resp = Self.makeRESP(settings, descriptors, threads.clients, services, administrator, authenticator)
         sqs = Self.makeSQS(settings, beside: http, services: services, authenticator: authenticator)
+        channels = services.channels
         logger = context.log
     }
 
@@ -210,6 +212,9 @@ struct Node: Sendable {
             }.get()
         }
         let (context, settings) = (context, settings)
+        channels.open(on: context.loops[0].loop, within: .nanoseconds(Int64(settings.requestTimeout.nanoseconds))) {
+            context.isLinkedToRunningNodes
+        }
         try await NodeStartError.naming("peer-port", settings.host, settings.peerPort) {
             _ = try await context.loops[0].loop.flatSubmit {
                 transport.start(bindHost: settings.host, port: settings.peerPort)

@@ -7,11 +7,9 @@ import SynclinePrimitives
 import SynclineReplica
 import SynclineServices
 
-/// Producers and workers with blocking pops. No job comes twice, none is lost but with an answer, and in calm none
+/// Producers and workers with blocking pops. No job comes twice, none is lost but with its node, and in calm none
 /// lies in a list for which a worker waits.
 final class ListWorkers {
-    private static let timeout = Interval.milliseconds(5_000)
-
     private unowned let world: Simulation
     private var random: SeededRandom
     private let lists = ["urgent", "usual", "taken"].map { CacheKey($0) }
@@ -19,8 +17,9 @@ final class ListWorkers {
     /// The jobs that were confirmed and have not come out.
     private var open = OrderedMap<Int, (list: CacheKey, since: WorldTime)>()
     private var delivered = LookupTable<Int, Bool>()
-    /// The pops that have no certain answer, each of which may have taken a job.
-    private var doubtful = 0
+    /// The pops that may have taken a job for nobody, with the process that has to put it back.
+    private var doubtful = OrderedMap<Int, SimProcess>()
+    private var lastPop = 0
 
     init(in world: Simulation, seed: UInt64) {
         self.world = world
@@ -43,7 +42,11 @@ final class ListWorkers {
             guard let process = world.nodes[Int(random.below(UInt64(world.nodes.count)))].process else {
                 return again()
             }
-            process.accept(client: Int(random.below(6)), timeout: Self.timeout) { body(process, $0) }
+            // Most faults are too short for the usual timeout.
+            let isHasty = !world.swarm.faults.isEmpty && random.chance(1, in: 3)
+            process.accept(client: Int(random.below(6)), timeout: .milliseconds(isHasty ? 100 : 5_000)) {
+                body(process, $0)
+            }
         }
     }
 
@@ -87,14 +90,17 @@ final class ListWorkers {
             )
             request.timeout = random.chance(1, in: 2) ? 1 + random.below(20) : 1_000
             // A move keeps its job, whatever becomes of the answer.
-            if !moves { doubtful += 1 }
+            lastPop += 1
+            let number = lastPop
+            if !moves { doubtful[number] = process }
+            let leaves = random.chance(1, in: 8)
             let answered = process.whileAlive { [unowned self, request, began = world.now] (result: CacheResult) in
-                if !moves, case .collected = result { doubtful -= 1 }
+                if !leaves, case .collected = result { doubtful[number] = nil }
                 judge(result, of: request, since: began)
                 again()
             }
             let wait = connection.caller.cache.wait(request, as: "BLPOP", by: host, completion: answered)
-            guard random.chance(1, in: 8) else { return }
+            guard leaves else { return }
             world.probes.hit(.popAbandoned)
             wait?.abandon()
         }
@@ -127,10 +133,11 @@ final class ListWorkers {
     func checkNoneIsLost() {
         let kept = lists.flatMap(stored)
         let lost = open.keys.filter { !kept.contains($0) }
+        let excused = doubtful.count { !$0.value.isAlive }
         world.violations.expect(
-            lost.count <= doubtful,
+            lost.count <= excused,
             .cacheDurability,
-            "jobs \(lost) are lost, but only \(doubtful) answers"
+            "jobs \(lost) are lost, but only \(excused) pops have died with their nodes"
         )
         world.violations.expect(Set(kept).count == kept.count, .exactlyOnce, "a job is in the lists twice")
     }

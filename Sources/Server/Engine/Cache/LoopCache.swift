@@ -112,6 +112,7 @@ package final class LoopCache {
         if cache.trackers.load(ordering: .relaxed) > 0 { tellTrackers(effects, of: stripe) }
         if !effects.journal.isEmpty { journal(effects.journal, of: stripe) }
         if !effects.settled.isEmpty { settle(effects.settled) }
+        for popped in effects.unclaimed { putBack(popped) }
         for (token, result) in effects.completed { answer(token, result, now) }
         loop.observer?.changedLines(of: stripe.shard)
         // Whoever was answered may have come back: that step had effects of its own.

@@ -1,8 +1,10 @@
-// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
+// SPDX-License-Identifier: Apache-2.0
+import SynclineStorage
 
 /// Carries what the nodes' script stores or hubs of channels tell each other. Any thread may call it.
 package struct ServiceRelay: RelayPeers {
@@ -35,5 +37,13 @@ package struct ServiceRelay: RelayPeers {
                 loop.scheduleTurn()
             }
         )
+    }
+}
+
+extension NodeContext {
+    /// Whether this node has a link to every node that runs, which the cache's leases tell. Ask on the first loop.
+    package var isLinkedToRunningNodes: Bool {
+        let running = loops[0].cache.keeper.flatMap { $0.own(now: clock.now()) == nil ? nil : $0.view.members }
+        return (running?.map(\.node) ?? map.nodes.map(\.id)).allSatisfy { $0 == node || links.isConnected($0) }
     }
 }

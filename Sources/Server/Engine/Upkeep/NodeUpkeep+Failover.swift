@@ -25,6 +25,7 @@ extension NodeUpkeep {
             isCandidate: !isLeaving && servesCache(context.node),
             now: now
         )
+        context.failover.note(isCutOff: failover.isCutOff)
         context.failover.note(isStranded: failover.isStranded)
         if let address = namedNode.flatMap(clientAddress) { context.failover.note(namedAddress: address) }
         guard let query else { return }

@@ -78,6 +78,9 @@ package final class CacheCaller {
         return wait
     }
 
+    /// It needs no grant, since it undoes a pop that had one.
+    package func putBack(_ popped: PoppedMembers) { port.putBack(popped) }
+
     /// Carries out a request about channels.
     package func perform(
         _ request: CacheRequest,

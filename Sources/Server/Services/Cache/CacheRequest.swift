@@ -161,6 +161,15 @@ package enum CacheResult: Sendable, Equatable {
         }
     }
 
+    /// The messages of the transactions that have this result.
+    var messages: [ChannelMessage] {
+        switch self {
+        case .transacted(let done): done.messages
+        case .convoyed(let results): results.flatMap { $0.messages }
+        default: []
+        }
+    }
+
     /// The approximate memory that the result takes while it waits for its turn.
     package var weight: Int {
         switch self {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import NIOCore
+package import NIOCore
 import Synchronization
 import SynclineAccessCore
 package import SynclinePorts
@@ -11,8 +11,18 @@ package import SynclineTelemetry
 /// thread may use it.
 package final class ChannelHub: Sendable {
     private struct Peer {
-        /// The bytes that it has not confirmed.
+        enum Flow: Equatable {
+            case open
+            /// Messages wait until it has confirmed all. The ticket tells one such wait from the next.
+            case draining(since: UInt64)
+            /// It has taken too long for that, and misses what its backlog has no room for.
+            case passedOver
+        }
+
+        /// The bytes that it has not confirmed, and the last note among them.
         var backlog = 0
+        var lastTicket: UInt64 = 0
+        var flow = Flow.open
         /// Whether it has missed a deadline and not caught up, so that nobody waits for it.
         var isLate = false
         /// Its process, and the number of the last message of that.
@@ -23,6 +33,13 @@ package final class ChannelHub: Sendable {
         var open: [NodeID]
         var sum: ChannelReport
         let ended: EventLoopPromise<ChannelReport>
+        let timer: Scheduled<Void>?
+    }
+
+    /// What is left to send of a PUBLISH or of a transaction.
+    private struct Publication {
+        var messages: ArraySlice<ChannelMessage>
+        let ended: EventLoopPromise<ChannelReport>
     }
 
     private struct State {
@@ -31,9 +48,13 @@ package final class ChannelHub: Sendable {
         var polls: [UInt64: Poll] = [:]
         var lastTicket: UInt64 = 0
         var published: UInt64 = 0
+        var waiting = CircularBuffer<Publication>()
+        var waitingBytes = 0
+        var opening: EventLoopFuture<Void>?
     }
 
     static let patience = TimeAmount.milliseconds(250)
+    static let drainPatience = TimeAmount.seconds(3)
 
     package let metrics: CollectionMetrics
     private let peers: (any RelayPeers)?
@@ -43,6 +64,30 @@ package final class ChannelHub: Sendable {
     package init(peers: (any RelayPeers)? = nil, metrics: CollectionMetrics = CollectionMetrics()) {
         self.peers = peers
         self.metrics = metrics
+    }
+
+    // MARK: The start
+
+    /// What subscribers have to wait for while the node has no links, or nil afterwards.
+    package var opening: EventLoopFuture<Void>? { state.withLock { $0.opening } }
+
+    /// Holds messages and subscribers back until the running nodes have greeted this one.
+    /// - Parameter loop: The loop of the links.
+    /// - Parameter isLinked: Whether there is a link to each of those nodes.
+    package func open(on loop: any EventLoop, within limit: TimeAmount, when isLinked: @escaping @Sendable () -> Bool) {
+        let opened = loop.makePromise(of: Void.self)
+        let deadline = loop.now + limit
+        state.withLock { $0.opening = opened.futureResult }
+        loop.scheduleRepeatedTask(initialDelay: .zero, delay: .milliseconds(10), notifying: opened) { [self] task in
+            guard loop.now >= deadline || isLinked() && isGreeted else { return }
+            state.withLock { $0.opening = nil }
+            sendWaiting()
+            task.cancel()
+        }
+    }
+
+    private var isGreeted: Bool {
+        state.withLock { state in (peers?.reachable ?? []).allSatisfy { state.peers[$0]?.heard != nil } }
     }
 
     // MARK: Subscribers
@@ -69,27 +114,23 @@ package final class ChannelHub: Sendable {
 
     // MARK: Asking all nodes
 
-    /// Sends the messages of the transactions that have this result.
-    package func publishMessages(of result: CacheResult) {
-        switch result {
-        case .convoyed(let results): results.forEach(publishMessages)
-        case .transacted(let done):
-            for message in done.messages { state.withLock { _ = send(message, in: &$0) } }
-        default: break
+    func publish(_ message: ChannelMessage, on loop: any EventLoop, completion: @escaping (CacheResult) -> Void) {
+        // One large transaction must not have the others refused.
+        guard state.withLock({ $0.waitingBytes }) <= TransactionRun.maxBytes else {
+            return completion(.failed(.busy("too many messages are on their way to other nodes")))
         }
+        send([message], on: loop) { completion(.count(UInt64(clamping: $0.counts[0]))) }
     }
 
-    func publish(_ message: ChannelMessage, on loop: any EventLoop, completion: @escaping (CacheResult) -> Void) {
-        let nodes = peers?.reachable ?? []
-        let isCrowded = state.withLock { state in
-            nodes.compactMap { state.peers[$0] }.contains { !$0.isLate && $0.backlog > ChannelLimits.backlogBytes / 2 }
+    /// Sends the messages behind all earlier ones, as fast as the other nodes take them. The report is of the last.
+    func send(_ messages: [ChannelMessage], on loop: any EventLoop, completion: @escaping (ChannelReport) -> Void) {
+        let ended = loop.makePromise(of: ChannelReport.self)
+        ended.futureResult.assumeIsolated().whenSuccess(completion)
+        state.withLock { state in
+            state.waiting.append(Publication(messages: messages[...], ended: ended))
+            state.waitingBytes += messages.reduce(0) { $0 + $1.bytes }
         }
-        guard !isCrowded else { return completion(.failed(.busy("too many messages are on their way to other nodes"))) }
-        poll(on: loop) {
-            send(message, in: &$0)
-        } completion: {
-            completion(.count(UInt64(clamping: $0.counts[0])))
-        }
+        sendWaiting()
     }
 
     func ask(
@@ -98,9 +139,13 @@ package final class ChannelHub: Sendable {
         on loop: any EventLoop,
         completion: @escaping (CacheResult) -> Void
     ) {
-        poll(on: loop) { state in
-            (state.table.answer(question), tellAll(in: &state) { .question(ticket: $0, question) })
-        } completion: { report in
+        let ended = loop.makePromise(of: ChannelReport.self)
+        let finished = state.withLock { state in
+            let awaited = tellAll(peers?.reachable ?? [], in: &state) { .question(ticket: $0, question) }
+            return poll(awaited, adding: state.table.answer(question), for: ended, in: &state)
+        }
+        if let finished { end(finished) }
+        ended.futureResult.assumeIsolated().whenSuccess { report in
             guard let names = report.names.map(Set.init) else {
                 let text =
                     "PUBSUB lists \(ChannelLimits.listedNames) names of a node, so use a short and narrow pattern"
@@ -120,26 +165,58 @@ package final class ChannelHub: Sendable {
         }
     }
 
-    private func send(_ message: ChannelMessage, in state: inout State) -> (ChannelReport, [NodeID]) {
-        metrics.published.increment()
-        state.published += 1
-        let number = state.published
-        return (
-            deliver(message, to: state.table), tellAll(in: &state) { .message(ticket: $0, number: number, message) }
-        )
+    private func sendWaiting() {
+        var finished: [UInt64] = []
+        state.withLock { state in
+            guard state.opening == nil, !state.waiting.isEmpty else { return }
+            let nodes = peers?.reachable ?? []
+            while let ended = state.waiting.first?.ended, haveRoom(nodes, in: &state, on: ended.futureResult.eventLoop)
+            {
+                let message = state.waiting[offset: 0].messages.removeFirst()
+                state.waitingBytes -= message.bytes
+                state.published += 1
+                metrics.published.increment()
+                let own = deliver(message, to: state.table)
+                let number = state.published
+                let awaited = tellAll(nodes, in: &state) { .message(ticket: $0, number: number, message) }
+                guard state.waiting[offset: 0].messages.isEmpty else { continue }
+                state.waiting.removeFirst()
+                if let ticket = poll(awaited, adding: own, for: ended, in: &state) { finished.append(ticket) }
+            }
+        }
+        finished.forEach(end)
+    }
+
+    /// Returns false while a node has to confirm its backlog first.
+    private func haveRoom(_ nodes: [NodeID], in state: inout State, on loop: any EventLoop) -> Bool {
+        for node in nodes {
+            guard let peer = state.peers[node], peer.flow == .open, peer.backlog > ChannelLimits.backlogBytes / 2 else {
+                continue
+            }
+            let flow = Peer.Flow.draining(since: peer.lastTicket)
+            state.peers[node]?.flow = flow
+            loop.scheduleTask(in: Self.drainPatience) {
+                self.state.withLock { if $0.peers[node]?.flow == flow { $0.peers[node]?.flow = .passedOver } }
+                self.sendWaiting()
+            }
+        }
+        return !nodes.contains { if case .draining = state.peers[$0]?.flow { true } else { false } }
     }
 
     /// Returns the nodes that are worth waiting for. Notes leave under the lock, so that they keep their order.
-    private func tellAll(in state: inout State, _ note: (_ ticket: UInt64) -> ChannelNote) -> [NodeID] {
+    private func tellAll(_ nodes: [NodeID], in state: inout State, _ note: (_ ticket: UInt64) -> ChannelNote)
+        -> [NodeID]
+    {
         state.lastTicket += 1
         let bytes = note(state.lastTicket).encoded
         var awaited: [NodeID] = []
-        for node in peers?.reachable ?? [] {
+        for node in nodes {
             var peer = state.peers[node] ?? Peer()
             if peer.backlog > ChannelLimits.backlogBytes {
                 peer.isLate = true
             } else {
                 peer.backlog += bytes.count
+                peer.lastTicket = state.lastTicket
                 peers?.send(bytes, to: node)
             }
             if !peer.isLate { awaited.append(node) }
@@ -148,23 +225,18 @@ package final class ChannelHub: Sendable {
         return awaited
     }
 
+    /// Waits for the answers to the last note. Returns its ticket if there are none, for `end` outside the lock.
     private func poll(
-        on loop: any EventLoop,
-        _ begin: (inout State) -> (ChannelReport, [NodeID]),
-        completion: @escaping (ChannelReport) -> Void
-    ) {
-        let ended = loop.makePromise(of: ChannelReport.self)
-        let (ticket, isAlone) = state.withLock { state in
-            let (own, awaited) = begin(&state)
-            state.polls[state.lastTicket] = Poll(open: awaited, sum: own, ended: ended)
-            return (state.lastTicket, awaited.isEmpty)
-        }
-        let timer = isAlone ? nil : loop.scheduleTask(in: Self.patience) { self.end(ticket) }
-        ended.futureResult.assumeIsolated().whenSuccess {
-            timer?.cancel()
-            completion($0)
-        }
-        if isAlone { end(ticket) }
+        _ awaited: [NodeID],
+        adding own: ChannelReport,
+        for ended: EventLoopPromise<ChannelReport>,
+        in state: inout State
+    ) -> UInt64? {
+        let ticket = state.lastTicket
+        let loop = ended.futureResult.eventLoop
+        let timer = awaited.isEmpty ? nil : loop.scheduleTask(in: Self.patience) { self.end(ticket) }
+        state.polls[ticket] = Poll(open: awaited, sum: own, ended: ended, timer: timer)
+        return awaited.isEmpty ? ticket : nil
     }
 
     private func end(_ ticket: UInt64) {
@@ -173,6 +245,7 @@ package final class ChannelHub: Sendable {
             for node in poll?.open ?? [] { state.peers[node]?.isLate = true }
             return poll
         }
+        poll?.timer?.cancel()
         if let poll { poll.ended.succeed(poll.sum) }
     }
 
@@ -180,6 +253,7 @@ package final class ChannelHub: Sendable {
 
     /// Takes what another node's hub has sent, or nil for a new link to it. A note of a later version is ignored.
     package func receive(_ bytes: [UInt8]?, from node: NodeID) {
+        defer { sendWaiting() }
         guard let bytes else { return state.withLock { greet(node, in: &$0) } }
         var reader = ByteReader(bytes)
         func answer(_ ticket: UInt64, with report: ChannelReport) {
@@ -188,9 +262,8 @@ package final class ChannelHub: Sendable {
         switch try? ChannelNote(decoding: &reader) {
         case .greeting(let origin, let published):
             state.withLock { state in
-                if let heard = state.peers[node]?.heard, published != (heard.origin == origin ? heard.number : 0) {
-                    noteGap(in: state)
-                }
+                let heard = state.peers[node]?.heard.flatMap { $0.origin == origin ? $0.number : nil } ?? 0
+                if published != heard, state.opening == nil { noteGap(in: state) }
                 state.peers[node, default: Peer()].heard = (origin, published)
             }
         case .message(let ticket, let number, let message):
@@ -202,10 +275,12 @@ package final class ChannelHub: Sendable {
         case .question(let ticket, let question): answer(ticket, with: state.withLock { $0.table.answer(question) })
         case .report(let ticket, let confirmed, let report):
             let isComplete = state.withLock { state in
-                let left = max(0, (state.peers[node]?.backlog ?? 0) - confirmed)
+                let peer = state.peers[node] ?? Peer()
+                // An earlier report may be lost, as when the link was not yet up in both directions.
+                let left = ticket == peer.lastTicket ? 0 : max(0, peer.backlog - confirmed)
                 state.peers[node]?.backlog = left
                 // It may have been passed over, which it would otherwise learn only from the next message.
-                if left == 0, state.peers[node]?.isLate == true { greet(node, in: &state) }
+                if left == 0, peer.isLate || peer.flow != .open { greet(node, in: &state) }
                 state.polls[ticket]?.sum.add(report)
                 state.polls[ticket]?.open.removeAll { $0 == node }
                 return state.polls[ticket]?.open.isEmpty == true

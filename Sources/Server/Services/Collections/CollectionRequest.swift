@@ -1,8 +1,10 @@
-// SPDX-License-Identifier: Apache-2.0
+import NIOCore
 package import SynclineCacheCore
 package import SynclineCollectionCore
 import SynclineLoopSupport
 import SynclinePorts
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
 
 /// A command for collections, with its keys.
 package struct CollectionRequest: Sendable, Equatable {
@@ -38,6 +40,20 @@ package struct CollectionRequest: Sendable, Equatable {
     }
 }
 
+extension CacheRequest {
+    /// Returns what the request has taken, if it is a pop.
+    package func popped(in result: CacheResult) -> PoppedMembers? {
+        switch (self, result) {
+        case (.write(let key, let operation, _), .written(let answer, _)):
+            return PoppedMembers(from: key, by: operation, answer: answer)
+        case (.collections(let request), .collected(let answers, let keys)):
+            guard case .popFirst(let pop) = request.program, let answer = answers.last else { return nil }
+            return PoppedMembers(from: keys[answers.count - 1], by: pop, answer: answer)
+        default: return nil
+        }
+    }
+}
+
 extension Members {
     /// The bytes that they count for in a reply, which also stand for the work of writing each.
     package var weight: Int { bytes + 64 * count }
@@ -55,6 +71,9 @@ extension CacheService {
         isUse: Bool,
         completion: @escaping (CacheResult) -> Void
     ) {
+        if case .popFirst(let pop) = request.program {
+            return popFirst(of: request.keys, by: pop, began: loop.now, completion: completion)
+        }
         let transact = {
             self.run(RequestTransaction(requests: [.collections(request)]), host, isUse: isUse, completion)
         }
@@ -92,6 +111,35 @@ extension CacheService {
                     }
                 }
             }
+        }
+    }
+
+    /// LMPOP and ZMPOP choose their key first, because only a write of one key can be followed to its outcome.
+    private func popFirst(
+        of keys: [CacheKey],
+        by pop: CollectionOperation,
+        began: NIODeadline,
+        completion: @escaping (CacheResult) -> Void
+    ) {
+        func take(from key: CacheKey) {
+            write(key, .collection(pop), CacheWriteOptions()) { [self] result in
+                guard case .answered(.collection(let answer, _), _) = result else {
+                    return completion(CacheResult(result))
+                }
+                guard answer == .nothing, keys.count > 1 else { return completion(.collected([answer], keys: [key])) }
+                guard Instant(loop.now) < Instant(began) + timeout else {
+                    return completion(.failed(.busy("other pops of these keys kept coming first")))
+                }
+                turns.take { self.popFirst(of: keys, by: pop, began: began, completion: completion) }
+            }
+        }
+        guard keys.count > 1 else { return take(from: keys[0]) }
+        perform(.readMany(keys), keepsValues: false) { result in
+            guard case .reads(let reads) = result else { return completion(result) }
+            guard let first = reads.firstIndex(where: { $0.value != nil }) else {
+                return completion(.collected([], keys: []))
+            }
+            take(from: keys[first])
         }
     }
 }

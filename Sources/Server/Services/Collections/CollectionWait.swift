@@ -9,6 +9,8 @@ import SynclinePrimitives
 package final class CollectionWait {
     package static let maxKeys = 1_024
     private static let longestMilliseconds: UInt64 = 1 << 40
+    /// A client that closes its side later than this after its command has given up.
+    private static let promptClose = TimeAmount.milliseconds(100)
 
     let service: CacheService
     /// Its place in the room, once it has slept.
@@ -16,6 +18,7 @@ package final class CollectionWait {
     private(set) var isAsleep = false
     private var request: CollectionRequest
     private let host: ScriptHost
+    private let began: NIODeadline
     private var completion: ((CacheResult) -> Void)?
     private var timer: Scheduled<Void>?
     /// The version of each key for which it was last woken.
@@ -37,6 +40,7 @@ package final class CollectionWait {
         self.host = host
         self.service = service
         self.completion = completion
+        began = service.loop.now
     }
 
     var keys: [CacheKey] { request.sources }
@@ -68,9 +72,9 @@ package final class CollectionWait {
     }
 
     /// Ends the wait, and puts back what a pop that is under way takes.
-    /// - Parameter mayStillRead: Whether the client has only closed its side. It then gets what needed no wait.
+    /// - Parameter mayStillRead: Whether the client may have closed only its side. It then gets what needed no wait.
     package func abandon(mayStillRead: Bool = false) {
-        hasLostClient = !mayStillRead || place != nil
+        hasLostClient = !mayStillRead || place != nil || service.loop.now - began > Self.promptClose
         cancel()
     }
 
@@ -129,12 +133,11 @@ package final class CollectionWait {
             guard answer.endsWait, place == nil || answer != .refused(.wrongType) else {
                 return attempt(from: position + 1)
             }
-            guard hasLostClient, case .members(let members) = answer, let push = pop.restoring(members) else {
+            guard hasLostClient, let popped = PoppedMembers(from: key, by: pop, answer: answer) else {
                 return end(.collected([answer], keys: [key]))
             }
-            service.write(key, .collection(push), CacheWriteOptions()) { [self] in
-                if case .failed = CacheResult($0) { end(CacheResult($0)) } else { sleep() }
-            }
+            service.port.putBack(popped)
+            sleep()
         }
     }
 

@@ -40,6 +40,8 @@ package final class ScriptHost {
     /// The transactions that wait behind the present one on its connection. The first of them may share its commit,
     /// and nothing is done of the others.
     package var riders: [RequestTransaction] = []
+    /// The hub to which the messages of its transactions go.
+    package var channels: ChannelHub?
     let start: Start
 
     package typealias Start = @Sendable (ScriptProgram, ScriptCall, ScriptHost) -> any ScriptRun
@@ -50,9 +52,10 @@ package final class ScriptHost {
 
     /// Returns a function that makes the same host on the loop that calls it.
     func forOtherLoop(budget: RequestBudget) -> @Sendable (any EventLoop) -> ScriptHost {
-        { [store, accessContext, start, riders] loop in
+        { [store, accessContext, start, riders, channels] loop in
             let host = ScriptHost(store, loop: store.loop(loop, budget), accessContext: accessContext, start: start)
             host.riders = riders
+            host.channels = channels
             return host
         }
     }

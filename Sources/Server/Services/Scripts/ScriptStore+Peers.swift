@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import NIOCore
+package import NIOCore
 import Synchronization
 import SynclinePorts
 package import SynclinePrimitives
@@ -24,8 +24,16 @@ extension ScriptStore {
     static let patience = TimeAmount.milliseconds(100)
     static let maxSearches = 1_024
 
-    package func tellAll(_ message: Message, _ body: [UInt8] = []) {
+    func tellAll(_ message: Message, _ body: [UInt8] = []) {
         for node in peers?.reachable ?? [] { send(message, body, to: node) }
+    }
+
+    /// Removes the scripts of all nodes. Returns nil if there is no other node to wait for.
+    package func flush(on loop: any EventLoop) -> EventLoopFuture<Void>? {
+        removeAll()
+        tellAll(.flushed)
+        // Messages keep their order, so a node that says that it lacks a script has removed its own before.
+        return fetch(Self.digest(Array("flush \(UInt64.random(in: 0 ... .max))".utf8)), on: loop)
     }
 
     private func send(_ message: Message, _ body: [UInt8], to node: NodeID) {

@@ -310,7 +310,7 @@ final class ConvoyRun {
                 party.run.tryAgain(after: convoy.key)
             }
         }
-        convoys.depart(convoy.key, service)
+        convoys.depart(convoy.key, service, isBehindMessages: overlay.hasPublished)
         switch fate {
         case .answered: answer { $0.answer(outcomes) }
         case .unknown: answer { _ in .failed(.unknownTransaction(reason)) }

@@ -29,8 +29,12 @@ final class Convoys {
     func take(_ ticket: ConvoyTicket) -> TransactionRun? { waiting.removeValue(forKey: ticket.member) }
 
     /// Sends off the key's next convoy, if anybody waits.
-    func depart(_ key: CacheKey, _ service: CacheService) {
-        if isDeparting, table.hasWaiters(key) { return service.turns.take { self.depart(key, service) } }
+    /// - Parameter isBehindMessages: Whether the last commit has yet to send messages, which a convoy that needs no
+    ///   log would overtake.
+    func depart(_ key: CacheKey, _ service: CacheService, isBehindMessages: Bool = false) {
+        if isDeparting || isBehindMessages, table.hasWaiters(key) {
+            return service.turns.take { self.depart(key, service) }
+        }
         guard let convoy = table.depart(key, now: Instant(service.loop.now)) else { return }
         isDeparting = true
         defer { isDeparting = false }

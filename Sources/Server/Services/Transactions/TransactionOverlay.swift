@@ -30,6 +30,9 @@ package struct TransactionOverlay {
         /// is performed.
         var outcome: (answers: ArraySlice<CacheAnswer>, version: CacheVersion)?
 
+        /// Whether the key was read, and found absent.
+        private var wasAbsent: Bool { if let base { base.value == nil } else { false } }
+
         /// Whether the key is a part of the commit, and its bytes if so.
         var isNeeded: Bool { isSeen || draft.isChanged }
         @inline(__always) var neededBytes: Int { isNeeded ? (base?.bytes ?? 0) + draft.changedBytes : 0 }
@@ -37,7 +40,7 @@ package struct TransactionOverlay {
         /// The line's operations in the `CacheTransaction`.
         var operations: [CacheOperation] {
             if let forwarded { return forwarded }
-            let staysAbsent = isSeen && base?.value == nil && draft.current.value == nil
+            let staysAbsent = isSeen && wasAbsent && draft.current.value == nil
             return draft.isChanged && !staysAbsent ? draft.operations : []
         }
     }
@@ -64,6 +67,8 @@ package struct TransactionOverlay {
     /// The messages that leave after the commit, and their number at the savepoint.
     private var messages: [ChannelMessage] = []
     private var savedMessages = 0
+    /// Whether any request has published, also in an earlier member of the convoy.
+    private(set) var hasPublished = false
     var consultations = Consultations()
     /// Whether a request has been given the members of a collection, which may be the names of keys.
     var hasListedMembers = false
@@ -286,6 +291,7 @@ package struct TransactionOverlay {
         case .collections(let asked): return perform(asked)
         case .publish(let message):
             messages.append(message)
+            hasPublished = true
             bytes += message.bytes
             hasBeenWritten = true
             return .announced(channel: message.channel)
@@ -371,7 +377,7 @@ package struct TransactionOverlay {
         if let refusal = operation.validate(key: key) ?? (operation.storedBytes > valueBytes(key) ? .tooLong : nil) {
             return CacheWritten(.refused(refusal), .zero)
         }
-        if sweep?.isListed(key) == true, operation == .delete, !places.contains(key), let answer = sweep?.remove(key) {
+        if sweep?.isListed(key) == true, operation == .delete, !knows(key), let answer = sweep?.remove(key) {
             return CacheWritten(answer, .zero)
         }
         let place = touch(key)

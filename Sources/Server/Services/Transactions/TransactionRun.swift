@@ -48,6 +48,8 @@ final class TransactionRun {
     /// The number of times that a script has listed keys, and whether it has then begun anew with a `KeySweep`.
     private var listings = 0
     private var isSweeping = false
+    /// Whether the sweep's keys have been removed ahead of the commit.
+    private var hasSwept = false
 
     // The state of one attempt.
     private var overlay: TransactionOverlay
@@ -295,6 +297,9 @@ final class TransactionRun {
         guard !isSweeping || steps.allSatisfy({ !$0.isWrite || $0.operations.allSatisfy(\.onlyRemoves) }) else {
             return end(.failed(.tooLargeTransaction))
         }
+        if let sweep = overlay.sweep, !hasSwept, overlay.hasListedMembers, overlay.hasWrites, !sweep.removed.isEmpty {
+            return sweepFirst(sweep, on: isOneMoment ? [] : steps.map { TransactionStep($0.key, if: $0.condition) })
+        }
         var written =
             convoys != nil && steps.count <= ConvoyLimits.memberKeys
             ? steps.compactMap { $0.isWrite ? $0.key : nil } : []
@@ -305,6 +310,24 @@ final class TransactionRun {
             overlay.take(outcomes, of: steps)
             if body.plan.forwarded.isEmpty { succeed() } else { replay(from: 0) }
         }
+    }
+
+    /// Removes the keys before the collection that names them, so that a repetition finds what is left. They are
+    /// removed once more after the commit, because one that is written in between loses its place in that collection.
+    private func sweepFirst(_ sweep: KeySweep, on conditions: [TransactionStep]) {
+        commit(conditions) { [self] _ in
+            release()
+            service.remove(sweep, isBegun: false) { [self] problem in
+                if let problem { return end(.failed(problem)) }
+                hasSwept = true
+                renewDeadline()
+                commit()
+            }
+        }
+    }
+
+    private func renewDeadline() {
+        deadline = service.loop.now + .nanoseconds(Int64(clamping: service.timeout.nanoseconds))
     }
 
     private func replay(from first: Int) {
@@ -326,7 +349,7 @@ final class TransactionRun {
         let hold = hold
         self.hold = nil
         service.port.commit(CacheTransaction(steps), through: hold, CacheWriteOptions(timeout: stepTime)) { result in
-            if let key { self.convoys?.depart(key, self.service) }
+            if let key { self.convoys?.depart(key, self.service, isBehindMessages: self.overlay.hasPublished) }
             switch result {
             case .committed(let outcomes): next(outcomes)
             case .conflict(let key): self.lose(at: key)
@@ -369,10 +392,23 @@ final class TransactionRun {
         guard listings > 0 || overlay.hasListedMembers && body.script != nil, !isSweeping,
             case .failed(let problem) = result, problem.kind == .tooLarge,
             body.transaction.requests.count == 1, body.transaction.checks.isEmpty
-        else { return completion(result) }
+        else { return answer(result) }
         (isSweeping, attempts, convoys) = (true, 0, nil)
-        deadline = service.loop.now + .nanoseconds(Int64(clamping: service.timeout.nanoseconds))
+        renewDeadline()
         go(.beginning)
+    }
+
+    /// The messages leave from here, where commits have their order, and before the client can act on the answer.
+    private func answer(_ result: CacheResult) {
+        if hasSwept, case .failed(let problem) = result, problem.kind != .unknown, problem.kind != .partlyDone {
+            let text = "the script has removed keys, but not the collection that names them, so run it again"
+            return completion(.failed(Problem(.partlyDone, "\(text) (\(problem.line))")))
+        }
+        guard case let messages = result.messages, !messages.isEmpty, let hub = host?.channels else {
+            return completion(result)
+        }
+        let share = service.budget.overdraw(messages.reduce(0) { $0 + $1.bytes })
+        hub.send(messages, on: service.loop) { [completion] _ in withExtendedLifetime(share) { completion(result) } }
     }
 
     // MARK: Convoys

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import NIOEmbedded
+import SynclineCacheCore
+import SynclinePorts
+import SynclinePrimitives
+import SynclineServices
+import Testing
+
+@testable import SynclineFrontEndSupport
+@testable import SynclineRESPFrontEnd
+
+private struct SilentPeer: RelayPeers {
+    let reachable = [NodeID(1)]
+
+    func send(_ message: [UInt8], to node: NodeID) {}
+}
+
+@Suite("Nothing is lost between a client and the cache")
+struct LossTests {
+    let world = CacheWorld()
+
+    // MARK: Pops
+
+    @Test(
+        "what a pop has taken for a client that has gone is put back",
+        arguments: [
+            "LPOP l", "RPOP l 2", "LMPOP 1 l LEFT COUNT 3", "LMPOP 2 none l RIGHT", "BRPOP l 0", "SPOP s 2",
+            "ZPOPMIN z", "ZMPOP 2 z none MAX COUNT 2", "BZPOPMAX z 0",
+        ]
+    )
+    func goneClient(pop: String) throws {
+        let other = try CacheTalk(world)
+        let worker = try CacheTalk(world)
+        let contents = "LRANGE l 0 -1|SMEMBERS s|ZRANGE z 0 -1 WITHSCORES"
+        try other.say("RPUSH l a b c|SADD s a b c|ZADD z 1 a 2 b")
+        let before = try other.say(contents)
+        world.cache.holds = true
+        try worker.say(pop)
+        while try !#require(world.cache.held.first).text.hasPrefix("write") { world.cache.complete() }
+        world.cache.holds = false
+        #expect(try other.say(contents) != before)
+        try worker.close()
+        world.cache.completeAll()
+        #expect(try other.say(contents) == before)
+    }
+
+    @Test("so are answers that wait for their turn, however long, but not those that were sent or were not wanted")
+    func waitingAnswers() throws {
+        let other = try CacheTalk(world)
+        let worker = try CacheTalk(world)
+        try other.say("RPUSH l " + (0..<9_000).map(String.init).joined(separator: " "))
+        try worker.say("LPOP l|CLIENT REPLY SKIP|LPOP l")
+        let before = try other.say("LRANGE l 0 -1")
+        world.cache.holds = true
+        try worker.say("GET slow|LPOP l|LPOP l 8500")
+        for _ in 0..<2 { world.cache.complete(1) }
+        world.cache.holds = false
+        try worker.close()
+        #expect(try other.say("LRANGE l 0 -1") == before && before.hasPrefix("*8998/"))
+    }
+
+    @Test(
+        "a client that closes its side at once gets its member, and one that has waited does not",
+        arguments: [0, 500]
+    )
+    func closedSide(milliseconds: Int64) throws {
+        let worker = try CacheTalk(world)
+        try worker.say("RPUSH l a")
+        world.cache.holds = true
+        try worker.say("BLPOP l 0")
+        world.cache.complete()
+        world.loop.advanceTime(by: .milliseconds(milliseconds))
+        worker.channel.pipeline.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
+        world.cache.holds = false
+        world.cache.completeAll()
+        let seen = try worker.heard() + CacheTalk(world).say("LLEN l")
+        #expect(seen == (milliseconds == 0 ? "*2/$1/l/$1/a/:0/" : "*-1/:1/"))
+    }
+
+    // MARK: Scripts
+
+    @Test(
+        "a script removes a key that it has replaced without reading it",
+        arguments: ["call('RENAME', 'new', 'live')", "call('COPY', 'new', 'live', 'REPLACE')"],
+        ["call('DEL', 'live')", "call('LPOP', 'live')", "call('RENAME', 'live', 'old')", "call('EXPIRE', 'live', 0)"]
+    )
+    func unreadKey(replacement: String, removal: String) throws {
+        let talk = try CacheTalk(world)
+        try talk.say("RPUSH live a b|RPUSH new c")
+        #expect(try talk.say(words: "EVAL", "local call = redis.call \(replacement) \(removal)", "0") == "$-1/")
+        #expect(try talk.say("EXISTS live") == ":0/")
+    }
+
+    @Test("a sweep that was interrupted keeps its tag, and one that ends leaves no entry that was written meanwhile")
+    func sweep() throws {
+        let talk = try CacheTalk(world)
+        let names = (0...TransactionLimits.keys).map { "k\($0)" }
+        for name in names { world.cache.store(CacheKey(name), [1]) }
+        try talk.say("SADD tag " + names.joined(separator: " "))
+        let script = "redis.call('DEL', unpack(redis.call('SMEMBERS', KEYS[1]))) return redis.call('DEL', KEYS[1])"
+        let sweep = { try talk.say(words: "EVAL", script, "1", "tag") + talk.heardLater() }
+        world.cache.beforeCommit = { [unowned cache = world.cache] in
+            if cache.entries.count < 3_000 { cache.commitFailure = .unavailable(reason: "no leader is known") }
+        }
+        #expect(try sweep().hasPrefix("-PARTLY") && talk.say("EXISTS tag") == ":1/")
+        world.cache.commitFailure = nil
+        world.cache.beforeCommit = { [unowned cache = world.cache] in
+            if cache.entries[CacheKey("tag")] != nil { cache.store(CacheKey("k0"), [2]) }
+        }
+        #expect(try sweep() == ":1/" && talk.say("DBSIZE") == ":0/")
+    }
+
+    // MARK: Other nodes
+
+    @Test(
+        "what goes to the other nodes is answered only when they have it, or are late",
+        arguments: ["EVAL redis.call('PUBLISH','c','m') 0", "MULTI|INCR n|PUBLISH c m|EXEC", "SCRIPT FLUSH"]
+    )
+    func otherNodes(commands: String) throws {
+        let talk = try CacheTalk(
+            CacheWorld(scripts: ScriptStore(peers: SilentPeer()), channels: ChannelHub(peers: SilentPeer()))
+        )
+        #expect(try !talk.say(commands + "|PING").contains("PONG"))
+        #expect(try talk.heardLater().hasSuffix("+PONG/"))
+    }
+
+    @Test("a subscription is confirmed only when the node has its links")
+    func earlySubscriber() throws {
+        let talk = try CacheTalk(world)
+        world.services.channels.open(on: world.loop, within: .milliseconds(500)) { false }
+        #expect(try talk.say("SUBSCRIBE c") == "")
+        #expect(try talk.heardLater() == "*3/$9/subscribe/$1/c/:1/")
+    }
+}
