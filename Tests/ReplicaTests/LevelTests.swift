@@ -12,11 +12,14 @@ struct LevelTests {
     private let peer = NodeID(name: "b")
 
     /// The replica is the only voter, and the cluster has one more member.
-    private func leader() throws -> SoloReplica {
+    private func leader(isRestored: Bool = false) throws -> SoloReplica {
         var own = ClusterNode(name: "a")
         own.id = SoloReplica.node
         let map = ClusterMap(nodes: [own, ClusterNode(name: "b")], placement: [[own.id]], replicas: 1)
-        return try SoloReplica { ($0.firstMap, $0.newestRules) = (map, .second) }
+        return try SoloReplica {
+            ($0.firstMap, $0.newestRules) = (map, .second)
+            $0.isRestored = isRestored
+        }
     }
 
     private func refusal(_ solo: inout SoloReplica, _ command: ClusterCommand) throws -> ClusterRefusal? {
@@ -39,6 +42,13 @@ struct LevelTests {
         let state = solo.replica.state
         #expect(state.cluster.map?.level == 2)
         #expect(try ShardState(decoding: state.encoded(), shard: .system, limits: ShardLimits()).digest == state.digest)
+    }
+
+    @Test("only a restored cluster begins without an absent member", arguments: [true, false])
+    func restored(isRestored: Bool) throws {
+        var solo = try leader(isRestored: isRestored)
+        solo.pass(milliseconds: 200)
+        #expect(solo.replica.state.cluster.map?.level == (isRestored ? ClusterMap.newestLevel : nil))
     }
 
     @Test("a level begins with the map if all know it, and otherwise when the last node has registered anew")

@@ -9,7 +9,7 @@ struct BackupFileTests {
     private let folder = TestDirectory()
     private let files = FileSystem(.system)
     private var path: String { folder.path + "/backup" }
-    private let header = BackupHeader(
+    private var header = BackupHeader(
         id: 7,
         clusterID: Array(1...16),
         time: 1_800_000_000,
@@ -39,9 +39,11 @@ struct BackupFileTests {
         return content
     }
 
-    @Test("it reads back whole, and every changed, missing or added byte is noticed")
-    func damage() throws {
+    @Test("it reads back whole, and every changed, missing or added byte is noticed", arguments: [1, 2] as [UInt8])
+    mutating func damage(format: UInt8) throws {
+        if format == 2 { header.features = .init(level: 6, encryptedPrefixes: ["card:", ""]) }
         let bytes = try write()
+        #expect(bytes[BackupWriter.magic.count] == format)
         #expect(try read(bytes) == [1, 2, 5, 9])
         for place in bytes.indices {
             var changed = bytes

@@ -101,7 +101,9 @@ import Testing
     func goneBack(name: String, loss: Loss) throws {
         let path = "\(directory.data)/\(name)"
         try inflict(loss, on: path, older: fill()[name])
-        try expectRefusal(naming: path)
+        guard name == "sealed", loss == .missing else { return try expectRefusal(naming: path) }
+        // This is how an operator makes a node forget a prefix.
+        for _ in 1...2 { #expect(try Running(directory).data.encryptedPrefixes() == []) }
     }
 
     @Test("so does a snapshot that no other replica has", arguments: [".snap", ".bodies"], Loss.allCases)

@@ -18,7 +18,10 @@ package struct EncryptedPrefixes: Sendable {
     }
 
     /// The order is fixed, so that the lists of two nodes can be compared.
-    package var names: [String] { prefixes.map { $0.isEmpty ? "*" : String(decoding: $0, as: UTF8.self) } }
+    package var names: [String] { texts.map { $0.isEmpty ? "*" : $0 } }
+
+    /// The prefixes themselves, of which the star is the empty one.
+    package var texts: [String] { prefixes.map { String(decoding: $0, as: UTF8.self) } }
 
     package func covers(_ name: UnsafeRawBufferPointer) -> Bool { prefixes.contains { name.starts(with: $0) } }
 

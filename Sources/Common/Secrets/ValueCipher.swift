@@ -69,6 +69,9 @@ package final class ValueCipher: Sendable {
         return value
     }
 
+    /// Whether the bytes have the form of an encrypted value, which takes no key to see.
+    package static func isCiphertext(_ stored: [UInt8]) -> Bool { EncryptionKey.id(in: stored) != nil }
+
     /// Tells whether a value that can be decrypted is stored as `seal` would store it.
     package func isCurrent(_ stored: [UInt8], name: [UInt8]) -> Bool {
         EncryptionKey.id(in: stored) == ring.writingKey(name, prefixes)?.id[...]

@@ -53,13 +53,20 @@ struct RestoreCommand: AsyncParsableCommand {
         }
         try await Failure.reporting {
             let restore = try Restore(path: file, settings: settings)
-            let (totals, undone, isCertain) = try restore.run(time: time, now: now)
-            Console.out(BackupReport(restore.header, totals).text)
-            if undone > 0 {
-                Console.out("the restore undoes \(counted(undone, "transaction")) that some shards lack")
+            let outcome = try restore.run(time: time, now: now)
+            Console.out(BackupReport(restore.header, outcome.totals).text)
+            if outcome.undone > 0 {
+                Console.out("the restore undoes \(counted(outcome.undone, "transaction")) that some shards lack")
             }
-            if !isCertain {
+            if !outcome.isCertain {
                 Console.out("the shards do not remember enough, so a transaction over several may be restored in part")
+            }
+            if !outcome.lackingPrefixes.isEmpty {
+                Console.error(
+                    "this node will refuse the encrypted keys under "
+                        + outcome.lackingPrefixes.map { $0 + "*" }.joined(separator: ", ")
+                        + "\n  → give every node the cache-sealed and the cache-keys of the backup's cluster"
+                )
             }
             // Whoever restores after this command has ended must read a later time from the clock.
             try await waitUntil { WallClock.milliseconds / 1_000 > time }

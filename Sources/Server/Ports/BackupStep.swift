@@ -18,6 +18,8 @@ package struct BackupProgress: Sendable {
     package var usesRedis: Bool = false
     /// Whether a copy has keys outside database 0.
     package var hasDatabases: Bool = false
+    package var level: UInt64 = 1
+    package var encryptedPrefixes: [String] = []
     package var unflushedLines: Int = 0
     /// The record, which only a read fills.
     package var record: [UInt8] = []

@@ -79,8 +79,9 @@ def test_what_a_release_backed_up_is_restored_whole(archive):
         assert fencing_token(cluster[0], "restored") > max(kept["tokens"].values())
 
 
-def test_a_backup_of_the_first_format_is_restored():
+@pytest.mark.parametrize("number", [1, 2])
+def test_a_backup_of_each_format_is_restored(number):
     with Cluster(1, flags=["--shards", 2]) as cluster:
-        restore(cluster, RELEASED / "format-1.backup")
+        restore(cluster, RELEASED / f"format-{number}.backup")
         client = cluster[0].resp()
         same((client("GET", "greeting"), fields(client("QUEUE.RECEIVE", "work")[0])["body"]), ("hello", "job"))

@@ -57,7 +57,7 @@ extension Replica {
     /// upgraded.
     package func upgradeWait(now: Instant) -> Interval? {
         var wait = Interval.zero
-        for node in configuration.firstMap?.nodes ?? [] where node.id != configuration.raft.id {
+        for node in configuration.firstMap?.nodes ?? [] where mayBeOlder(node.id) {
             guard let since = placementState.upgradedSince[node.id] else { return nil }
             wait = max(wait, configuration.upgradeDelay - now.since(since))
         }
@@ -155,11 +155,15 @@ extension Replica {
         return nil
     }
 
+    private func mayBeOlder(_ node: NodeID) -> Bool {
+        node != configuration.raft.id && (!configuration.isRestored || peerVersions[node] != nil)
+    }
+
     /// At feature level 1 no node has registered, so only the versions of the links tell what the others understand.
     private func withKnownLevels(_ first: ClusterMap) -> ClusterMap {
         guard !first.canGrow else { return first }
         var map = first
-        for (place, node) in first.nodes.enumerated() where node.id != configuration.raft.id {
+        for (place, node) in first.nodes.enumerated() where mayBeOlder(node.id) {
             map.nodes[place].registration.level = ClusterMap.level(ofPeerVersion: peerVersions[node.id] ?? 0)
         }
         return map

@@ -31,6 +31,8 @@ package struct ReplicaConfiguration: Sendable {
     /// break.
     package var firstMap: ClusterMap?
     package var upgradeDelay: Interval = .milliseconds(600_000)
+    /// Whether the cluster has just been restored. One program has done that, so absent members are not waited for.
+    package var isRestored = false
     /// The newest rules to which a leader raises its shard.
     package var newestRules: RuleSet = .newest
     package var driver: PlacementDriver.Timing = PlacementDriver.Timing()

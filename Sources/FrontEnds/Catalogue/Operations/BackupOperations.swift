@@ -19,6 +19,8 @@ enum BackupOperations {
             Member("configuration", \.configuration, "The hash on which nodes that work together agree."),
             Member("shards", \.shardCount, "The number of shards in the whole cluster."),
             Member("uses_redis", \.usesRedis, "Whether Redis is the cache's backing store."),
+            Member("level", \.level, "The cluster's feature level."),
+            Member("sealed_prefixes", \.encryptedPrefixes, "The prefixes under which the cluster encrypts values."),
             Member(
                 "unflushed_lines",
                 \.unflushedLines,

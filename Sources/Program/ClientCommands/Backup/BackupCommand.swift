@@ -77,11 +77,15 @@ package struct BackupReport: Encodable, Sendable {
     let keys: Int
     let messages: Int
     let bytes: Int
+    let level: UInt64?
+    let sealed: [String]?
 
     package init(_ header: BackupHeader, _ totals: BackupTotals) {
         (cluster, taken) = (header.clusterText, dateText(Int64(header.time) * 1_000))
         (consistent, memory, shards) = (!header.isSalvaged, header.usesRedis ? "redis" : "cluster", header.shardCount)
         (keys, messages, bytes) = (Int(clamping: totals.keys), Int(clamping: totals.messages), totals.bytes)
+        level = header.features?.level
+        sealed = header.features?.encryptedPrefixes
     }
 
     package var text: String {
@@ -89,5 +93,11 @@ package struct BackupReport: Encodable, Sendable {
             + "\nit was taken from cluster \(cluster) at \(taken)"
             + (consistent ? "" : "\nit had no quorum, so it may lack the last writes")
             + (memory == "redis" ? "\nit lacks the values that only Redis has, so back up Redis too" : "")
+            + encryptionText
+    }
+
+    private var encryptionText: String {
+        guard let sealed, !sealed.isEmpty else { return "" }
+        return "\nits values under \(sealed.map { $0 + "*" }.joined(separator: ", ")) need the cluster's cache-keys"
     }
 }

@@ -109,7 +109,7 @@ struct BackupRun {
         guard let clusterID = UInt128(cluster.clusterID, radix: 16), let shards = opened.first?.shards else {
             throw BackupError("the node's description of its cluster is not valid", "check the address in --http")
         }
-        return BackupHeader(
+        var header = BackupHeader(
             id: id,
             clusterID: withUnsafeBytes(of: clusterID.bigEndian) { Array($0) },
             time: UInt64(clamping: WallClock.milliseconds / 1_000),
@@ -117,6 +117,11 @@ struct BackupRun {
             usesRedis: opened.contains { $0.usesRedis },
             isSalvaged: withoutQuorum
         )
+        if opened.allSatisfy({ $0.level != nil }), let level = opened.compactMap(\.level).max() {
+            let prefixes = Set(opened.flatMap { $0.encryptedPrefixes ?? [] })
+            header.features = BackupHeader.Features(level: level, encryptedPrefixes: prefixes.sorted())
+        }
+        return header
     }
 
     /// Returns the node to read from for each shard.

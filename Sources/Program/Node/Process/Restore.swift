@@ -1,4 +1,3 @@
-// SPDX-License-Identifier: Apache-2.0
 import Synchronization
 import SynclineCacheCore
 import SynclineEngine
@@ -6,6 +5,8 @@ import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
+// SPDX-License-Identifier: Apache-2.0
+import SynclineSecrets
 package import SynclineSettings
 package import SynclineStorage
 import SynclineWire
@@ -23,8 +24,17 @@ package final class Restore: Sendable {
         self.settings = settings
     }
 
-    /// Both times are Unix times in seconds. The other results are those of `TransactionRepair.Plan`.
-    package func run(time: UInt64, now: UInt64) throws -> (totals: BackupTotals, undone: Int, isCertain: Bool) {
+    package struct Outcome: Sendable {
+        package let totals: BackupTotals
+        /// This and the next are those of `TransactionRepair.Plan`.
+        package let undone: Int
+        package let isCertain: Bool
+        /// The encrypted prefixes that the node's settings lack.
+        package let lackingPrefixes: [String]
+    }
+
+    /// Both times are Unix times in seconds.
+    package func run(time: UInt64, now: UInt64) throws -> Outcome {
         try checkSettings()
         // A backup that is dated in the future had a wrong clock, which must not block its restore.
         guard time >= header.time || header.time > now, let point = RestorePoint(time: time) else {
@@ -45,14 +55,32 @@ package final class Restore: Sendable {
         // With a reserve a snapshot is written again on a full disk, but a pipe can be read only once.
         snapshotSettings.reserveBytes = 0
         let storage = try NodeStorage.open(directory, settings: logSettings, snapshots: snapshotSettings)
+        let outcome = try fill(storage, of: directory, by: map, at: point)
+        try storage.log.close()
+        try directory.finishRestore()
+        return outcome
+    }
+
+    private func fill(
+        _ storage: borrowing NodeStorage,
+        of directory: DataDirectory,
+        by map: ClusterMap,
+        at point: RestorePoint
+    )
+        throws -> Outcome
+    {
         var repair = TransactionRepair()
+        var survey = PrefixSurvey(
+            named: header.features?.encryptedPrefixes ?? [],
+            configured: settings.cacheSealed.flatMap(EncryptedPrefixes.init)?.texts ?? []
+        )
         for (number, voters) in map.placement.enumerated() {
             let (shard, isHeld) = (ShardID(UInt16(number)), voters.contains(directory.node))
-            guard isHeld || header.isSalvaged else {
-                try reader.withLock { try $0.skipShard() }
-                continue
-            }
             var state = try state(of: shard, before: point)
+            // A node also serves the keys of the shards that it does not hold.
+            state.cache.store.forEach {
+                if $0.value.map(ValueCipher.isCiphertext) == true { survey.note(encrypted: $0.key.name) }
+            }
             if header.isSalvaged { repair.add(state.cache, stamp: state.stamp) }
             guard isHeld else {
                 try reader.withLock { try $0.forEachBody { _ in } }
@@ -76,9 +104,13 @@ package final class Restore: Sendable {
         where !commands.isEmpty && map.placement[number].contains(directory.node) {
             try storage.log.append(shard: ShardID(UInt16(number)), [.entries(point.entries(commands))])
         }
-        try storage.log.close()
-        try directory.finishRestore()
-        return (reader.withLock { $0.totals }, plan.undone, plan.isCertain)
+        if !survey.prefixes.isEmpty { try directory.store(encryptedPrefixes: survey.prefixes) }
+        return Outcome(
+            totals: reader.withLock { $0.totals },
+            undone: plan.undone,
+            isCertain: plan.isCertain,
+            lackingPrefixes: survey.lacking
+        )
     }
 
     private static let earlyTime = BackupError(
@@ -91,6 +123,12 @@ package final class Restore: Sendable {
             BackupError(
                 "the backup's cluster had another value for \(setting)",
                 "give every node --\(setting) \(value)"
+            )
+        }
+        if let level = header.features?.level, level > ClusterMap.newestLevel {
+            throw BackupError(
+                "the backup's cluster was at feature level \(level), which this program does not know",
+                "use the version of syncline that the cluster ran"
             )
         }
         guard settings.shards == header.shardCount else { throw mismatch("shards", "\(header.shardCount)") }

@@ -70,6 +70,8 @@ actor BackupService {
         progress.copies = backup.readable.map { ($0.shard, $0.copy.term.rawValue, $0.copy.index.rawValue) }
         progress.usesRedis = identity.configuration.quotas.contains(ClusterConfiguration.redisBackingStore)
         progress.hasDatabases = backup.hasDatabases
+        progress.level = context.map.level
+        progress.encryptedPrefixes = context.seals.known
         progress.shardCount = Int(identity.shardCount)
         progress.configuration = String(identity.configurationHash, radix: 16)
         return progress

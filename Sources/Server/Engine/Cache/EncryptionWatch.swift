@@ -1,7 +1,8 @@
-// SPDX-License-Identifier: Apache-2.0
 import Logging
 import Synchronization
 import SynclineCacheCore
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePlacementCore
 import SynclinePorts
 package import SynclinePrimitives
 package import SynclineReplica
@@ -21,6 +22,8 @@ package final class EncryptionWatch: Sendable {
     }
 
     package var own: [EncryptionClaim] { register.withLock { $0.own } }
+    var known: [String] { register.withLock { $0.known } }
+
     var lacksPrefix: Bool { isLacking.load(ordering: .relaxed) }
 
     func refusal(of keys: @autoclosure () -> [CacheKey]) -> CacheFailure? {
@@ -65,7 +68,11 @@ extension NodeContext {
 extension ShardLoop {
     /// The message is ahead of the lease without which the peer serves no key.
     func tellSeals(to peer: NodeID) {
-        let claims = context.seals.own
+        var claims = context.seals.own
+        // If all nodes have lost the setting, a new one has no other way to learn of the prefixes.
+        if map.node(peer)?.state ?? .joining == .joining {
+            claims += context.seals.register.withLock { $0.lacking }.map { EncryptionClaim(prefix: $0, isSealed: true) }
+        }
         guard !claims.isEmpty, peerVersions.supports(.encryptedPrefixes, at: peer) else { return }
         enqueue(.sealing(claims), to: peer)
         scheduleTurn()

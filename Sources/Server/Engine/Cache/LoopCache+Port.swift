@@ -264,9 +264,12 @@ extension LoopCache: CachePort {
     func has(_ feature: PeerFeature, from level: UInt64) -> Bool {
         guard loop.map.level < level else { return true }
         return (loop.map.canGrow || loop.context.configuration.isNewCluster)
-            && loop.map.nodes.allSatisfy {
-                $0.id == loop.context.node || loop.peerVersions.supports(feature, at: $0.id)
-            }
+            && loop.map.nodes.allSatisfy { isKnown(feature, to: $0.id) }
+    }
+
+    func isKnown(_ feature: PeerFeature, to node: NodeID) -> Bool {
+        let isJustRestored = loop.context.configuration.replica.isRestored && !loop.map.canGrow
+        return node == loop.context.node || loop.peerVersions[node].map { $0 >= feature.version } ?? isJustRestored
     }
 
     var confirmingReplicas: Int { (loop.map.shards.lazy.map(\.voters.count).min() ?? 1) / 2 }

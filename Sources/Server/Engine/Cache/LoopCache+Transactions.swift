@@ -142,11 +142,8 @@ extension LoopCache {
     private var reach: TransactionCoordinator.Reach {
         guard loop.map.level < ClusterMap.transactionLevel else { return .full }
         guard loop.map.canGrow || loop.context.configuration.isNewCluster else { return .oneKey }
-        let isKnown = loop.map.nodes.allSatisfy {
-            $0.id == loop.context.node || $0.state == .down
-                || loop.peerVersions.supports(.transactions, at: $0.id)
-        }
-        return isKnown ? .starting : .oneKey
+        let isCommon = loop.map.nodes.allSatisfy { $0.state == .down || isKnown(.transactions, to: $0.id) }
+        return isCommon ? .starting : .oneKey
     }
 
     /// A hit is answered at once, and a caller may come back from its completion. The outermost call carries out what

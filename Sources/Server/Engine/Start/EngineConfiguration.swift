@@ -68,12 +68,14 @@ package struct EngineConfiguration: Sendable {
         self.registration.nonce = directory.identity.nonce
         isNewCluster = directory.isNewCluster
         replica = ReplicaConfiguration(shard: .system, raft: RaftConfiguration(id: directory.node, founders: []))
+        replica.isRestored = isNewCluster && directory.identity.restoreID != nil
         replica.firstMap = map.version <= 1 ? map : nil
         // A write waits behind the removals of all shards, because they share the node's log and loops.
         replica.home.maxRemovals = min(replica.home.maxRemovals, max(32, 2_048 / map.shards.count))
         router = RouterConfiguration(node: directory.node, origin: 0, placement: map.placement)
         cache = Cache(countedLease: LeaseKeeper.duration(ofLease: replica.cacheLease, drift: 100))
         cache.requestor.resendInterval = .milliseconds(500)
+        cache.requestor.rememberedWrites = UInt64(RequestTable.maxResultsPerOrigin)
     }
 }
 

@@ -24,10 +24,10 @@ package struct BackupReader: Sendable {
             throw BackupError("\(name) is not a Syncline backup", "if it is compressed or encrypted, unpack it first")
         }
         let version = try number()
-        guard version == BackupWriter.version else {
+        guard (1...BackupWriter.version).contains(version) else {
             throw BackupError("\(name) has the unknown format \(version)", "use the version of syncline that wrote it")
         }
-        guard case .header(let header) = try next() else { throw damage("it has no header") }
+        guard case .header(let header) = try next(), header.format == version else { throw damage("it has no header") }
         return header
     }
 

@@ -13,6 +13,22 @@ package struct BackupHeader: Equatable, Sendable {
     package var usesRedis: Bool
     /// It was taken without a quorum, so its shards may end at different moments.
     package var isSalvaged: Bool
+    /// Nil in format 1, which is that of clusters before 0.14.0.
+    package var features: Features?
+
+    /// What a cluster knows outside its shards.
+    package struct Features: Equatable, Sendable {
+        package let level: UInt64
+        package let encryptedPrefixes: [String]
+
+        package init(level: UInt64, encryptedPrefixes: [String]) {
+            self.level = level
+            self.encryptedPrefixes = encryptedPrefixes
+        }
+    }
+
+    /// The oldest format that can hold it, so that a backup from before an upgrade suits the older program.
+    var format: UInt32 { features == nil ? 1 : BackupWriter.version }
 
     package init(id: UInt64, clusterID: [UInt8], time: UInt64, shardCount: UInt32, usesRedis: Bool, isSalvaged: Bool) {
         (self.id, self.clusterID, self.time) = (id, clusterID, time)
@@ -48,6 +64,7 @@ package enum BackupRecord: Equatable, Sendable {
             writer.put(Byte(1), Fixed(header.id), header.time, header.usesRedis, header.isSalvaged)
             writer.raw(header.clusterID)
             writer.u32(header.shardCount)
+            if let features = header.features { writer.put(features.level, features.encryptedPrefixes) }
         case .state(let bytes): writer.put(Byte(2), Blob(bytes))
         case .bodies(let bodies):
             writer.u8(3)
@@ -63,16 +80,16 @@ package enum BackupRecord: Equatable, Sendable {
             let (usesRedis, isSalvaged) = try (reader.bool(), reader.bool())
             let (cluster, shards) = try (reader.raw(Handshake.clusterIDBytes), reader.u32())
             guard time < 1 << 40, (1...1 << 16).contains(shards) else { throw .invalidValue(what: "header") }
-            self = .header(
-                BackupHeader(
-                    id: id,
-                    clusterID: cluster,
-                    time: time,
-                    shardCount: shards,
-                    usesRedis: usesRedis,
-                    isSalvaged: isSalvaged
-                )
+            var header = BackupHeader(
+                id: id,
+                clusterID: cluster,
+                time: time,
+                shardCount: shards,
+                usesRedis: usesRedis,
+                isSalvaged: isSalvaged
             )
+            if !reader.isAtEnd { header.features = try .init(level: reader.read(), encryptedPrefixes: reader.read()) }
+            self = .header(header)
         case 2: self = .state(try reader.blob())
         case 3:
             var bodies: [Body] = []

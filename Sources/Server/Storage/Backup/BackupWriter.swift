@@ -9,7 +9,7 @@ import SynclineWire
 /// behind, which continues that of the record before, so no record can be lost or moved unnoticed.
 package final class BackupWriter {
     static let magic = Array("SYNCBACK".utf8)
-    static let version: UInt32 = 1
+    static let version: UInt32 = 2
     /// The bytes between two syncs of a file, so that a node's log on the same disk never waits behind a whole backup.
     private static let syncBytes = 4 << 20
 
@@ -39,7 +39,7 @@ package final class BackupWriter {
         var writer = ByteWriter()
         if totals.bytes == 0 {
             writer.raw(Self.magic)
-            writer.u32(Self.version)
+            if case .header(let header) = record { writer.u32(header.format) } else { writer.u32(Self.version) }
         }
         writer.u32(0)
         let start = writer.count

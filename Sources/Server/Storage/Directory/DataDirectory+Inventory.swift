@@ -39,6 +39,8 @@ extension DataDirectory {
             throw isDamaged ? .lostData(path: file, finding: "is damaged") : .missingOrOlder(file, in: files)
         }
         for file in Inventory.SmallFile.allCases where found[file] < stored[file] {
+            // An operator removes it to make the node forget a prefix. Those in use are in the nodes' settings.
+            if file == .sealed, !files.exists(file.path(in: path)) { continue }
             throw .missingOrOlder(file.path(in: path), in: files)
         }
         found.hasForgotten = stored.hasForgotten
