@@ -6,7 +6,9 @@ import Testing
 @Suite("Whether a node is fit to lead")
 struct HealthWatchTests {
     /// Returns what three nodes conclude after ten seconds with these links and delays.
-    private func hindrances(links: [(Int, Int)], delays: [UInt64] = [0, 0, 0]) -> [HealthWatch.Hindrance?] {
+    private func hindrances(links: [(Int, Int)], delays: [UInt64] = [0, 0, 0], isLoaded: Bool = false) -> [HealthWatch
+        .Hindrance?]
+    {
         var watches = (0..<3).map { HealthWatch(node: NodeID($0)) }
         for (one, other) in links + links.map({ ($1, $0) }) {
             watches[one].connected(NodeID(UInt64(other)), version: PeerFeature.healthReports.version)
@@ -14,7 +16,7 @@ struct HealthWatchTests {
         for step in 0..<100 as Range<UInt64> {
             for node in watches.indices {
                 let now = Instant.zero + .milliseconds(step * 100)
-                for peer in watches[node].tick(delay: .milliseconds(delays[node]), now: now) {
+                for peer in watches[node].tick(delay: .milliseconds(delays[node]), isLoaded: isLoaded, now: now) {
                     let report = watches[node].report
                     watches[Int(peer.rawValue)].heard(report, from: NodeID(UInt64(node)))
                 }
@@ -34,5 +36,12 @@ struct HealthWatchTests {
         let all = [(0, 1), (0, 2), (1, 2)]
         #expect(hindrances(links: all, delays: [900, 10, 10]) == [.slow(milliseconds: 900), nil, nil])
         #expect(hindrances(links: all, delays: [900, 400, 300]) == [nil, nil, nil])
+    }
+
+    @Test("under load a node is hindered only by delays that its backlog does not explain")
+    func load() {
+        let all = [(0, 1), (0, 2), (1, 2)]
+        #expect(hindrances(links: all, delays: [900, 10, 10], isLoaded: true) == [nil, nil, nil])
+        #expect(hindrances(links: all, delays: [3_000, 10, 10], isLoaded: true)[0] == .slow(milliseconds: 3_000))
     }
 }

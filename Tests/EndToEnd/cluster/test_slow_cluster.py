@@ -125,10 +125,10 @@ def test_no_node_is_ready_while_shards_with_leaders_commit_nothing():
 
 
 @pytest.mark.deep
-def test_large_values_make_no_link_count_as_slow():
+def test_large_values_make_no_node_count_as_slow():
     with Cluster(3) as cluster:
         node = start(cluster)[0]
         run(cluster.binary, "bench", "cache", "set", "--pipeline", 16, "--size", 100_000, "--keys", 2_000,
             "--clients", 40, "--durability", "replicated", "--seconds", 12, "--endpoint", node.endpoint, status=None)
         assert metric(node, "cache_writes_total") > 640
-        same([each.name for each in cluster if "more slow links" in each.log()], [])
+        same([each.name for each in cluster if "hands over its shards" in each.log()], [])

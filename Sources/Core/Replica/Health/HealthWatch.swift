@@ -45,6 +45,8 @@ package struct HealthWatch: Sendable {
     private static let window = Interval.milliseconds(1_000)
     private static let windows = 5
     private static let slowMilliseconds: UInt64 = 200
+    /// Clients that keep many large requests under way pile them up at whichever node is behind for a moment.
+    private static let slowMillisecondsUnderLoad: UInt64 = 2_000
     private static let slowFactor: UInt64 = 8
     /// A node that leads nothing has less to do, and would at once seem fast again.
     private static let probation = Interval.milliseconds(60_000)
@@ -83,7 +85,8 @@ package struct HealthWatch: Sendable {
     /// Returns the peers that are to be sent `report`.
     ///
     /// - Parameter delay: how long the node's work has been held up at this moment.
-    package mutating func tick(delay: Interval, now: Instant) -> [NodeID] {
+    /// - Parameter isLoaded: whether its links carry much.
+    package mutating func tick(delay: Interval, isLoaded: Bool, now: Instant) -> [NodeID] {
         longest = max(longest, delay)
         guard now >= nextLook else { return [] }
         nextLook = now + Self.lookInterval
@@ -92,7 +95,7 @@ package struct HealthWatch: Sendable {
             (longest, nextWindow) = (.zero, now + Self.window)
         }
         let lasting = delays.min() ?? 0
-        hindrance = judge(lasting, now)
+        hindrance = judge(lasting, slowFrom: isLoaded ? Self.slowMillisecondsUnderLoad : Self.slowMilliseconds, now)
         var next = HealthReport()
         next.reached = peers.keys
         // It is told before it has lasted long, or the first node of a cluster that slows down would seem the only one.
@@ -104,13 +107,13 @@ package struct HealthWatch: Sendable {
         return uninformed
     }
 
-    private mutating func judge(_ lasting: UInt64, _ now: Instant) -> Hindrance? {
+    private mutating func judge(_ lasting: UInt64, slowFrom limit: UInt64, _ now: Instant) -> Hindrance? {
         let known = reports.filter { peers[$0.key] != nil }.map(\.value)
         if exchange(&isChanged, with: false) {
             missing = known.lazy.flatMap(\.reached).first { [node, peers] in $0 != node && peers[$0] == nil }
         }
         cutOff = missing.map { ($0, $0 == cutOff?.peer ? cutOff?.since ?? now : now) }
-        if lasting >= Self.slowMilliseconds,
+        if lasting >= limit,
             known.count(where: { $0.delay <= lasting / Self.slowFactor }) * 2 > known.count
         {
             slow = (slow.flatMap { now < $0.until ? $0.milliseconds : nil } ?? lasting, now + Self.probation)

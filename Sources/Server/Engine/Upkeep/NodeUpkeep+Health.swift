@@ -59,7 +59,7 @@ final class Vitals: Sendable {
 extension NodeUpkeep {
     /// Runs on each tick.
     func watchHealth(_ now: Instant) {
-        for peer in health.tick(delay: context.vitals.takeLongestDelay(), now: now) {
+        for peer in health.tick(delay: context.vitals.takeLongestDelay(), isLoaded: context.vitals.isLoaded, now: now) {
             loop.enqueue(.health(health.report), to: peer)
         }
         let gravest = links.hindrance == .cutOffFromRedis ? links.hindrance : health.hindrance ?? links.hindrance
