@@ -115,6 +115,16 @@ struct LinkWatchTests {
         #expect(watch.hindrance == nil)
     }
 
+    @Test("a leader that does not serve yet is asked for echoes too")
+    func waitingLeader() {
+        var watch = LinkWatch()
+        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        watch.leaders = [NodeID(1)]
+        #expect(watch.dueEchoes(now: .zero) == [NodeID(1)])
+        for _ in 0..<3 { watch.echoEnded(from: NodeID(1), asked: .zero, now: .zero + .milliseconds(1_500)) }
+        #expect(watch.lagsBehindLeader)
+    }
+
     @Test("a distant node is hindered, and so are both ends of one slow link")
     func distant() {
         #expect(hindrances { ends, step in ends.contains(2) && step > 30 ? 3 : 0 } == [nil, nil, .distant])

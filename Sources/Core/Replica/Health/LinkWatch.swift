@@ -97,6 +97,8 @@ package struct LinkWatch: Sendable {
     private static let redisPatience = Interval.milliseconds(3_000)
 
     package private(set) var hindrance: HealthWatch.Hindrance?
+    /// The nodes that are known to lead a shard. One that waits for this node's answer does not serve it yet.
+    package var leaders: [NodeID] = []
     private var links = OrderedMap<NodeID, Link>()
     private var own = Pulse()
     private var cutOffSince: Instant?
@@ -111,7 +113,11 @@ package struct LinkWatch: Sendable {
 
     /// Whether the requests to some leader have lately been late.
     package var lagsBehindLeader: Bool {
-        links.contains { $0.value.lateEchoes >= Self.samples && $0.value.heard?.state.served.isEmpty == false }
+        links.contains { $0.value.lateEchoes >= Self.samples && isLeader($0.key) }
+    }
+
+    private func isLeader(_ peer: NodeID) -> Bool {
+        links[peer]?.heard?.state.served.isEmpty == false || leaders.contains(peer)
     }
 
     package func hasPeer(whoseRedisIs state: PulseState.Redis) -> Bool {
@@ -173,8 +179,8 @@ package struct LinkWatch: Sendable {
     /// Returns the peers that are to be asked for an echo. Unlike a pulse it waits behind the clients' requests, and so
     /// shows a link that is too narrow for them. Only the links of leaders carry those.
     package mutating func dueEchoes(now: Instant) -> [NodeID] {
-        let due = links.filter { _, link in
-            now >= link.nextEcho && (!own.state.served.isEmpty || link.heard?.state.served.isEmpty == false)
+        let due = links.filter { peer, link in
+            now >= link.nextEcho && (!own.state.served.isEmpty || isLeader(peer))
         }.map(\.key)
         for peer in due { links[peer]?.nextEcho = now + Self.pongPatience }
         return due

@@ -68,6 +68,7 @@ package final class NodeUpkeep {
             // Echoes are a second defence against both bugs, and would hide them.
             if [.slowCommitsIgnored, .noProbation].contains(context.configuration.plantedBug) { return }
         #endif
+        links.leaders = loop.map.shardIDs.compactMap { loop.router.leader(of: $0) }
         for peer in links.dueEchoes(now: now) {
             let ended = loop.onThisLoop { [unowned self] (_: [UInt8]) in
                 links.echoEnded(from: peer, asked: now, now: context.clock.now())
