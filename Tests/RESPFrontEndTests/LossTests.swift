@@ -25,7 +25,8 @@ struct LossTests {
     @Test(
         "what a pop has taken for a client that has gone is put back",
         arguments: [
-            "LPOP l", "RPOP l 2", "LMPOP 1 l LEFT COUNT 3", "LMPOP 2 none l RIGHT", "BRPOP l 0", "SPOP s 2",
+            "LPOP l|LPOP l|SET a 1", "RPOP l 2", "LMPOP 1 l LEFT COUNT 3", "LMPOP 2 none l RIGHT", "BRPOP l 0",
+            "SPOP s 2",
             "ZPOPMIN z", "ZMPOP 2 z none MAX COUNT 2", "BZPOPMAX z 0",
         ]
     )
@@ -57,6 +58,7 @@ struct LossTests {
         for _ in 0..<2 { world.cache.complete(1) }
         world.cache.holds = false
         try worker.close()
+        world.cache.completeAll()
         #expect(try other.say("LRANGE l 0 -1") == before && before.hasPrefix("*8998/"))
     }
 

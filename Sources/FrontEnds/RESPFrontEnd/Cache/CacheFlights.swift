@@ -77,6 +77,8 @@ struct CacheFlights {
         count < Self.maxKeys && count == keys[key.hash]?.queued ?? 0
     }
 
+    var isEmpty: Bool { count == 0 }
+
     mutating func releaseRoom() { if keys.isEmpty { keys = [:] } }
 
     mutating func begin(_ request: CacheRequest) { change(request, by: 1) }

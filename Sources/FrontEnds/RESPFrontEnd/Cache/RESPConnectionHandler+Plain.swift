@@ -267,7 +267,7 @@ extension RESPConnectionHandler {
         flights.change(key, queued: 1)
         let isBegun = cache.set(key, to: [UInt8](value), expiry: expiry) { [self] result in
             flights.change(key, queued: -1)
-            guard context != nil else { return }
+            guard entry != nil else { return putBackPops() }
             run.writes[place].result = result
             if case let elapsed = time(since: run.arrived), elapsed >= slowThreshold {
                 let request = CacheRequest.write(

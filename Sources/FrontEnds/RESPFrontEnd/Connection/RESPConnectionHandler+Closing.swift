@@ -36,6 +36,12 @@ extension RESPConnectionHandler {
         }
     }
 
+    /// Waits for the last answer to a client that has gone, so that the members return in their order.
+    func putBackPops() {
+        guard entry == nil, flights.isEmpty else { return }
+        for popped in pops.takeAll() { cache?.putBack(popped) }
+    }
+
     var peer: UndeliveredPops.Peer { UndeliveredPops.Peer(of: socket, hasEnded: input.hasEnded) }
 
     /// Nobody may be there any more for whom to wait.

@@ -219,8 +219,8 @@ extension RESPConnectionHandler {
     /// Takes the answer for slot `number`, unless the connection has gone. Only the slow log asks for `request`.
     func answer(_ number: UInt64, _ reply: SlotReply, to request: @autoclosure () -> ServiceRequest? = nil) {
         guard context != nil, let (id, commands, arrived, wasWait) = replies.endFlight(number) else {
-            if case .popped(_, _, let popped) = reply, !replyMode.silences(number) { cache?.putBack(popped) }
-            return
+            if case .popped(_, _, let popped) = reply, !replyMode.silences(number) { pops.noteWritten(popped) }
+            return putBackPops()
         }
         let reply = wasWait ? waitEnded(reply) : reply
         let elapsed = time(since: arrived)

@@ -244,7 +244,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
             default: break
             }
         }
-        for popped in pops.takeAll() { cache?.putBack(popped) }
+        putBackPops()
         endPushes()
     }
 }
