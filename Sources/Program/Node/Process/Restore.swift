@@ -78,8 +78,10 @@ package final class Restore: Sendable {
             let (shard, isHeld) = (ShardID(UInt16(number)), voters.contains(directory.node))
             var state = try state(of: shard, before: point)
             // A node also serves the keys of the shards that it does not hold.
-            state.cache.store.forEach {
-                if $0.value.map(ValueCipher.isCiphertext) == true { survey.note(encrypted: $0.key.name) }
+            if header.features == nil {
+                state.cache.store.forEach {
+                    if $0.value.map(ValueCipher.isCiphertext) == true { survey.note(encrypted: $0.key.name) }
+                }
             }
             if header.isSalvaged { repair.add(state.cache, stamp: state.stamp) }
             guard isHeld else {
