@@ -2,6 +2,7 @@
 import NIOCore
 import SynclineCatalogue
 import SynclineRESP
+import SynclineServices
 
 extension RESPConnectionHandler {
     /// Takes no more commands, cancels what waits and closes once everything in flight is answered.
