@@ -68,6 +68,14 @@ struct SentinelTests {
         #expect(heard.hasPrefix("+PONG/") && !heard.contains("-") && !heard.contains("later") && !talk.isOpen)
     }
 
+    @Test func aClusterThatIsOnlySlowDoesNotMakeALibraryRepeatAWrite() throws {
+        let talk = try CacheTalk(world)
+        board.note(isCutOff: true)
+        board.note(isLinked: true)
+        world.cache.failure = .unknown(reason: "the home did not answer")
+        #expect(try talk.say("LPUSH jobs 1").hasPrefix("-UNKNOWN") && talk.isOpen)
+    }
+
     @Test func aStrandedNodeClosesTheIdleConnectionsThatLibrariesUseForKeys() throws {
         let named = "CLIENT SETINFO LIB-NAME redis-py"
         let talks = try ["LLEN jobs", "\(named)|SET a 1", named, "SET a 1"].map { commands in

@@ -11,6 +11,7 @@ package final class FailoverBoard: Sendable {
 
     private let stranded = Atomic(false)
     private let cutOff = Atomic(false)
+    private let linked = Atomic(false)
     private let address = Mutex<String?>(nil)
     private let listener = Mutex<@Sendable (Change) -> Void> { _ in }
 
@@ -22,12 +23,17 @@ package final class FailoverBoard: Sendable {
     /// Whether a request that fails now may have done so because this node lacks its cluster.
     package var isCutOff: Bool { cutOff.load(ordering: .relaxed) || isStranded }
 
+    /// Whether a majority still answers this node, as it does while disks stall.
+    package var isLinked: Bool { linked.load(ordering: .relaxed) }
+
     /// The client address of the named node, once it is known.
     package var namedAddress: String? { address.withLock { $0 } }
 
     package func listen(_ sink: @escaping @Sendable (Change) -> Void) { listener.withLock { $0 = sink } }
 
     package func note(isCutOff: Bool) { cutOff.store(isCutOff, ordering: .relaxed) }
+
+    package func note(isLinked: Bool) { linked.store(isLinked, ordering: .relaxed) }
 
     package func note(isStranded: Bool) {
         if !stranded.exchange(isStranded, ordering: .relaxed), isStranded { tell(.stranded) }

@@ -10,6 +10,8 @@ package struct FailoverWatch: Sendable {
     package private(set) var isStranded = false
     /// Whether it has lacked its lease during the time of a request that fails now.
     package private(set) var isCutOff = false
+    /// Whether it has reached a majority all that time, so that the cluster is slow and not gone.
+    package private(set) var isLinked = false
     /// The system shard's last answer, which is vacant before rule set 9.
     package private(set) var naming: Naming?
 
@@ -17,6 +19,7 @@ package struct FailoverWatch: Sendable {
     private var hasHadLease = false
     private var lacksLeaseSince: Instant?
     private var cutOffUntil = Instant.zero
+    private var unlinkedUntil = Instant.zero
     private var answeredVersion: UInt64 = 0
     private var last: (version: UInt64, isCandidate: Bool, at: Instant)?
     private var isAsking = false
@@ -40,6 +43,11 @@ package struct FailoverWatch: Sendable {
         last = (view.version, isCandidate, now)
         isAsking = true
         return .naming(own, isCandidate: isCandidate)
+    }
+
+    package mutating func note(reachesMajority: Bool, now: Instant) {
+        if !reachesMajority { unlinkedUntil = now + patience }
+        isLinked = now >= unlinkedUntil
     }
 
     package mutating func answered(_ response: Response) {

@@ -127,6 +127,14 @@ package struct LinkWatch: Sendable {
     /// Whether some link has lately carried so much that it cannot be narrow.
     package func isLoaded(now: Instant) -> Bool { links.contains { now < $0.value.loadedUntil } }
 
+    /// Whether this node has just had answers from a majority of the voters, among which it may be itself.
+    package func reachesMajority(of voters: [NodeID], own node: NodeID, now: Instant) -> Bool {
+        let reached = voters.count { voter in
+            voter == node || links[voter]?.counted.map { now.since($0.at) < Self.interval * 2 } == true
+        }
+        return reached > voters.count / 2
+    }
+
     package func roundTrip(to peer: NodeID) -> Interval? { links[peer]?.lasting }
 
     package mutating func connected(_ peer: NodeID, version: UInt16) {

@@ -21,8 +21,10 @@ extension RESPConnectionHandler {
     /// Job workers exit on an error that they do not know. Syncline's own clients need it, to tell what was not done.
     func prefersHangUp(to problem: Problem, as shape: CacheShape) -> Bool {
         if case .catalogued = shape { return false }
-        return (problem.isOutage || problem.kind == .busy) && (failover.isCutOff || closing.hasFailedWait)
-            && isRedisLibrary
+        guard problem.isOutage || problem.kind == .busy, isRedisLibrary else { return false }
+        // A library repeats a command after a closed connection, and a cluster that is only slow would run both.
+        let mayRunTwice = failover.isLinked && (problem.kind == .unknown || problem.kind == .partlyDone)
+        return closing.hasFailedWait || failover.isCutOff && !mayRunTwice
     }
 
     private var isRedisLibrary: Bool {

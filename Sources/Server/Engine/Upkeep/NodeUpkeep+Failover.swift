@@ -25,6 +25,9 @@ extension NodeUpkeep {
             isCandidate: !isLeaving && servesCache(context.node),
             now: now
         )
+        let voters = loop.map.shards.first?.holders ?? []
+        failover.note(reachesMajority: links.reachesMajority(of: voters, own: context.node, now: now), now: now)
+        context.failover.note(isLinked: failover.isLinked)
         context.failover.note(isCutOff: failover.isCutOff)
         context.failover.note(isStranded: failover.isStranded)
         if let address = namedNode.flatMap(clientAddress) { context.failover.note(namedAddress: address) }
