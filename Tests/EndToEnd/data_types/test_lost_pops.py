@@ -67,3 +67,26 @@ def test_a_pop_that_commits_after_its_timeout_is_put_back():
             refused(worker("ZPOPMIN", "jobs"), "UNKNOWN")
         eventually("the shard commits again", lambda: client.zadd("jobs", {"second": 2}) is not None)
         eventually("the job is back", lambda: client.zrange("jobs", 0, -1) == ["first", "second"])
+
+
+@pytest.mark.needs("c-compiler")
+def test_a_node_that_stops_puts_its_members_back_first():
+    with Cluster(1, flags=["--shards", 1]) as cluster:
+        node = cluster[0]
+        node.env = faults(cluster, node.name)
+        cluster.start()
+        settled(cluster)
+        worker, other = node.resp(), node.resp()
+        worker.must("RPUSH", "jobs", "first")
+        number = worker.must("CLIENT", "ID")
+        with faults_for_a_while(cluster, node.name, sync_ms=200):
+            node.pause()
+            worker.send("LPOP", "jobs")
+            worker.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            worker.input.close()
+            worker.socket.close()
+            node.resume()
+            eventually("the connection has ended", lambda: not other.must("CLIENT", "LIST", "ID", number))
+            node.stop()
+        node.start()
+        same(node.resp()("LRANGE", "jobs", 0, -1), ["first"])

@@ -320,6 +320,14 @@ package struct CacheRequestor: ~Copyable {
     /// Whether a write of the key is under way.
     package func isWriting(_ key: CacheKey) -> Bool { lineOperations.find(key) != nil }
 
+    /// Whether a pop has been sent whose outcome is not known yet.
+    package var hasOpenPops: Bool {
+        writesOpen.contains {
+            guard case .writing(let write) = lineOperations[$0.value].kind else { return false }
+            return write.payload.operations.contains(where: \.isPop)
+        }
+    }
+
     /// Nothing waits for time to pass.
     package var isIdle: Bool {
         lineOperations.isEmpty && flushes.isEmpty && hints.isEmpty && lines.dirtyCount == 0 && recentHits.tags.isEmpty

@@ -65,6 +65,9 @@ struct GracefulShutdown {
         await administrator.handOver(within: .milliseconds(1_500))
         await context.handOverClients(within: .milliseconds(1_000))
         await resp.stop()
+        if await !context.settlePops(within: .milliseconds(2_000)) {
+            logger.warning("popped members may be lost, because this node stops before their shards have answered")
+        }
         // What was on its way when the first began.
         let isFlushed = await flushLines(within: .milliseconds(500))
         guard departure.isDrained else { return }

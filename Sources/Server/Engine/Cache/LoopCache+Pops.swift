@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import NIOCore
+import Synchronization
 import SynclineCacheCore
 import SynclinePorts
-import SynclinePrimitives
+package import SynclinePrimitives
 import SynclineReplica
+import SynclineStorage
 
 /// The return of popped members that no client gets.
 extension LoopCache {
@@ -12,10 +14,16 @@ extension LoopCache {
     private static let restorationTimeout = Interval.milliseconds(RequestTable.originLifetime / 2)
     private static let restorationPause = TimeAmount.milliseconds(200)
 
-    func putBack(_ popped: PoppedMembers) { restore(popped.key, by: popped.restorations[...]) }
+    func putBack(_ popped: PoppedMembers) {
+        cache.restorations.add(1, ordering: .relaxed)
+        restore(popped.key, by: popped.restorations[...])
+    }
 
     private func restore(_ key: CacheKey, by writes: ArraySlice<CacheOperation>) {
-        guard let first = writes.first, loop.isRunning else { return }
+        guard let first = writes.first, loop.isRunning else {
+            cache.restorations.subtract(1, ordering: .relaxed)
+            return
+        }
         write(key, first, CacheWriteOptions(timeout: Self.restorationTimeout)) { [self] result in
             switch result {
             case .failed(.busy), .failed(.unavailable):
@@ -24,7 +32,26 @@ extension LoopCache {
             case .answered: restore(key, by: writes.dropFirst())
             case .failed(let failure):
                 loop.log.warning("popped members may not have been put back", metadata: ["reason": "\(failure)"])
+                restore(key, by: [])
             }
         }
+    }
+}
+
+extension NodeContext {
+    /// Waits until what the closed connections have popped is back, and returns whether it is.
+    package func settlePops(within limit: Interval) async -> Bool {
+        let deadline = clock.now() + limit
+        while clock.now() < deadline {
+            if !cache.stripes.contains(where: { $0.requestor.withLock { $0.hasOpenPops } }) {
+                // An answer may still be between the loop of its shard and that of its connection.
+                for loop in loops + loops {
+                    await withCheckedContinuation { passed in loop.post(.perform { _ in passed.resume() }) }
+                }
+                if cache.restorations.load(ordering: .relaxed) == 0 { return true }
+            }
+            try? await Task.sleep(for: .milliseconds(10))
+        }
+        return false
     }
 }

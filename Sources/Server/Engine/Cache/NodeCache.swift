@@ -32,6 +32,8 @@ package final class NodeCache: Sendable {
     let trackers = Atomic<Int>(0)
     /// The prefixes that the connections of each loop follow.
     let followed = Mutex(OrderedMap<Int, [[UInt8]]>())
+    /// The number of pops whose members are on their way back.
+    let restorations = Atomic(0)
     private let isClosing = Atomic<Bool>(false)
     let leaseLosses = Atomic<UInt64>(0)
 
