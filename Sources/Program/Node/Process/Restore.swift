@@ -1,3 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
 import Synchronization
 import SynclineCacheCore
 import SynclineEngine
@@ -5,7 +6,6 @@ import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
-// SPDX-License-Identifier: Apache-2.0
 import SynclineSecrets
 package import SynclineSettings
 package import SynclineStorage

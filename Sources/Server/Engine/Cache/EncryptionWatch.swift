@@ -1,7 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
 import Logging
 import Synchronization
 import SynclineCacheCore
-// SPDX-License-Identifier: Apache-2.0
 import SynclinePlacementCore
 import SynclinePorts
 package import SynclinePrimitives

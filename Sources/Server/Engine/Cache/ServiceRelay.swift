@@ -1,9 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
-// SPDX-License-Identifier: Apache-2.0
 import SynclineStorage
 
 /// Carries what the nodes' script stores or hubs of channels tell each other. Any thread may call it.

@@ -1,9 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
 import NIOCore
 package import SynclineCacheCore
 package import SynclineCollectionCore
 import SynclineLoopSupport
 import SynclinePorts
-// SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
 
 /// A command for collections, with its keys.
