@@ -43,6 +43,18 @@ struct FailoverTests {
         }
     }
 
+    @Test func theSilenceOfOthersDoesNotCountDuringItsOwnPause() {
+        var watch = FailoverWatch(patience: .milliseconds(5_000))
+        let steps: [(second: UInt64, reaches: Bool, isLinked: Bool)] = [
+            (0, true, true), (12, false, true), (13, true, true), (14, false, true), (16, false, false),
+            (17, true, false), (21, true, true),
+        ]
+        for step in steps {
+            watch.note(reachesMajority: step.reaches, now: .zero + .milliseconds(step.second * 1_000))
+            #expect(watch.isLinked == step.isLinked, "\(step)")
+        }
+    }
+
     @Test func beforeRuleSetNineTheFirstMemberThatServesIsNamed() {
         var watch = FailoverWatch(patience: .zero)
         let view = CacheView(version: 3, members: members)

@@ -19,6 +19,7 @@ package struct FailoverWatch: Sendable {
     private var hasHadLease = false
     private var lacksLeaseSince: Instant?
     private var cutOffUntil = Instant.zero
+    private var lacksMajoritySince: Instant?
     private var unlinkedUntil = Instant.zero
     private var answeredVersion: UInt64 = 0
     private var last: (version: UInt64, isCandidate: Bool, at: Instant)?
@@ -46,7 +47,9 @@ package struct FailoverWatch: Sendable {
     }
 
     package mutating func note(reachesMajority: Bool, now: Instant) {
-        if !reachesMajority { unlinkedUntil = now + patience }
+        // A node whose own disk has held it up has heard nobody, so this time too counts from when it notices.
+        lacksMajoritySince = reachesMajority ? nil : lacksMajoritySince ?? now
+        if let since = lacksMajoritySince, now.since(since) * 4 >= patience { unlinkedUntil = now + patience }
         isLinked = now >= unlinkedUntil
     }
 
