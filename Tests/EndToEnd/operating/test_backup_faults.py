@@ -172,7 +172,14 @@ def test_a_survivor_replaces_a_lost_majority_and_no_other_data_gets_in(cluster):
     for node in cluster[:2]:
         shutil.rmtree(node.data)
         restore_node(node, path, "--time", moment)
-    for node in cluster:
+    # Until a majority runs, nobody can fill an empty node, and the first node would found an empty cluster.
+    cluster.write("node-1.log", "")
+    cluster[1].start(wait=False)
+    logged(cluster[1], "the node started")
+    for node in cluster[0], cluster[2]:
+        empty = cluster.path(f"empty-{node.name}")
+        assert "Run syncline restore" in run(*node.command(), "--data-dir", empty, status=1).stderr
+    for node in cluster[0], cluster[2]:
         node.start(wait=False)
     cluster[0].wait_ready()
     check(cluster[0], "second")
@@ -189,11 +196,6 @@ def test_a_survivor_replaces_a_lost_majority_and_no_other_data_gets_in(cluster):
             restore_node(third, path, "--time", other_time)
             cluster.write("node-2.log", "")
             third.start(wait=False)
-    assert "Run syncline restore" in run(*third.command(), status=1).stderr
-    # The first node would otherwise found an empty cluster.
-    cluster[0].kill()
-    assert "Run syncline restore" in run(*cluster[0].command(), "--data-dir", cluster.path("empty"), status=1).stderr
-    cluster[0].start()
     for more in [], ["--cluster-id", report["cluster"]]:
         third.flags = ["--accept-data-loss", *more]
         third.start()
@@ -203,7 +205,11 @@ def test_a_survivor_replaces_a_lost_majority_and_no_other_data_gets_in(cluster):
         third.kill()
         shutil.rmtree(third.data)
         eventually("a rebuilt node gets a later incarnation", lambda met=incarnation: time.time() > met + 1)
-    # At level 2 it wants to join instead, which the one node that is left cannot grant.
+    # Without that flag it joins as a new member, which takes a majority.
+    third.flags = []
+    third.start()
+    check(third, "second")
+    third.kill()
     cluster[0].kill()
     shutil.rmtree(cluster[0].data)
     cluster[0].start(wait=False)
