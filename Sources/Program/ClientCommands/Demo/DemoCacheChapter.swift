@@ -65,6 +65,8 @@ struct DemoCacheChapter {
             throw DemoFailure("the copies contradict each other: \(found.joined(separator: " "))")
         }
         for (state, expected) in zip(found, states) where state != expected && state != "I" {
+            // A new leader of the shard drops all copies, so the next reader has the only one.
+            if state == "E", expected == "S" { continue }
             throw DemoFailure("a node has its copy in state \(state), not \(expected)")
         }
     }
