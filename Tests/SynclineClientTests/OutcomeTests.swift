@@ -69,6 +69,22 @@ struct OutcomeTests {
         await server.stop()
     }
 
+    @Test("a change of a queue's settings is sent once, so that it cannot undo a later one")
+    func settings() async throws {
+        let server = try await LoopbackServer.start { _, _ in .close }
+        let client = client(server.port, configuration { $0.requestTimeout = .seconds(5) })
+        let queue = client.queue("q")
+        let errors = [
+            await #expect(throws: SynclineError.self) { try await queue.pause(.publish) },
+            await #expect(throws: SynclineError.self) { try await queue.resume(.publish) },
+            await #expect(throws: SynclineError.self) { try await queue.update(QueueOptions()) },
+        ]
+        #expect(errors.allSatisfy { $0?.outcome == .unknown })
+        #expect(["PAUSE", "RESUME", "UPDATE"].map { server.received("QUEUE.\($0)").count } == [1, 1, 1])
+        await client.close()
+        await server.stop()
+    }
+
     @Test("a repeat that the deadline cuts short keeps the refusal before it, with an unknown outcome")
     func cutShort() async throws {
         let refused = Mutex<Set<String>>([])

@@ -133,7 +133,7 @@ public struct Queue: Sendable {
 
     /// Changes the settings that are named and leaves the others. Messages keep the lifetime they were published with.
     public func update(_ options: QueueOptions) async throws(SynclineError) {
-        _ = try await call(options.command("QUEUE.UPDATE", name))
+        try await change(options.command("QUEUE.UPDATE", name))
     }
 
     /// Returns the depths, totals and settings, or nil if the queue does not exist.
@@ -143,12 +143,12 @@ public struct Queue: Sendable {
 
     /// Stops one side: publishes are refused with ``SynclineError/Code/paused``, or receives get nothing and wait.
     public func pause(_ side: QueueSide) async throws(SynclineError) {
-        _ = try await call(Command("QUEUE.PAUSE", name, side.rawValue.uppercased()))
+        try await change(Command("QUEUE.PAUSE", name, side.rawValue.uppercased()))
     }
 
     /// Ends a ``pause(_:)`` of that side.
     public func resume(_ side: QueueSide) async throws(SynclineError) {
-        _ = try await call(Command("QUEUE.RESUME", name, side.rawValue.uppercased()))
+        try await change(Command("QUEUE.RESUME", name, side.rawValue.uppercased()))
     }
 
     /// Removes every message in every state. The request is not resent if its answer is lost.
@@ -241,6 +241,11 @@ public struct Queue: Sendable {
     // MARK: Helpers
 
     func call(_ command: Command) async throws(SynclineError) -> RESPValue { try await client.queues.call(command) }
+
+    /// Is not repeated, because the first attempt could still arrive after the caller's next change.
+    private func change(_ command: Command) async throws(SynclineError) {
+        _ = try await client.queues.call(command, repeatable: .no)
+    }
 
     private func progress(of command: Command) async throws(SynclineError) -> RedriveProgress {
         try await Reply.redrive(client.queues.call(command, repeatable: .no), command.verb)
