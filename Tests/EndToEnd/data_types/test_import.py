@@ -177,3 +177,14 @@ def test_a_check_says_what_restricted_users_hide_from_it(real):
         printed = imported(node, url(real), "--check", env=access)
         assert all(f"cannot see {part}" in printed for part in ["keyspace", "the users", "the room"]), printed
         imported(node, url(real), env=access)
+
+
+def test_a_token_that_may_only_write_is_warned_that_nothing_was_compared(real):
+    ask(real, "SET plain 1|SADD tags a")
+    real.must("RPUSH", "jobs", *LARGE)
+    with node_with_tokens() as node:
+        begun(node.cluster)
+        access = {"SYNCLINE_AUTH_TOKEN": node.create_token("loader", "write cache:*")}
+        assert "3 keys were written but not compared" in imported(node, url(real), env=access)
+        client = node.resp()
+        same([client("DBSIZE"), client("LLEN", "jobs")], [3, len(LARGE)])

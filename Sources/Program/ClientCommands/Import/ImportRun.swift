@@ -36,8 +36,15 @@ struct ImportRun {
         let pass = KeyPass(source: source, target: target, label: "comparing ") { pair in
             if !refused.contains(pair.key.hash) { try await pair.compare() }
         }
+        var unreadable = 0
         let listed = try await pass.run { key, verdict in
-            if case .failure(let difference) = verdict { report.count(key, difference: difference) }
+            guard case .failure(let difference) = verdict else { return }
+            if difference.code == "NOPERM" { unreadable += 1 } else { report.count(key, difference: difference) }
+        }
+        if unreadable > 0 {
+            report.warnings.append(
+                "\(counted(unreadable, "key", were: "written")) but not compared, because the token may not read"
+            )
         }
         if report.different > 0 {
             report.problems.append(

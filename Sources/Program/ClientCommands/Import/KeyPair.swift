@@ -103,11 +103,11 @@ struct KeyPair {
         }
     }
 
-    /// Returns nil if the target has another type there.
+    /// Returns nil if the target has another type there, or may not be read.
     private func heldMembers(of type: CollectionType) async throws -> Int? {
         do {
             return try await target.withLink { try await $0.ask(type.commands.count, key: key.name) }.int.map(Int.init)
-        } catch let refusal as ImportRefusal where refusal.code == "WRONGTYPE" {
+        } catch let refusal as ImportRefusal where ["WRONGTYPE", "NOPERM"].contains(refusal.code) {
             return nil
         }
     }

@@ -56,7 +56,8 @@ struct KeyWriter {
         do {
             try await link.ask("DEL", key: name)
             for batch in collection.batches(building: name) { try await link.send(batch) }
-            guard try await link.ask(collection.type.commands.count, key: name).int == Int64(collection.count) else {
+            let count = try await unlessRefused { try await link.ask(collection.type.commands.count, key: name).int }
+            if let count, count != collection.count {
                 throw ImportRefusal(reason: "it was evicted or changed in Syncline while it was written")
             }
             try await link.send([expiry(of: name)])
