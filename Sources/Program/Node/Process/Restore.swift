@@ -76,6 +76,10 @@ package final class Restore: Sendable {
         )
         for (number, voters) in map.placement.enumerated() {
             let (shard, isHeld) = (ShardID(UInt16(number)), voters.contains(directory.node))
+            guard isHeld || header.isSalvaged || header.features == nil else {
+                try reader.withLock { try $0.skipShard() }
+                continue
+            }
             var state = try state(of: shard, before: point)
             // A node also serves the keys of the shards that it does not hold.
             if header.features == nil {
