@@ -95,26 +95,3 @@ private struct Tally {
         return Problem(kind, ([done] + open + not).joined(separator: "; "))
     }
 }
-
-extension CacheService {
-    /// - Parameter isBegun: Whether the script has removed any key already.
-    func remove(_ sweep: KeySweep, after count: Int = 0, isBegun: Bool, _ completion: @escaping (Problem?) -> Void) {
-        let steps = sweep.batch(after: count)
-        guard !steps.isEmpty else { return completion(nil) }
-        port.commit(CacheTransaction(steps), through: nil, CacheWriteOptions(timeout: timeout)) { [self] result in
-            let problem: Problem
-            switch result {
-            case .committed:
-                return turns.take { self.remove(sweep, after: count + steps.count, isBegun: true, completion) }
-            case .conflict: problem = .unanswered
-            case .refused(let refusal): problem = Problem(refusal)
-            case .failed(let failure): problem = Problem(failure)
-            }
-            let text = "\(count) of the script's \(sweep.removed.count) keys were removed before a batch failed"
-            completion(
-                isBegun
-                    ? Problem(problem.kind == .unknown ? .unknown : .partlyDone, "\(text) (\(problem.line))") : problem
-            )
-        }
-    }
-}

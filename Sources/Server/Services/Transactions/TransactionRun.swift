@@ -317,12 +317,12 @@ final class TransactionRun {
     private func sweepFirst(_ sweep: KeySweep, on conditions: [TransactionStep]) {
         commit(conditions) { [self] _ in
             release()
-            service.remove(sweep, isBegun: false) { [self] problem in
+            SweepRemoval(of: sweep, by: service, isBegun: false) { [self] problem in
                 if let problem { return end(.failed(problem)) }
                 hasSwept = true
                 renewDeadline()
                 commit()
-            }
+            }.begin()
         }
     }
 
@@ -382,7 +382,9 @@ final class TransactionRun {
         }
         guard let sweep = overlay.sweep else { return end(done) }
         release()
-        service.remove(sweep, isBegun: overlay.hasWrites) { self.end($0.map { .failed($0) } ?? done) }
+        SweepRemoval(of: sweep, by: service, isBegun: overlay.hasWrites) { problem in
+            self.end(problem.map(CacheResult.failed) ?? done)
+        }.begin()
     }
 
     func end(_ result: CacheResult) {
