@@ -46,6 +46,27 @@ struct LossTests {
         #expect(try other.say(contents) == before)
     }
 
+    @Test(
+        "so is what a transaction has taken, unless it has changed more",
+        arguments: [
+            ("LPOP l|LLEN l|LPOP none|BLPOP l 0", "a b c"), ("LPOP l|EXEC|MULTI|LPOP l|EXEC|MULTI|RPOP l", "a b c"),
+            ("LPOP l|INCR taken", "b c"), ("LPOP l|PUBLISH c m", "b c"),
+        ]
+    )
+    func goneTransaction(commands: String, left: String) throws {
+        let other = try CacheTalk(world)
+        let worker = try CacheTalk(world)
+        try other.say("RPUSH l a b c|RPUSH wanted \(left)")
+        world.cache.holds = true
+        try worker.say("GET slow|MULTI|\(commands)|EXEC")
+        world.cache.complete()
+        try #require(!world.cache.held.isEmpty)
+        try worker.close()
+        world.cache.holds = false
+        world.cache.completeAll()
+        #expect(try other.say("LRANGE l 0 -1") == other.say("LRANGE wanted 0 -1"))
+    }
+
     @Test("so are answers that wait for their turn, however long, but not those that were sent or were not wanted")
     func waitingAnswers() throws {
         let other = try CacheTalk(world)
@@ -124,6 +145,13 @@ struct LossTests {
             CacheWorld(scripts: ScriptStore(peers: SilentPeer()), channels: ChannelHub(peers: SilentPeer()))
         )
         #expect(try !talk.say(commands + "|PING").contains("PONG"))
+        #expect(try talk.heardLater().hasSuffix("+PONG/"))
+    }
+
+    @Test("pipelined transactions that only publish wait for the other nodes together")
+    func publishingPipeline() throws {
+        let talk = try CacheTalk(CacheWorld(channels: ChannelHub(peers: SilentPeer())))
+        try talk.say(String(repeating: "MULTI|PUBLISH c m|EXEC|", count: 20) + "PING")
         #expect(try talk.heardLater().hasSuffix("+PONG/"))
     }
 

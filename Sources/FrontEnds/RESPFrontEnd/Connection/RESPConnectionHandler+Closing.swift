@@ -40,6 +40,9 @@ extension RESPConnectionHandler {
     /// Waits for the last answer to a client that has gone, so that the members return in their order.
     func putBackPops() {
         guard entry == nil, flights.isEmpty else { return }
+        for (slot, result) in riders.takeResults() where !replyMode.silences(slot) {
+            pops.noteWritten(result.poppedInTransaction)
+        }
         for popped in pops.takeAll() { cache?.putBack(popped) }
     }
 

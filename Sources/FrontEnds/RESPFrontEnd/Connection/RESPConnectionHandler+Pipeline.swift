@@ -71,9 +71,9 @@ extension RESPConnectionHandler {
         case .result(let result, let form): write(result, as: form)
         case .queue(let result, let shape): write(result, shape)
         case .cache(.failed(let problem), let shape) where prefersHangUp(to: problem, as: shape): hangUp()
-        case .popped(let result, let shape, let popped):
+        case .popped(let reply, let popped):
             if !isSilenced { pops.noteWritten(popped) }
-            write(.cache(result, shape))
+            write(reply)
         case .cache(let result, let shape):
             guard result.weight > LongOutput.copiedBytes else { return write(result, shape) }
             var output = LongOutput(version: writer.version)
@@ -219,7 +219,7 @@ extension RESPConnectionHandler {
     /// Takes the answer for slot `number`, unless the connection has gone. Only the slow log asks for `request`.
     func answer(_ number: UInt64, _ reply: SlotReply, to request: @autoclosure () -> ServiceRequest? = nil) {
         guard context != nil, let (id, commands, arrived, wasWait) = replies.endFlight(number) else {
-            if case .popped(_, _, let popped) = reply, !replyMode.silences(number) { pops.noteWritten(popped) }
+            if case .popped(_, let popped) = reply, !replyMode.silences(number) { pops.noteWritten(popped) }
             return putBackPops()
         }
         let reply = wasWait ? waitEnded(reply) : reply

@@ -237,7 +237,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
             case .inFlight(.wait(let call)): caller.cancel(call)
             case .inFlight(.pop(let wait)): wait.abandon()
             case .inFlight(.receive(let call, _)): caller.cancel(call)
-            case .answered(.popped(_, _, let popped)): if !isSilenced { pops.noteWritten(popped) }
+            case .answered(.popped(_, let popped)): if !isSilenced { pops.noteWritten(popped) }
             // Delivered, and never sent.
             case .answered(.queue(.received(let messages), .receive(_, let queue))):
                 caller.giveBack(inParts: messages.map(\.delivery.receipt), of: queue)

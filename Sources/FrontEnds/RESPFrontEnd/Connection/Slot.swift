@@ -54,8 +54,8 @@ enum SlotReply {
     case result(ServiceResult, RESPOperation)
     indirect case queue(QueueResult, QueueShape)
     case cache(CacheResult, CacheShape)
-    /// The result of a pop, with what has to be put back if the client does not get it.
-    indirect case popped(CacheResult, CacheShape, PoppedMembers)
+    /// The answer to pops, with what has to be put back if the client does not get it.
+    indirect case popped(SlotReply, [PoppedMembers])
     case error(String)
     /// An error after which the connection cannot go on.
     case fatal(String)
@@ -66,7 +66,7 @@ enum SlotReply {
 
     init(_ result: CacheResult, _ shape: CacheShape, to request: CacheRequest) {
         if case .collection = shape, let popped = request.popped(in: result) {
-            self = .popped(result, shape, popped)
+            self = .popped(.cache(result, shape), [popped])
         } else {
             self = .cache(result, shape)
         }
@@ -75,7 +75,7 @@ enum SlotReply {
     /// The cache's result, which may be large.
     @inline(__always) var cacheResult: CacheResult? {
         switch self {
-        case .cache(let result, _), .popped(let result, _, _): result
+        case .cache(let result, _), .popped(.cache(let result, _), _): result
         default: nil
         }
     }

@@ -22,7 +22,7 @@ struct UndeliveredPops {
 
     var isEmpty: Bool { unsent.isEmpty && doubtful.isEmpty }
 
-    mutating func noteWritten(_ popped: PoppedMembers) { unsent.append(popped) }
+    mutating func noteWritten(_ popped: [PoppedMembers]) { unsent += popped }
 
     /// Is due before what was written goes to the socket.
     mutating func send(to peer: Peer) {

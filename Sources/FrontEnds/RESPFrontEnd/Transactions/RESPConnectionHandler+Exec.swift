@@ -39,6 +39,7 @@ private final class Execution {
     var parts: ArraySlice<Part> = []
     var results: ArraySlice<CacheResult> = []
     var output = LongOutput(ByteBuffer())
+    var popped: [PoppedMembers] = []
     var reportBytes = 0
     /// Answers that come at once must not nest.
     var isWaiting = false
@@ -83,7 +84,7 @@ extension RESPConnectionHandler {
             execution.parts.append(part(id, command, in: execution.database, &execution.transaction))
             guard slice.isFull, let context else { continue }
             execution.leftovers = (budget.turns(on: context.eventLoop), [])
-            return takeTurn { self.plan(execution, queued) }
+            return takeTurn { if self.entry != nil { self.plan(execution, queued) } }
         }
         let (number, transaction) = (execution.number, execution.transaction)
         guard !transaction.requests.isEmpty || !transaction.checks.isEmpty else { return gather(execution, []) }
@@ -91,7 +92,9 @@ extension RESPConnectionHandler {
         let mayLead = execution.parts.allSatisfy { $0.endsWithCommit }
         perform(request, as: .exec, slot: number, askedAt: queued.slot, mayLead: mayLead) { result in
             switch withExtendedLifetime(queued, { result }) {
-            case .transacted(let done): self.gather(execution, done.results, to: request)
+            case .transacted(let done):
+                execution.popped = result.poppedInTransaction
+                self.gather(execution, done.results, to: request)
             case .checkFailed: self.answer(number, .written(self.nilArray), to: .cache(request))
             default: self.answer(number, .cache(result, .plain), to: .cache(request))
             }
@@ -200,13 +203,18 @@ extension RESPConnectionHandler {
             }
         }
         guard !execution.isWaiting else { return }
-        answer(execution.number, .written(execution.output), to: request.map { .cache($0) })
+        let reply = SlotReply.written(execution.output)
+        answer(
+            execution.number,
+            execution.popped.isEmpty ? reply : .popped(reply, execution.popped),
+            to: request.map { .cache($0) }
+        )
     }
 
-    /// Goes on after the loop has read its sockets, unless the client has gone by then.
+    /// Goes on after the loop has read its sockets.
     private func takeTurn(_ slice: @escaping () -> Void) {
         guard let context else { return }
-        budget.turns(on: context.eventLoop).take { if self.entry != nil { slice() } }
+        budget.turns(on: context.eventLoop).take(slice)
     }
 }
 

@@ -36,6 +36,8 @@ struct Riders {
 
     func hasResult(after slot: UInt64) -> Bool { !results.isEmpty && slot < end }
 
+    mutating func takeResults() -> [(slot: UInt64, result: CacheResult)] { exchange(&results, with: []).reversed() }
+
     mutating func takeResult(of slot: UInt64) -> CacheResult? {
         guard results.last?.slot == slot else { return nil }
         defer { if results.isEmpty { results = [] } }

@@ -41,6 +41,14 @@ package struct CollectionRequest: Sendable, Equatable {
 }
 
 extension CacheRequest {
+    fileprivate var isPop: Bool {
+        switch self {
+        case .write(_, .collection(let operation), _): operation.isPop
+        case .collections(let request): if case .popFirst = request.program { true } else { false }
+        default: false
+        }
+    }
+
     /// Returns what the request has taken, if it is a pop.
     package func popped(in result: CacheResult) -> PoppedMembers? {
         switch (self, result) {
@@ -51,6 +59,19 @@ extension CacheRequest {
             return PoppedMembers(from: keys[answers.count - 1], by: pop, answer: answer)
         default: return nil
         }
+    }
+}
+
+extension CacheResult {
+    /// What a transaction has taken, if it has changed nothing else. Putting that back undoes all of it.
+    package var poppedInTransaction: [PoppedMembers] {
+        guard case .transacted(let done) = self, done.messages.isEmpty else { return [] }
+        var found: [PoppedMembers] = []
+        for (request, result) in zip(done.requests, done.results) {
+            guard request.isPop || !request.readKeys.isEmpty else { return [] }
+            if let popped = request.popped(in: result) { found.append(popped) }
+        }
+        return found
     }
 }
 

@@ -49,7 +49,11 @@ struct TransactionPlan {
         }
         guard !forwarded.isEmpty else {
             return requests.contains {
-                if case .script(let call) = $0 { !call.isReadOnly } else { !$0.writtenKeys.isEmpty }
+                switch $0 {
+                case .script(let call): !call.isReadOnly
+                case .publish: true
+                default: !$0.writtenKeys.isEmpty
+                }
             }
         }
         return forwarded.allSatisfy(isLogged)
