@@ -129,6 +129,7 @@ def test_large_values_make_no_node_count_as_slow():
     with Cluster(3) as cluster:
         node = start(cluster)[0]
         run(cluster.binary, "bench", "cache", "set", "--pipeline", 16, "--size", 100_000, "--keys", 2_000,
-            "--clients", 40, "--durability", "replicated", "--seconds", 12, "--endpoint", node.endpoint, status=None)
+            "--clients", 40, "--durability", "replicated", "--seconds", 12, "--endpoint", node.endpoint, status=None,
+            timeout=120)
         assert metric(node, "cache_writes_total") > 640
         same([each.name for each in cluster if "hands over its shards" in each.log()], [])

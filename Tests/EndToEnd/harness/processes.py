@@ -26,9 +26,9 @@ def spawn(*words, env={}, **options):
     return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *map(str, words)], env=environment(env), **options)
 
 
-def run(*words, env={}, input="", status=0, **options):
+def run(*words, env={}, input="", status=0, timeout=DEADLINE, **options):
     """Runs a command, which must end with `status` unless that is None. The result has `stdout` and `stderr`."""
     done = subprocess.run(list(map(str, words)), env=environment(env), input=input, capture_output=True,
-                          errors="replace", timeout=DEADLINE, **options)
+                          errors="replace", timeout=timeout, **options)
     assert status in (None, done.returncode), f"{words} ended with {done.returncode}:\n{done.stdout}{done.stderr}"
     return done
