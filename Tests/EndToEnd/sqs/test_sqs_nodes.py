@@ -47,7 +47,8 @@ def test_requests_get_503_until_the_last_node_is_upgraded(level_3_program):
         sqs = endpoint(cluster[0]).client()
         early = Queue(sqs, "early")
         for action in Queue(sqs, "later").create, early.send, early.receive:
-            with refused("ServiceUnavailable", "upgrade", status=503):
+            # The words depend on whether the old node leads the shard.
+            with refused("ServiceUnavailable", ("upgrade", "older version"), status=503):
                 action()
         cluster[2].binary = cluster.binary
         cluster[2].restart()

@@ -82,14 +82,16 @@ def nodes(count: int, *flags: object, signed: bool = False, tls: bool = False) -
 
 @contextlib.contextmanager
 def refused(kind: str, *words: object, status: int = 400) -> Iterator[None]:
-    """Expects an error of this type, with its code, whose message has the words."""
+    """Expects an error of this type, with its code, whose message has the words, or one of each tuple."""
     try:
         yield
     except ClientError as refusal:
         error, answered = refusal.response["Error"], refusal.response["ResponseMetadata"]["HTTPStatusCode"]
         expected = (status, kind, CODES.get(kind, kind), "Sender" if status < 500 else "Receiver")
         same((answered, error.get("QueryErrorCode"), error["Code"], error.get("Type")), expected)
-        assert all(str(word) in error["Message"].replace(",", "") for word in words), (words, error["Message"])
+        for word in words:
+            choices = word if isinstance(word, tuple) else (word,)
+            assert any(str(each) in error["Message"].replace(",", "") for each in choices), (word, error["Message"])
     else:
         raise AssertionError(f"the request succeeded instead of getting {kind}")
 
