@@ -55,6 +55,7 @@ extension RealProcesses {
         func ownerReturns() throws {
             try withCluster(settings: Self.settings, budget: .seconds(120)) { cluster in
                 let owner = cluster.nodes[0]
+                try cluster.waitForPreferredLeaders()
                 try write(owner, "new")
                 try owner.kill()
                 try expect("old", on: Array(cluster.nodes[1...]))
@@ -73,6 +74,7 @@ extension RealProcesses {
             let redis = try RedisProcess.start()
             try withCluster(settings: Self.settings + redis.settings, budget: .seconds(120)) { cluster in
                 let owner = cluster.nodes[0]
+                try cluster.waitForPreferredLeaders()
                 try write(owner, "new")
                 let old = Dictionary(uniqueKeysWithValues: (0..<Self.keys).map { ("l\($0)", "old") })
                 try eventually("Redis has what is logged") { try redis.contents() == old }
@@ -93,6 +95,7 @@ extension RealProcesses {
         func writtenOver() throws {
             try withCluster(settings: Self.settings, budget: .seconds(120)) { cluster in
                 let owner = cluster.nodes[2]
+                try cluster.waitForPreferredLeaders()
                 try write(owner, "new")
                 try owner.kill()
                 let other = try cluster.nodes[0].connect()
@@ -117,6 +120,7 @@ extension RealProcesses {
         @Test("all nodes are killed at once, and killed again while they put back what they had journalled")
         func allKilled() throws {
             try withCluster(settings: Self.settings, budget: .seconds(120)) { cluster in
+                try cluster.waitForPreferredLeaders()
                 try write(cluster.nodes[1], "new", keys: 10)
                 for (number, node) in cluster.nodes.enumerated() {
                     let connection = try node.connect()
