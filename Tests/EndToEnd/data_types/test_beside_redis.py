@@ -9,9 +9,9 @@ import pytest
 from harness import Refusal
 from support.bank import transaction
 from support.certificates import metric
-from support.data_types import contents, fill_collections
+from support.data_types import SCRIPT, contents, fill_collections
 
-# A letter stands for a key of that type, `k` for one of any, and `a|b` for a choice. CollectionCoreTests has all
+# A letter stands for a key of that type, `k` for one of any, and `a|b` for a choice. RedisCommandsTests has all
 # options of all commands, so these only have to take every path through the cluster.
 FORMS = [form.split() for form in """
 HSET h name count name count; HSETNX|HINCRBY h name count; HGET|HEXISTS|HDEL h name; HMGET h name name; HLEN|HKEYS h
@@ -30,13 +30,6 @@ WORDS = {"count": range(5), "index": [0, 1, 7, -1, -3, 250], "name": [f"m{number
          **{kind: [f"{kind}{number}" for number in range(3)] for kind in "hszlxb"}}
 WORDS["k"] = [key for kind in "hszlxb" for key in WORDS[kind]]
 UNORDERED = {"HKEYS", "SMEMBERS", "SUNION", "SINTER", "SDIFF"}
-SCRIPT = """local answers = {}
-for at, line in ipairs(ARGV) do
-  local words = {}
-  for word in string.gmatch(line, '%S+') do words[#words + 1] = word end
-  answers[at] = redis.pcall(unpack(words))
-end
-return answers"""
 
 
 def command(chance):

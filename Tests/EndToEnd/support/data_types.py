@@ -7,6 +7,14 @@ from .cache import pipeline
 
 READS = {"string": ["GET"], "hash": ["HGETALL"], "set": ["SMEMBERS"], "zset": ["ZRANGE", 0, -1, "WITHSCORES"],
          "list": ["LRANGE", 0, -1], "stream": ["XRANGE", "-", "+"]}
+# Each argument is a command.
+SCRIPT = """local answers = {}
+for at, line in ipairs(ARGV) do
+  local words = {}
+  for word in string.gmatch(line, '%S+') do words[#words + 1] = word end
+  answers[at] = redis.pcall(unpack(words))
+end
+return answers"""
 
 
 def fill_collections(client, suffix, count):
