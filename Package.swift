@@ -147,7 +147,6 @@ let inner: [Target] = [
         ["Primitives", "RaftCore", "PlacementCore", "Wire", "CChecksum"],
         server + planted
     ),
-    module("Sources/FrontEnds/CollectionCommands", ["Primitives", "CollectionCore", "ScriptCore"]),
     module("Sources/Proof/SimFiles", ["Primitives", "Storage"]),
 
     cModule("Tests/Support/CSerialTests"),
@@ -157,7 +156,7 @@ let inner: [Target] = [
     tests("RaftCoreTests", ["RaftCore", "Primitives"], server + planted),
     tests("LockCoreTests", ["LockCore", "Primitives", "ScriptTesting"], light + planted, data: "Scripts"),
     tests("QueueCoreTests", ["QueueCore", "Primitives", "ScriptTesting"], light, data: "Scripts"),
-    tests("CollectionCoreTests", ["CollectionCore", "CollectionCommands", "Primitives", "ScriptCore"]),
+    tests("CollectionCoreTests", ["CollectionCore", "Primitives", "ScriptTesting"]),
     tests("CacheCoreTests", ["CacheCore", "CollectionCore", "Primitives", "ScriptTesting"], server + removable),
     tests("AccessCoreTests", ["AccessCore", "Primitives"]),
     tests("ScriptCoreTests", ["ScriptCore", "ScriptTesting"], data: "Scripts"),
@@ -193,11 +192,16 @@ let simulated: [Target] = [
         ],
         server + planted
     ),
+    module("Sources/Client/RESP", [nioCore], common),
+    module(
+        "Sources/FrontEnds/RedisCommands",
+        cores + ["ScriptCore", "RESP", "Formats", "Telemetry", "Ports", "Services", nioCore, logging]
+    ),
     module(
         "Sources/Proof/Simulator",
         cores + [
             "ScriptCore", "LoopSupport", "Telemetry", "Wire", "Storage", "SimFiles", "Ports", "Engine", "Services",
-            nioCore, logging,
+            "RESP", "RedisCommands", nioCore, logging,
         ],
         server + planted
     ),
@@ -208,11 +212,10 @@ let simulated: [Target] = [
 let frontEnds: [Target.Dependency] =
     cores + nio + [
         "ScriptCore", "RESP", "Formats", "LoopSupport", "Secrets", "Telemetry", "HTTPServer", "Ports", "Services",
-        "Encryption", "Catalogue", "RESPFrontEnd", "HTTPFrontEnd", nioHTTP, nioEmbedded, logging,
+        "Encryption", "Catalogue", "RedisCommands", "RESPFrontEnd", "HTTPFrontEnd", nioHTTP, nioEmbedded, logging,
     ]
 
 let outer: [Target] = [
-    module("Sources/Client/RESP", [nioCore], common),
     module("Sources/Client/SynclineClient", nio + clientTraits + ["RESP", nioSSL, nioTLS, asn1, logging], common),
 
     module(
@@ -247,7 +250,7 @@ let outer: [Target] = [
         "Sources/FrontEnds/RESPFrontEnd",
         cores + nio + [
             "ScriptCore", "RESP", "Formats", "LoopSupport", "Secrets", "Telemetry", "TLS", "Ports", "Services",
-            "Catalogue", "CollectionCommands", logging,
+            "Catalogue", "RedisCommands", logging,
         ]
     ),
     module(
@@ -345,6 +348,7 @@ let outer: [Target] = [
         swiftSettings: common
     ),
     tests("ServicesTests", frontEnds + ["FrontEndSupport"]),
+    tests("RedisCommandsTests", cores + ["Services", "RedisCommands", "Simulator", "ScriptTesting"]),
     tests("CatalogueTests", frontEnds + ["FrontEndSupport"]),
     tests("RESPFrontEndTests", frontEnds + ["FrontEndSupport"], data: "Scripts"),
     tests("HTTPFrontEndTests", frontEnds + ["FrontEndSupport"], data: "Scripts"),

@@ -5,6 +5,7 @@ import NIOHTTP1
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRESP
+import SynclineRedisCommands
 import Testing
 
 @testable import SynclineCatalogue
@@ -137,9 +138,9 @@ struct CatalogueTests {
 
     private func request(_ line: String) throws -> ServiceRequest {
         let command = command(line)
-        let id = try #require(CommandTable.shared.find(command.text(0))).id
+        let id = try #require(CommandTable.shared.find(command.text(0)))
         let request = try command.withArguments { words in
-            try CommandTable.shared.operation(id, words)?.request(command, words, defaultTTL: 0)
+            try id.operation(for: words)?.request(command, words, defaultTTL: 0)
         }
         return try #require(request)
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineRedisCommands
 
 @testable import SynclineCatalogue
 @testable import SynclineFormats
@@ -11,7 +12,7 @@ enum CommandsPage {
     private static let introduction = """
         # Commands and routes
 
-        <!-- This page is generated from Sources/FrontEnds/Catalogue/Operations. Change the text there. -->
+        <!-- This page is generated from Sources/FrontEnds/Catalogue and RedisCommands. Change the text there. -->
 
         By default any node answers any request, by the Redis protocol (RESP2 or RESP3, port 7700) or HTTP (port 7701).
         [LOCKS.md](LOCKS.md), [QUEUES.md](QUEUES.md) and [CACHE.md](CACHE.md) explain what the operations promise.
@@ -31,6 +32,10 @@ enum CommandsPage {
           queue needs more; [SECURITY.md](SECURITY.md#permissions) has those rules and the ones for Redis' commands.
         """
 
+    private static let redisCommands = """
+        These behave as in Redis. [REDIS.md](REDIS.md) lists the differences, the limits and what is missing.
+        """
+
     private static let errors = """
         Programs branch on the first word of a RESP error, or on the `code` of an HTTP [problem](#problem-object).
         After `UNKNOWN` the request may or may not have been carried out. After `PARTLYDONE`, and after `STALE` with
@@ -42,10 +47,8 @@ enum CommandsPage {
         var parts = Catalogue.sections.map { section in
             (section.name.prefix(1).uppercased() + section.name.dropFirst(), section.operations.flatMap(describe))
         }
-        parts.append(("Redis commands for values", [commands(CommandTable.values)]))
-        parts.append(("Transactions and scripts", [commands(CommandTable.transactions)]))
-        parts.append(("Watches and subscriptions", [commands(CommandTable.pushes)]))
-        parts.append(("Connection commands", [commands(CommandTable.connection)]))
+        parts.append(("Watches and nodes", [commands(CommandTable.uncatalogued)]))
+        parts.append(("Redis commands", [redisCommands] + Command.groups.flatMap { ["### \($0)", commands($1)] }))
         parts.append(("Objects", OpenAPIDocument.definitions.flatMap(describe)))
         let kinds = Problem.Kind.allCases.map { Problem($0, "") }.map {
             [code($0.firstWord), code($0.code), String($0.status), $0.kind.names.title]
@@ -57,8 +60,8 @@ enum CommandsPage {
 
     private static func describe(_ operation: APIOperation) -> [String] {
         let route = operation.route.map { "\($0.method.rawValue) \($0.path)" }
-        let usage = operation.command.map { command in
-            [CommandTable.shared[command.id].name, RESPOperation(operation).syntax].filter { !$0.isEmpty }
+        let usage = operation.commandName.map { name in
+            [name, RESPOperation(operation).syntax].filter { !$0.isEmpty }
                 .joined(separator: " ")
         }
         let fields = zip(operation.fields, operation.fields.properties).map { field, property in
@@ -126,8 +129,8 @@ enum CommandsPage {
         }
     }
 
-    private static func commands(_ rows: [CommandDescription]) -> String {
-        table(["command", "what it does"], rows.map { [code($0.usage), $0.summary] })
+    private static func commands(_ rows: [Command]) -> String {
+        table(["command", "what it does"], rows.map { [code($0.usage), $0.type == nil ? $0.summary : ""] })
     }
 
     /// Columns in which nothing stands are left out.

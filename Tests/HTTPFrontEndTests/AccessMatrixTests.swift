@@ -7,6 +7,7 @@ import SynclineAccessCore
 import SynclineLockCore
 import SynclinePrimitives
 import SynclineQueueCore
+import SynclineRedisCommands
 import SynclineReplica
 import SynclineSecrets
 import Testing

@@ -227,9 +227,9 @@ struct CacheCommandTests {
         let talk = try CacheTalk(CacheWorld(), protocol: 3)
         let longest = String(repeating: "a", count: 8_192)
         #expect(try talk.say("KEYS \(longest)") == "*0/")
-        #expect(try talk.say("KEYS \(longest)a") == "-ERR a pattern has at most 8192 bytes/")
-        #expect(try talk.say("SCAN 0 MATCH \(longest)a") == "-ERR a pattern has at most 8192 bytes/")
-        let refusal = "-ERR a client may track 1024 prefixes of at most 4096 bytes/"
+        #expect(try talk.say("KEYS \(longest)a") == "-LIMIT a pattern has at most 8192 bytes/")
+        #expect(try talk.say("SCAN 0 MATCH \(longest)a") == "-LIMIT a pattern has at most 8192 bytes/")
+        let refusal = "-LIMIT a client may track 1024 prefixes of at most 4096 bytes/"
         let prefix = String(repeating: "p", count: 4_096)
         #expect(try talk.say("CLIENT TRACKING on BCAST PREFIX \(prefix)p") == refusal)
         let many = (0..<1_025).map { "PREFIX \($0 + 10_000)" }.joined(separator: " ")
@@ -379,7 +379,7 @@ struct CacheCommandTests {
         let talk = try CacheTalk()
         let long = [UInt8](repeating: 0x61, count: CacheLimits.keyBytes + 1)
         let key = Array(long.dropLast())
-        let refused = Array("-ERR a key may have 4096 bytes; nothing was done\r\n".utf8)
+        let refused = Array("-LIMIT a key may have 4096 bytes; nothing was done\r\n".utf8)
         for words in [["GET"], ["DEL"], ["STRLEN"], ["MGET"], ["INCR"]] {
             #expect(try talk.say(words.map { Array($0.utf8) } + [long]) == refused)
         }
@@ -389,7 +389,7 @@ struct CacheCommandTests {
         #expect(try talk.say([Array("GET".utf8), key]) == Array("$1\r\n".utf8) + [1] + Array("\r\n".utf8))
         let value = [UInt8](repeating: 7, count: CacheLimits.valueBytes)
         #expect(try talk.say([Array("SET".utf8), [1], value]) == Array("+OK\r\n".utf8))
-        let tooLong = Array("-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n".utf8)
+        let tooLong = Array("-LIMIT string exceeds maximum allowed size (proto-max-bulk-len)\r\n".utf8)
         #expect(try talk.say("CONFIG GET proto-max-bulk-len") == "*2/$18/proto-max-bulk-len/$7/8388608/")
         for count in [1, 1 << 20, 20 << 20] {
             let longer = value + [UInt8](repeating: 7, count: count)

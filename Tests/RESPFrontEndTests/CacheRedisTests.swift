@@ -37,7 +37,7 @@ struct CacheRedisTests {
         "SCAN \"\"": Difference(redis: "*2/", ours: "-ERR invalid cursor/"),
         "SCAN -1": Difference(redis: "*2/", ours: "-ERR invalid cursor/"),
         // A value may have 8 MiB, not 512.
-        "SETRANGE far 8388608 x": Difference(redis: ":8388609/", ours: "-ERR string exceeds maximum allowed size"),
+        "SETRANGE far 8388608 x": Difference(redis: ":8388609/", ours: "-LIMIT string exceeds maximum allowed size"),
     ]
 
     private static let transactionDifferences: [String: Difference] = [
@@ -46,7 +46,7 @@ struct CacheRedisTests {
         // Redis 7.0 goes on after a nested MULTI. Valkey aborts, as we do.
         "Exec": Difference(redis: "*0/", ours: "-EXECABORT Transaction discarded because of previous errors./"),
         // No commit can hold all keys.
-        "FLUSHDB": Difference(redis: "+QUEUED/", ours: "-ERR Command not allowed inside a transaction/"),
+        "FLUSHDB": Difference(redis: "+QUEUED/", ours: "-UNSUPPORTED Command not allowed inside a transaction/"),
     ]
 
     /// In both versions of the protocol.

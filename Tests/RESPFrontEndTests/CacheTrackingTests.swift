@@ -107,6 +107,13 @@ struct CacheTrackingTests {
         #expect(try talk.heard() == Self.told("a"))
     }
 
+    @Test("a counter that comes to zero is an own change too", arguments: ["DECR a", "MULTI|DECR a|EXEC"])
+    func noLoopZero(change: String) throws {
+        let talk = try CacheTalk(protocol: 3)
+        try talk.say("SET a 1|CLIENT TRACKING ON NOLOOP|GET a")
+        #expect(try talk.say(change).hasSuffix(":0/") && talk.heard() == "")
+    }
+
     @Test("NOLOOP tells of another's change that came while this connection's own was under way")
     func noLoopRace() throws {
         let world = CacheWorld()

@@ -63,7 +63,7 @@ struct DatabaseTests {
         for number in 0..<count { talk.cache.store(CacheKey("k\(number)"), [1]) }
         let clear = "local all = redis.call('KEYS', 'k*') local n = redis.call('DEL', 'k1', unpack(all)) "
         for (rest, wanted, left) in [
-            ("redis.call('SET', 'done', n)", "-ERR a transaction may have", count), ("error('no')", "-ERR", count),
+            ("redis.call('SET', 'done', n)", "-LIMIT a transaction may have", count), ("error('no')", "-ERR", count),
             ("return {n, redis.call('EXISTS', 'k2'), #redis.call('KEYS', '*')}", "*3/:\(count)/:0/:0/", 0),
         ] {
             #expect(try (talk.say(words: "EVAL", clear + rest, "0") + talk.heardLater()).hasPrefix(wanted))

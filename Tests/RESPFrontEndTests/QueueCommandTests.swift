@@ -5,6 +5,7 @@ import Synchronization
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineReplica
 import Testing
 
@@ -355,8 +356,6 @@ struct QueueCommandTests {
         let docs = try talk.ask("COMMAND", "DOCS", "queue.publish")["queue.publish"]
         #expect(docs?["group"]?.string == "queue")
         #expect(docs?["arguments"]?.elements?.contains { $0["token"]?.string == "KEY" } == true)
-        let queue = CommandID.allCases.filter(\.isQueue)
-        #expect(queue.count == 24)
-        for id in CommandID.allCases { #expect(id.isQueue == (CommandTable.shared[id].family == .queue), "\(id)") }
+        #expect(CommandTable.shared.commands.count { $0.family == .queue } == 24)
     }
 }

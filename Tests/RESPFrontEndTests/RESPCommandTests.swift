@@ -10,6 +10,7 @@ import Testing
 @testable import SynclineCatalogue
 @testable import SynclineFrontEndSupport
 @testable import SynclineRESPFrontEnd
+@testable import SynclineRedisCommands
 
 @Suite("RESP commands")
 struct RESPCommandTests {
@@ -291,13 +292,12 @@ struct RESPCommandTests {
     @Test("the command table answers COMMAND, and every row is found by its name")
     func table() throws {
         let talk = try Conversation()
-        let count = CommandID.allCases.count
+        let count = CommandTable.shared.ids.count
         #expect(try talk.command("COMMAND", "COUNT") == ":\(count)\r\n")
         #expect(try talk.command("COMMAND").hasPrefix("*\(count)\r\n*10\r\n$4\r\nping\r\n:-1\r\n"))
         #expect(try talk.command("COMMAND", "INFO", "lock.release", "nope").hasSuffix("*-1\r\n") == false)
-        for id in CommandID.allCases {
-            #expect(CommandTable.shared[id].id == id)
-            #expect(CommandTable.shared.find(CommandTable.shared[id].name.lowercased())?.id == id)
+        for id in CommandTable.shared.ids {
+            #expect(CommandTable.shared.find(CommandTable.shared[id].name.lowercased()) == id)
         }
         let docs = try talk.command("COMMAND", "DOCS", "lock.acquire")
         #expect(docs.contains("$7\r\nsummary\r\n") && docs.contains("$5\r\ntoken\r\n$4\r\nWAIT\r\n"))

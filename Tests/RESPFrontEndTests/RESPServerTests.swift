@@ -51,7 +51,7 @@ struct RESPServerTests {
             let client = try await RawConnection(port: port)
             try await client.send("PING\r\nINFO\r\nPING\r\nCLUSTER INFO\r\nINFO clients\r\n")
             let text = try await client.until { $0.contains("watching_clients:0") && $0.contains("# Clients\r\nconn") }
-            for fact in ["redis_version:7.4.0", "redis_mode:standalone", "syncline_version:0.1.0", "cluster_enabled:0"]
+            for fact in ["redis_version:7.2.4", "redis_mode:standalone", "syncline_version:0.1.0", "cluster_enabled:0"]
             {
                 #expect(text.contains(fact + "\r\n"))
             }

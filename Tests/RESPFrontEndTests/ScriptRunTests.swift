@@ -115,7 +115,7 @@ struct ScriptRunTests {
         #expect(try talk.heard().hasPrefix("-ERR Script killed by user with SCRIPT KILL..."))
         try talk.say(words: "EVAL", endless, "0")
         world.loop.advanceTime(by: .milliseconds(2))
-        #expect(try talk.heard() == "-ERR the script ran for more than 1 ms (request-timeout-ms); nothing was done/")
+        #expect(try talk.heard() == "-LIMIT the script ran for more than 1 ms (request-timeout-ms); nothing was done/")
         #expect(try other.say("GET a|SCRIPT KILL") == "$-1/-NOTBUSY No scripts in execution right now./")
     }
 
@@ -130,9 +130,11 @@ struct ScriptRunTests {
         let talk = try CacheTalk()
         talk.cache.store(a, [UInt8](repeating: 0, count: CacheLimits.valueBytes))
         func run(_ script: String) throws -> String { try talk.say(words: "EVAL", script, "0") + talk.heardLater() }
-        #expect(try run("for i = 0, 4096 do redis.call('set', i, 1) end").hasPrefix("-ERR a transaction may have 4096"))
         #expect(
-            try run("for i = 1, 20 do redis.call('copy', 'a', i) end").hasPrefix("-ERR a transaction may read")
+            try run("for i = 0, 4096 do redis.call('set', i, 1) end").hasPrefix("-LIMIT a transaction may have 4096")
+        )
+        #expect(
+            try run("for i = 1, 20 do redis.call('copy', 'a', i) end").hasPrefix("-LIMIT a transaction may read")
         )
         let memory = talk.world.services.configuration.budget
         let all = try #require(memory.take(memory.limit))

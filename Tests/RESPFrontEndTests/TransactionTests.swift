@@ -36,12 +36,14 @@ struct TransactionTests {
     @Test("what may wait or concerns the connection is refused, and nothing of its transaction is done")
     func refused() throws {
         let talk = try CacheTalk()
-        let commands = [
-            "FLUSHALL", "LOCK.RELEASE x SESSION s", "QUEUE.PUBLISH q m", "AUTH x", "HELLO 3", "SUBSCRIBE c",
-            "CACHE.EVICT a", "LINE a", "SET a 1 LOCK l TOKEN 1", "SET a 1 DURABILITY THROUGH", "CLIENT REPLY OFF",
+        let ofRedis = ["FLUSHALL", "AUTH x", "HELLO 3", "SUBSCRIBE c", "CLIENT REPLY OFF"]
+        let own = [
+            "LOCK.RELEASE x SESSION s", "QUEUE.PUBLISH q m", "CACHE.EVICT a", "LINE a", "SET a 1 LOCK l TOKEN 1",
+            "SET a 1 DURABILITY THROUGH",
         ]
-        for command in commands {
-            let wanted = opening(1) + "-ERR Command not allowed inside a transaction/" + aborted
+        for command in ofRedis + own {
+            let code = own.contains(command) ? "ERR" : "UNSUPPORTED"
+            let wanted = opening(1) + "-\(code) Command not allowed inside a transaction/" + aborted
             #expect(try talk.say("MULTI|SET b 1|\(command)|EXEC") == wanted, "\(command)")
         }
         for command in ["PFADD l x", "WATCH a"] {
@@ -133,8 +135,8 @@ struct TransactionTests {
         let talk = try CacheTalk()
         talk.cache.hasOldNodes = true
         let refusal =
-            "-ERR several keys need all nodes at this version (syncline cluster upgrade), and in a new cluster all "
-            + "founders must have started once; nothing was done/"
+            "-UPGRADEFIRST several keys need all nodes at this version (syncline cluster upgrade), and in a new "
+            + "cluster all founders must have started once; nothing was done/"
         #expect(try talk.say("MSET a 1 b 2|MULTI|INCR a|EXPIRE a 9|EXEC") == "+OK/" + opening(2) + "*2/:2/:1/")
         #expect(try talk.say("MULTI|GET a|GET b|EXEC") == opening(2) + "*2/$1/2/$1/2/")
         #expect(try talk.say("MULTI|INCR a|INCR b|EXEC|RENAME a c") == opening(2) + refusal + refusal)
@@ -154,7 +156,8 @@ struct TransactionTests {
     func bounds() throws {
         let talk = try CacheTalk()
         let keys = (0...TransactionLimits.keys).map { "k\($0)" }.joined(separator: " ")
-        let tooLarge = "-ERR a transaction may have 4096 keys and 8 MiB for each shard, so split it; nothing was done/"
+        let tooLarge =
+            "-LIMIT a transaction may have 4096 keys and 8 MiB for each shard, so split it; nothing was done/"
         #expect(try talk.say("MULTI|DEL \(keys)|EXEC") == opening(1) + tooLarge)
         try talk.say("WATCH \(keys)|UNWATCH")
         #expect(try talk.heardLater() == "-LIMIT a connection may watch 4096 keys/+OK/")
@@ -169,14 +172,14 @@ struct TransactionTests {
         #expect(throws: Problem.self) { try QueuedTransaction(slot: 0).append(.set, large, from: budget) }
         talk.cache.store(a, [UInt8](repeating: 0, count: CacheLimits.valueBytes))
         try talk.say("MULTI|\(String(repeating: "STRLEN a|", count: 16))EXEC")
-        #expect(try talk.heardLater().hasPrefix("-ERR a transaction may read"))
+        #expect(try talk.heardLater().hasPrefix("-LIMIT a transaction may read"))
     }
 
     @Test("values that are too large to be read together are named as the reason")
     func largeRead() throws {
         let talk = try CacheTalk()
         talk.cache.snapshotRefusal = .tooLarge
-        let refusal = "-ERR a transaction may read 67108864 bytes of values at once, so split it; nothing was done/"
+        let refusal = "-LIMIT a transaction may read 67108864 bytes of values at once, so split it; nothing was done/"
         #expect(try talk.say("MULTI|GET a|GET b|EXEC") == opening(2) + refusal)
     }
 

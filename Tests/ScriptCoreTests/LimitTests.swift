@@ -34,7 +34,7 @@ struct LimitTests {
     )
     func growth(body: String) {
         let answer = host.eval("pcall(function() \(body) end) return 1")
-        #expect(answer.hasPrefix("-ERR the script needs more than \(Self.memory) bytes of memory script: "))
+        #expect(answer.hasPrefix("-LIMIT the script needs more than \(Self.memory) bytes of memory script: "))
         #expect(host.peakMemory <= Self.memory && host.machine.usedMemory == 0)
     }
 
@@ -83,12 +83,12 @@ struct LimitTests {
 
     @Test("strings, commands and replies have their own limits")
     func sizes() {
-        let string = "-ERR a string of a script may have at most \(ScriptLimits.string) bytes"
+        let string = "-LIMIT a string of a script may have at most \(ScriptLimits.string) bytes"
         #expect(Host().eval("return #('x'):rep(\(ScriptLimits.string + 1))").hasPrefix(string))
         let copies = "local s, t = ('x'):rep(1e5), {} for i = 1, 11 do t[i] = s end"
-        #expect(host.eval("\(copies) redis.call(unpack(t))").hasPrefix("-ERR a command of the script needs more"))
-        #expect(host.eval("\(copies) return t") == "-ERR the reply of a script may have at most \(Self.memory) bytes")
-        let values = "-ERR the reply of a script may have at most \(ScriptLimits.replyValues) values"
+        #expect(host.eval("\(copies) redis.call(unpack(t))").hasPrefix("-LIMIT a command of the script needs more"))
+        #expect(host.eval("\(copies) return t") == "-LIMIT the reply of a script may have at most \(Self.memory) bytes")
+        let values = "-LIMIT the reply of a script may have at most \(ScriptLimits.replyValues) values"
         #expect(host.eval("\(Self.doubled) return t") == values)
         #expect(host.eval("return {ok = ('x'):rep(7e4)}").count == 1 + 65_536)
     }
@@ -128,7 +128,7 @@ struct LimitTests {
     @Test("one operation that cannot pause has a limit of its own")
     func unbroken() {
         let source = "local s, t = ('1'):rep(1e5), {} for i = 1, 200 do t[i] = s end return math.max(unpack(t))"
-        #expect(host.eval(source).hasPrefix("-ERR one operation of the script takes too many steps"))
+        #expect(host.eval(source).hasPrefix("-LIMIT one operation of the script takes too many steps"))
     }
 
     // MARK: Depth

@@ -121,6 +121,7 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("collections", reaches: [.commitDone, .draftAtHome]),
         Self("collections-moving", reaches: [.commitDone]),
         Self("blocking-pops", reaches: [.popWaited, .popAbandoned]),
+        Self("commands", seeds: 8, reaches: [.everyCommandServed, .doubtResolved, .subscriberClosed]),
         Self("commits-lag", reaches: [.commitCrowded, .commitDecided]),
         Self("commits-redis", seeds: 8, reaches: [.redisFetched, .commitWithoutRedis, .commitDecided]),
         Self("commits-moving", seeds: 6, reaches: [.jointCommitted, .copyDeleted, .commitDecided]),

@@ -85,6 +85,17 @@ struct OutcomeTests {
         await server.stop()
     }
 
+    @Test("a limit of the cache keeps the code that older nodes gave it")
+    func cacheLimit() async throws {
+        let server = try await LoopbackServer.start { _, _ in .error("LIMIT too much") }
+        let client = client(server.port, configuration { _ in })
+        let ofCache = await #expect(throws: SynclineError.self) { try await client.cache.get("k") }
+        let ofQueue = await #expect(throws: SynclineError.self) { try await client.queue("q").stats() }
+        #expect(ofCache?.code == .invalid && ofQueue?.code == .limit)
+        await client.close()
+        await server.stop()
+    }
+
     @Test("a repeat that the deadline cuts short keeps the refusal before it, with an unknown outcome")
     func cutShort() async throws {
         let refused = Mutex<Set<String>>([])

@@ -15,15 +15,15 @@ struct LayerTests {
         ["HTTPServer", "Transport", "BackingStore"],
         ["Settings"],
         ["Engine", "Services"],
-        ["Catalogue", "CollectionCommands", "Simulator"],
-        ["RESPFrontEnd", "SQSFrontEnd", "HTTPFrontEnd"],
+        ["Catalogue", "RedisCommands"],
+        ["RESPFrontEnd", "SQSFrontEnd", "HTTPFrontEnd", "Simulator"],
         ["Node", "SynclineClient"],
         ["CommandSupport"],
         ["ClientCommands", "BenchCommands"],
         ["NodeCommands"],
         ["syncline", "syncline-sim"],
     ]
-    private static let pure = TidyTests.cores + ["ScriptCore", "CollectionCommands", "Wire"]
+    private static let pure = TidyTests.cores + ["ScriptCore", "Wire"]
     private static let foundationUsers = ["Secrets", "TLS", "Settings", "Engine", "Simulator"]
 
     private let sources = SourceTree.shared.swift.filter(\.isSource)

@@ -19,6 +19,7 @@ CONNECTIONS = 16
 CACHED = [f"cached:{number}" for number in range(100)]
 READER = "return redis.call('GET', KEYS[1])"
 READER_DIGEST = hashlib.sha1(READER.encode()).hexdigest()
+TRANSFER = "redis.call('DECR', KEYS[1]) return redis.call('INCR', KEYS[2])"
 MGET = "MGET of ten hits"
 BY_HTTP = "GET hit by HTTP"
 WITH_TOKEN = "SET EX with a token"
@@ -48,6 +49,9 @@ REQUESTS: dict[str, Callable[[str, int, int], bytes]] = {
     BY_HTTP: lambda client, place, number: http_get("/v1/cache/cached"),
     "nine GETs to one SET": mixed_request,
     "pipelined script": lambda client, place, number: cache_request("scripts", f"user:{client}:{place}", place),
+    "script over two shards": lambda client, place, number: encode("EVAL", TRANSFER, 2, "ada", "eve"),
+    "push": lambda client, place, number: encode("RPUSH", "waiting", BODY),
+    "BLMOVE": lambda client, place, number: encode("BLMOVE", "waiting", "active", "LEFT", "RIGHT", 0),
     WITH_TOKEN: lambda client, place, number: cache_request("token", f"token:{client}:{place}:{number}", place),
 }
 # The operation, how many are sent at a time, and how often that is done at each node.
@@ -55,7 +59,7 @@ CELLS = [("SET", 1, 16), ("SET", 16, 4), ("SET", 256, 2), ("publish", 1, 16), ("
          ("lock request", 1, 16), ("lock request", 16, 4), ("script on one key", 1, 8), ("script on one key", 16, 2),
          ("GET hit", 1, 16), ("GET hit", 256, 2), ("GET hit behind a SET", 256, 2), (MGET, 1, 8),
          ("read-only script", 1, 8), (BY_HTTP, 1, 8), ("nine GETs to one SET", 256, 2), ("pipelined script", 64, 1),
-         (WITH_TOKEN, 256, 2)]
+         ("script over two shards", 1, 4), ("push", 16, 2), ("BLMOVE", 1, 4), (WITH_TOKEN, 256, 2)]
 # Buffers grow and types are set up in these first rounds. A lock needs an even number, to be free again.
 WARM_UP_ROUNDS = 2
 

@@ -11,7 +11,7 @@ from .costs import Cost
 # A mangled name has each module and type after its length. A function belongs to the stage whose pattern comes first
 # in its name, so code that is specialised for a type counts for that type. Inlined code counts for its caller.
 PATTERNS = {
-    "front end": r"Syncline(RESP|Catalogue|LoopSupport)",
+    "front end": r"Syncline(RESP|RedisCommands|Catalogue|LoopSupport)",
     "services": r"Syncline(Services|Ports|AccessCore|ScriptCore)",
     "router": r"SynclineReplica\d+Router",
     "turn": r"Syncline(Engine|PlacementCore)",

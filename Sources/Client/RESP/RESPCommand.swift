@@ -80,3 +80,16 @@ package struct RESPArguments {
         return UnsafeRawBufferPointer(rebasing: bytes[slot.offset..<slot.offset + slot.count])
     }
 }
+
+extension UnsafeRawBufferPointer {
+    /// Compares with an upper-case ASCII word, ignoring the case of the bytes.
+    package func isOption(_ word: StaticString) -> Bool {
+        guard count == word.utf8CodeUnitCount else { return false }
+        let expected = UnsafeRawBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
+        for index in indices {
+            let byte = self[index]
+            if (byte >= 0x61 && byte <= 0x7a ? byte &- 0x20 : byte) != expected[index] { return false }
+        }
+        return true
+    }
+}

@@ -97,7 +97,7 @@ actor CommandChannel {
                         results[index] = .success(TimedReply(value: value, firstSent: first, lastSent: sent))
                         continue
                     }
-                    failure = SynclineError(serverText: text)
+                    failure = SynclineError(serverText: text, ofCache: service == .cache)
                     isFinal = !failure.isTransient
                     if failure.outcome == .unknown { firstSent[index] = first }
                 } catch {
@@ -201,9 +201,11 @@ actor CommandChannel {
 
 extension SynclineError {
     /// Parses a node's error line, whose first word is the code.
-    package init(serverText: String) {
+    package init(serverText: String, ofCache: Bool = false) {
         let parts = serverText.split(separator: " ", maxSplits: 1)
-        let code = Code(rawValue: parts.first.map(String.init) ?? "ERR")
+        var code = Code(rawValue: parts.first.map(String.init) ?? "ERR")
+        // Nodes before 0.14 say ERR for these, and programs rely on that code.
+        if ofCache, code == .limit || code.rawValue == "UPGRADEFIRST" { code = .invalid }
         let message = parts.count > 1 ? String(parts[1]) : serverText
         self.init(
             code: code,

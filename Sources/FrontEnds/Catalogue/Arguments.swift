@@ -51,16 +51,6 @@ package enum Argument: Sendable {
         }
     }
 
-    /// Compares with an upper-case ASCII word, ignoring the argument's case.
-    package static func equals(_ bytes: UnsafeRawBufferPointer, _ word: StaticString) -> Bool {
-        guard bytes.count == word.utf8CodeUnitCount else { return false }
-        let expected = UnsafeRawBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
-        for index in bytes.indices {
-            let byte = bytes[index]
-            if (byte >= 0x61 && byte <= 0x7a ? byte &- 0x20 : byte) != expected[index] { return false }
-        }
-        return true
-    }
 }
 
 /// The arguments into which both parsers turn a request, so that an operation reads its fields in one way.

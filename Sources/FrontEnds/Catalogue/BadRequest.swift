@@ -51,11 +51,6 @@ package indirect enum BadRequest: Error, Sendable {
     }
 }
 
-extension String {
-    /// The word as an error may repeat it: only if it is too short for a token, since clients log errors.
-    package var unlessToken: String { utf8.count < TokenRules.shortestSecret ? self : "(hidden)" }
-}
-
 // The closures of the catalogue throw a `BadRequest` or a `Problem`, and each front end shows both in its own way.
 extension Error {
     package var problem: Problem { (self as? BadRequest).map(Problem.init) ?? self as? Problem ?? .unanswered }

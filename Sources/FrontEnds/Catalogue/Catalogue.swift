@@ -57,7 +57,7 @@ package struct APIOperation: Sendable {
     package var isEverywhere = false
 
     /// The RESP command. Its name has two words for a subcommand.
-    package var command: (id: CommandID, name: String, flags: String)?
+    package var command: (name: String, flags: String)?
     /// The schema of the RESP answer. A command without one answers `OK`.
     var respSchema: Schema?
     /// The writer of the RESP answer. It returns false, and writes nothing, when the result has nothing to show.

@@ -30,8 +30,8 @@ struct Definition<Result: Sendable>: Sendable {
     @inline(never) var everywhere: Self { with { $0.isEverywhere = true } }
 
     /// `flags` are those of `COMMAND INFO`, separated by blanks.
-    @inline(never) func command(_ id: CommandID, _ name: String, _ flags: String) -> Self {
-        with { $0.command = (id, name, flags) }
+    @inline(never) func command(_ name: String, _ flags: String) -> Self {
+        with { $0.command = (name, flags) }
     }
 
     /// Fields that the path names in braces stand there. The others stand in the query of a GET or DELETE, and in the

@@ -6,11 +6,12 @@ import SynclineCacheCore
 import SynclineFormats
 import SynclineLoopSupport
 package import SynclinePorts
+package import SynclineRedisCommands
 package import SynclineServices
 import SynclineTelemetry
 
 /// What all connections of the RESP front end share.
-package final class RESPServices: Sendable {
+package final class RESPServices: CommandContext {
     let configuration: RESPServerConfiguration
     let identity: ServerIdentity
     private let administration: NodeRequests
@@ -23,12 +24,11 @@ package final class RESPServices: Sendable {
     let refusals = Budget(limit: RESPServerConfiguration.surplus / 2)
     let scripts: ScriptStore
     let channels: ChannelHub
-    let encoder: CacheEncoder
+    package let table = CommandTable.shared
+    package let encoder: CacheEncoder
     let tracking: TrackingBudget
-    /// Unix time in milliseconds: moments that clients name (EXAT, EXPIREAT) become spans by it.
-    let wallClock: @Sendable () -> Int64
     let startedAt: NIODeadline
-    let logger: Logger
+    package let logger: Logger
     let cutOffs = LogThrottle()
     let figures = CommandFigures()
 
@@ -50,12 +50,11 @@ package final class RESPServices: Sendable {
         self.authenticator = authenticator
         self.scripts = scripts
         self.channels = channels
-        encoder = CacheEncoder(clock: wallClock, channels: channels)
+        encoder = CacheEncoder(channels: channels, clock: wallClock)
         anonymousSeats = Budget(limit: configuration.maximumClients / 2)
         self.observer = observer
         registry = ClientRegistry(maximumClients: configuration.maximumClients)
         tracking = TrackingBudget(limit: configuration.trackedKeys)
-        self.wallClock = wallClock
         self.startedAt = startedAt
         self.logger = logger
         configuration.failover.listen { [registry] change in
@@ -63,6 +62,13 @@ package final class RESPServices: Sendable {
                 entry.channel.pipeline.fireUserInboundEventTriggered(ConnectionEvent.failover(change))
             }
         }
+    }
+
+    package func makeSeed() -> UInt64 { .random(in: 0 ... .max) }
+
+    package func info(sections: [String], for login: Login) -> String {
+        let facts = ServerInfo.Facts(services: self, protocolPort: configuration.port, now: .now())
+        return ServerInfo.info(ServerInfo.sections(sections, for: login), facts, nil, keys: [])
     }
 
     func node(as accessContext: AccessContext) -> NodeCaller { administration.caller(accessContext) }

@@ -12,29 +12,14 @@ enum EncryptedChange: Sendable {
     case reseal
 
     init(_ operation: CacheOperation) {
-        let isInformed =
-            switch operation {
-            case .set(_, _, let condition, let wantsOld), .remove(let condition, let wantsOld):
-                wantsOld || condition.compared != nil
-            case .expire(_, _, let wantsValue): wantsValue
-            case .add, .addDecimal, .append, .setRange, .bitField: true
-            case .collection, .setCollection: false
-            }
-        self = isInformed ? .informed(operation) : .blind(operation)
+        self = operation.readsString ? .informed(operation) : .blind(operation)
     }
 
     /// The change keeps this many bytes in memory while it waits.
     var weight: Int {
         switch self {
         case .reseal: 0
-        case .blind(let operation), .informed(let operation):
-            switch operation {
-            case .set(_, _, let condition, _), .remove(let condition, _):
-                operation.storedBytes + (condition.compared?.count ?? 0)
-            case .addDecimal(let bytes), .append(let bytes), .setRange(_, let bytes): bytes.count
-            case .add, .expire: 0
-            case .bitField, .collection, .setCollection: operation.argumentBytes
-            }
+        case .blind(let operation), .informed(let operation): operation.arguments.value + operation.arguments.compared
         }
     }
 }

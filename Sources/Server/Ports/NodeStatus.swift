@@ -180,8 +180,10 @@ package struct ServerIdentity: Sendable {
     package var nodeName: String
     /// Syncline's version.
     package var version: String
-    /// The Redis version whose protocol and command set a client may expect.
-    package static let redisVersion = "7.4.0"
+    /// The Redis version by which programs choose their commands. From 7.4 on they expect fields that expire.
+    package static let redisVersion = "7.2.4"
+    /// The version in the answer to HELLO. Below it, redis-py refuses to keep copies of keys.
+    package static let protocolVersion = "7.4.0"
 
     package init(nodeName: String, version: String) {
         self.nodeName = nodeName

@@ -18,3 +18,8 @@ package enum TokenRules {
         return "a token has \(shortestSecret) to 1024 ASCII characters and no blanks"
     }
 }
+
+extension String {
+    /// The word as an error may repeat it: only if it is too short for a token, since clients log errors.
+    package var unlessToken: String { utf8.count < TokenRules.shortestSecret ? self : "(hidden)" }
+}

@@ -30,8 +30,8 @@ package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
     package var retryAfterSeconds: Int?
     /// The connection's framing or the rest of the body cannot be trusted.
     package var closesConnection = false
-    /// RESP begins the line with `ERR` whatever the kind is.
-    private var isPlainError = false
+    /// RESP begins the line with `LIMIT` whatever the kind is, because Redis has no such limit.
+    private var isRedisLimit = false
     /// RESP says this instead of the detail, where Redis clients recognise an error by Redis' own words.
     private let redisDetail: String?
 
@@ -55,12 +55,12 @@ package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
         case .unauthenticated: "NOAUTH"
         case .wrongToken: "WRONGPASS"
         case .forbidden: "NOPERM"
-        default: status == 400 || isPlainError ? "ERR" : code.respWord
+        default: isRedisLimit ? "LIMIT" : status == 400 ? "ERR" : code.respWord
         }
     }
-    var asPlainError: Problem {
+    var asRedisLimit: Problem {
         var problem = self
-        problem.isPlainError = true
+        problem.isRedisLimit = true
         return problem
     }
     package var line: String { firstWord + " " + (redisDetail ?? detail) }

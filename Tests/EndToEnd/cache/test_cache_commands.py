@@ -114,7 +114,8 @@ def test_a_script_clears_a_prefix_of_100_000_keys(client, way, number):
 
 def test_a_script_that_also_writes_keeps_the_bounds_of_a_transaction(client):
     fill_pages(client, 5000)
-    refused(client("EVAL", CLEARING["batches"] + " redis.call('SET', 'cleared', n)", 0, "page:*"), "ERR", "4096")
+    refused(client("EVAL", CLEARING["batches"] + " redis.call('SET', 'cleared', n)", 0, "page:*"), "LIMIT",
+            "4096")
     same(ask(client, "DBSIZE|GET cleared"), [5000, None])
 
 

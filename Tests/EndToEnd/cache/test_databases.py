@@ -115,8 +115,9 @@ def test_swapdb_is_refused_and_a_refused_select_leaves_no_database(cluster):
     client = database(cluster[0], 1)
     client.must("SET", "k", 1)
     refused(client("SWAPDB", 0, 1), "UNSUPPORTED")
-    for answer in ask(client, "SELECT 16|GET k|MOVE k 2|RANDOMKEY|FLUSHDB"):
-        refused(answer, "ERR")
+    refused(client("SELECT", 16), "ERR")
+    for answer in ask(client, "GET k|MOVE k 2|RANDOMKEY|FLUSHDB"):
+        refused(answer, "UNSUPPORTED")
     same(ask(client, "SELECT 1|GET k"), ["OK", "1"])
 
 

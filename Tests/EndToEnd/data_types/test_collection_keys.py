@@ -58,7 +58,7 @@ def test_a_script_deletes_more_tagged_keys_than_a_transaction_may_have(cluster):
     store(client, [*keys, "kept"], 1)
     client.must("SADD", "tag", *keys)
     sweep = "local keys = redis.call('SMEMBERS', 'tag') redis.call('DEL', 'tag', unpack(keys))"
-    refused(client("EVAL", sweep + " redis.call('SADD', 'other', 1)", 0), "ERR", "4096 keys")
+    refused(client("EVAL", sweep + " redis.call('SADD', 'other', 1)", 0), "LIMIT", "4096 keys")
     same(client("DBSIZE"), 5_002)
     client.must("EVAL", sweep, 0)
     same(client("KEYS", "*"), ["kept"])
@@ -102,8 +102,8 @@ def test_large_sets_are_merged_and_more_work_than_that_is_refused(cluster):
         client.must("SADD", key, *range(first, first + 8_000))
     for command, expected in ("SUNION", one | other), ("SINTER", one & other), ("SDIFF", one - other):
         assert sorted(map(int, client.must(command, "a", "b"))) == sorted(expected)
-    refused(client("SUNION", *["a"] * 17), "ERR", "262144 members")
-    refused(client("ZUNIONSTORE", "z", 1, "a"), "ERR", "8192 of sorted sets")
+    refused(client("SUNION", *["a"] * 17), "LIMIT", "262144 members")
+    refused(client("ZUNIONSTORE", "z", 1, "a"), "LIMIT", "8192 of sorted sets")
     refused(client("BLPOP", *range(1_025), 1), "LIMIT", "1024 keys")
     refused(client("BITFIELD", "bits", *["GET", "u8", 0] * 4_097), "LIMIT", "4096 steps")
     refused(client("RPUSH", "list", *range(32_769)), "LIMIT", "in a push")

@@ -8,7 +8,7 @@ import pytest
 
 from harness import HOST, Cluster, Refusal, c_compiler, eventually, free_port, program, run, same
 
-NO_DATABASE = "ERR SELECT was refused"
+NO_DATABASE = "UNSUPPORTED SELECT was refused"
 RAW_VALUE = re.compile(r"errno|\w\(\w+:|NIO|Error Domain|\w+Error\b")
 SMALL_MACHINE = r"""
 #include <stdlib.h>

@@ -33,13 +33,8 @@ extension CacheOperation {
 
     /// Returns the refusal of an operation that needs a string, or nil if it works on a key of any type.
     func mismatch(with collection: CacheCollection) -> CacheAnswer? {
-        switch self {
-        case .collection, .setCollection, .expire(_, _, wantsValue: false): nil
-        case .expire(.keep, _, _): .stub(collection.stub)
-        case .set(_, _, let condition, let wantsOld), .remove(let condition, let wantsOld):
-            wantsOld || condition.comparesValue ? .refused(.wrongType) : nil
-        case .expire, .add, .addDecimal, .append, .setRange, .bitField: .refused(.wrongType)
-        }
+        guard readsString else { return nil }
+        return if case .expire(.keep, _, _) = self { .stub(collection.stub) } else { .refused(.wrongType) }
     }
 }
 

@@ -119,16 +119,7 @@ struct HomeTransactions: Sendable {
 
 extension TransactionStep {
     /// False if it is enough to know whether the key is there, its version and its expiry.
-    var needsValue: Bool {
-        condition.comparesValue
-            || operations.contains {
-                switch $0 {
-                case .set(_, _, let condition, let wantsOld), .remove(let condition, let wantsOld):
-                    wantsOld || condition.comparesValue
-                case .expire, .add, .addDecimal, .append, .setRange, .bitField, .collection, .setCollection: true
-                }
-            }
-    }
+    var needsValue: Bool { condition.comparesValue || operations.contains { $0.needsValue } }
 }
 
 extension CacheCondition {

@@ -114,7 +114,7 @@ extension CacheRequestor {
                 complete(writer, .written(outcome.answer, outcome.version), &effects)
             }
         }
-        if hasLostWriter {
+        if hasLostWriter, !PlantedRequestorBug.latePopDropped.isPlanted {
             let outcomes = earlier + [last]
             effects.unclaimed += lineOperations[place].abandonedPops.reversed().compactMap {
                 PoppedMembers(from: key, by: $0.element, answer: outcomes[$0.offset].answer)
@@ -233,7 +233,8 @@ extension CacheRequestor {
         }
         // The home has counted from some moment between the request and now. Clients are told the latest expiry, so
         // that a lock which they extend is never cut short, and the line lapses at the earliest.
-        let end = data.remaining.map { max(1, now.milliseconds + min($0, .max - now.milliseconds)) }
+        let start = (PlantedRequestorBug.copyLifeIsTimeToLive.isPlanted ? sentAt : now).milliseconds
+        let end = data.remaining.map { max(1, start + min($0, .max - start)) }
         var fields = LineFields(
             state: grant.state,
             version: data.version,

@@ -49,10 +49,7 @@ package struct KeyDraft {
         case .store(let value, let end):
             guard value.count <= valueBytes else { return (.refused(.tooLong), false) }
             (current.value, current.expiresAt) = (value, end)
-            switch operation {
-            case .set(_, let new, _, _), .expire(let new, _, _): if new != .keep { expiry = new }
-            case .remove, .add, .addDecimal, .append, .setRange, .bitField, .collection, .setCollection: break
-            }
+            if case let new = operation.expiryChange, new != .keep { expiry = new }
         }
         current.collection = nil
         isChanged = true

@@ -148,25 +148,14 @@ extension TransactionJob {
         else { return nil }
         guard step.operations.count > 1 else { return WritePayload(last) }
         let bytes = step.operations.reduce(0) { $0 + ($1.sharedBytes ?? $1.storedBytes) }
-        guard max(bytes, step.bytes) <= CacheWrite.maxGroupBytes, step.operations.count(where: \.wantsValue) <= 1,
+        guard max(bytes, step.bytes) <= CacheWrite.maxGroupBytes, step.operations.count(where: \.returnsContent) <= 1,
             // Long answers would make the entry leave out what follows them.
-            !step.operations.dropLast().contains(where: { $0.isOfCollection && $0.wantsValue }),
-            !last.isOfCollection || last.sharedBytes != nil || !last.wantsValue
+            !step.operations.dropLast().contains(where: { $0.isOfCollection && $0.returnsContent }),
+            !last.isOfCollection || last.sharedBytes != nil || !last.returnsContent
         else {
             return nil
         }
         return WritePayload(earlier: step.operations.dropLast(), last)
-    }
-}
-
-extension CacheOperation {
-    /// Whether the answer may be as long as a value.
-    fileprivate var wantsValue: Bool {
-        switch self {
-        case .set(_, _, _, let wants), .remove(_, let wants), .expire(_, _, let wants): wants
-        case .collection(let operation): operation.returnsMembers
-        case .add, .addDecimal, .append, .setRange, .bitField, .setCollection: false
-        }
     }
 }
 

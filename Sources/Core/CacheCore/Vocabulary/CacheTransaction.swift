@@ -81,16 +81,6 @@ package struct TransactionStep: Sendable, Equatable {
 extension CacheOperation {
     /// GET as an operation. It changes nothing and answers `value`.
     package static var get: CacheOperation { .expire(.keep, condition: .always, wantsValue: true) }
-
-    fileprivate var arguments: (value: Int, compared: Int) {
-        switch self {
-        case .set(let value, _, let condition, _): (value.count, condition.comparedBytes)
-        case .remove(let condition, _): (0, condition.comparedBytes)
-        case .addDecimal(let bytes), .append(let bytes), .setRange(_, let bytes): (bytes.count, 0)
-        case .expire, .add: (0, 0)
-        case .bitField, .collection, .setCollection: (argumentBytes, 0)
-        }
-    }
 }
 
 /// What a step of a successful transaction came to.

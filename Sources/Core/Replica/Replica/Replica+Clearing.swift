@@ -21,6 +21,11 @@ struct ClearCaller: Sendable {
     }
 }
 
+private enum PlantedClearingBug: String, Plantable {
+    /// A FLUSHDB that comes again is carried out again.
+    case flushRunsAgain
+}
+
 /// Each FLUSHALL and FLUSHDB is an entry under its request's id, so the request table recognises a repetition.
 extension Replica {
     /// Answers the callers whose entries are applied. An open epoch shows that nobody has a line from before them.
@@ -40,9 +45,16 @@ extension Replica {
 
     /// Proposes the entries of all other callers, which share one new epoch.
     mutating func beginClearing(_ now: Instant, _ effects: inout ReplicaEffects) {
+        var proposals: [HomeProposal] = []
+        if PlantedClearingBug.flushRunsAgain.isPlanted {
+            for (id, caller) in leadership.clearCallers where caller.heardAt == now && state.requests.lookup(id) != .new
+            {
+                if case .removeAll(let databases) = caller.proposal.command { proposals.append(.clearing(databases)) }
+            }
+        }
         answerClearings(now, &effects)
-        guard !leadership.clearCallers.isEmpty else { return }
-        let proposals = leadership.clearCallers.values.map(\.proposal)
+        proposals += leadership.clearCallers.values.map(\.proposal)
+        guard !proposals.isEmpty else { return }
         leadership.home.removeAll(by: proposals, homeContext(now), into: &leadership.homeEffects)
         emitHome(now, &effects)
     }

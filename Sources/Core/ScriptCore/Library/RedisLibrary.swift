@@ -16,9 +16,9 @@ enum RedisLibrary {
     static func constants(_ lua: ScriptMachine) throws -> [(String, Value)] {
         let numbers = [
             ("LOG_DEBUG", 0), ("LOG_VERBOSE", 1), ("LOG_NOTICE", 2), ("LOG_WARNING", 3), ("REPL_NONE", 0),
-            ("REPL_AOF", 1), ("REPL_SLAVE", 2), ("REPL_REPLICA", 2), ("REPL_ALL", 3), ("REDIS_VERSION_NUM", 0x07_04_00),
+            ("REPL_AOF", 1), ("REPL_SLAVE", 2), ("REPL_REPLICA", 2), ("REPL_ALL", 3), ("REDIS_VERSION_NUM", 0x07_02_04),
         ]
-        return try numbers.map { ($0, .integer($1)) } + [("REDIS_VERSION", lua.makeString("7.4.0"))]
+        return try numbers.map { ($0, .integer($1)) } + [("REDIS_VERSION", lua.makeString("7.2.4"))]
     }
 
     private static func failure(_ message: String, _ lua: ScriptMachine) throws -> Fault {

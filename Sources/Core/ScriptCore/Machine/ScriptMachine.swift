@@ -125,7 +125,7 @@ package final class ScriptMachine {
             } catch Fault.raised(let value) {
                 if !catchError(value) { return conclude(with: .failed(abort(describe(uncaught: value)))) }
             } catch Fault.fatal(let message) {
-                return conclude(with: .failed(abort("ERR \(message)")))
+                return conclude(with: .failed(abort("LIMIT \(message)")))
             } catch {
                 preconditionFailure("The machine has thrown \(error).")
             }

@@ -24,7 +24,10 @@ package final class ScriptProgram: Sendable {
         do {
             chunk = try Compiler.compile(source, from: start, origin: "@user_script")
         } catch {
-            throw ScriptError(message: "ERR Error compiling script (new function): \(Array(error.message.utf8).line)")
+            let code = source.count > ScriptLimits.source ? "LIMIT" : "ERR"
+            throw ScriptError(
+                message: "\(code) Error compiling script (new function): \(Array(error.message.utf8).line)"
+            )
         }
         sha = SHA1.hexadecimal(source)
     }

@@ -33,11 +33,11 @@ extension CacheOperations {
             .route(.post, "/v1/cache/clear").takesKeys([]) { _ in .removeAll }
             .answers(.single(.flag("cleared"))) { $0 == .removedAll ? true : nil },
         CacheDefinition("getCache", "Shows the statistics of this node's cache.")
-            .command(.cacheStats, "CACHE.STATS", "readonly fast").route(.get, "/v1/cache")
+            .command("CACHE.STATS", "readonly fast").route(.get, "/v1/cache")
             .takes([]) { _ in .statistics }
             .answers(CacheStatistics.view) { if case .statistics(let statistics) = $0 { statistics } else { nil } },
         CacheDefinition("flushCache", "Writes back this node's modified cached copies and returns their number.")
-            .command(.cacheFlush, "CACHE.FLUSH", "write admin").route(.post, "/v1/cache/flush")
+            .command("CACHE.FLUSH", "write admin").route(.post, "/v1/cache/flush")
             .takes([everywhere]) { try .flush(everywhere: $0[everywhere]) }
             .answers(.single(.named("lines", Int.view))) { if case .flushed(let lines) = $0 { lines } else { nil } },
         CacheDefinition("resealCache", "Rewrites one page of encrypted values with the first key of `cache-keys`.")
@@ -48,13 +48,13 @@ extension CacheOperations {
             }
             .answers(ResealPage.view) { if case .resealed(let page) = $0 { page } else { nil } },
         CacheDefinition("getLine", "Shows the state, version and lease with which each node holds a key.")
-            .command(.line, "LINE", "readonly").route(.get, "/v1/cache/{key}/line").everywhere
+            .command("LINE", "readonly").route(.get, "/v1/cache/{key}/line").everywhere
             .takesKeys([key]) { try .inspect($0[key]) }
             .answersRESP(line) { if case .line(let report) = $0 { (nil, report) } else { nil } }
             .answersHTTP(line) { if case .line(let report) = $0 { (try $1[key], report) } else { nil } },
         CacheDefinition("evictLine", "Drops this node's cached copy of a key and tells whether it had one.")
             .note("The key stays: writes under way finish first, and a modified cached copy is written back.")
-            .command(.cacheEvict, "CACHE.EVICT", "write admin").route(.post, "/v1/cache/{key}/evict")
+            .command("CACHE.EVICT", "write admin").route(.post, "/v1/cache/{key}/evict")
             .takesKeys([key]) { try .evict($0[key]) }
             .answers(.single(.flag("evicted"))) { if case .evicted(let wasHeld) = $0 { wasHeld } else { nil } },
     ]

@@ -23,7 +23,7 @@ enum ConsumerOperations {
     static let all: [QueueDefinition] = [
         QueueDefinition("openConsumer", "Opens a consumer, whose deliveries return at once when it ends.")
             .note("Opening it again with the same settings is harmless.")
-            .command(.queueConsumer, "QUEUE.CONSUMER OPEN", "write").route(.post, path, status: 201)
+            .command("QUEUE.CONSUMER OPEN", "write").route(.post, path, status: 201)
             .takes([name, id, ttl, credit, label]) {
                 let ttl = try $0[ttl] ?? $0.defaultTTL
                 let consumer = try OpenConsumer(id: $0[id], ttlMilliseconds: ttl, credit: $0[credit], label: $0[label])
@@ -33,15 +33,15 @@ enum ConsumerOperations {
                 if case .consumerOpened(let id, let ttl) = $0 { (id, ttl) } else { nil }
             },
         QueueDefinition("renewConsumer", "Renews a consumer and returns the milliseconds that it has left.")
-            .command(.queueConsumer, "QUEUE.CONSUMER RENEW", "write").route(.post, "\(path)/{id}/renew").free
+            .command("QUEUE.CONSUMER RENEW", "write").route(.post, "\(path)/{id}/renew").free
             .takes([name, id]) { try .renewConsumer($0[name], $0[id]) }
             .answers(.single(.number("ttl_ms"))) { if case .consumerRenewed(let ttl) = $0 { ttl } else { nil } },
         QueueDefinition("closeConsumer", "Ends a consumer and returns how many deliveries that gave back.")
-            .command(.queueConsumer, "QUEUE.CONSUMER CLOSE", "write").route(.delete, "\(path)/{id}").free
+            .command("QUEUE.CONSUMER CLOSE", "write").route(.delete, "\(path)/{id}").free
             .takes([name, id]) { try .closeConsumer($0[name], $0[id]) }
             .answers(.single(.number("returned"))) { if case .consumerClosed(let count) = $0 { count } else { nil } },
         QueueDefinition("resumeConsumer", "Keeps the named deliveries after a lost connection and returns the others.")
-            .command(.queueConsumer, "QUEUE.CONSUMER RESUME", "write").route(.post, "\(path)/{id}/resume").free
+            .command("QUEUE.CONSUMER RESUME", "write").route(.post, "\(path)/{id}/resume").free
             .body(.receipts)
             .takes([name, id, receipts]) { try .resumeConsumer($0[name], $0[id], $0[receipts]) }
             .answersRESP(resumed(SettleOutcome.view.list)) {
@@ -52,7 +52,7 @@ enum ConsumerOperations {
                 return (all.done, returned, Array(zip(try given[receipts], all)))
             },
         QueueDefinition("getConsumer", "Shows a consumer and how much it has in flight.")
-            .command(.queueConsumer, "QUEUE.CONSUMER INFO", "write").route(.get, "\(path)/{id}")
+            .command("QUEUE.CONSUMER INFO", "write").route(.get, "\(path)/{id}")
             .takes([name, id]) { try .consumer($0[name], $0[id]) }
             .answers(ConsumerView.view) { if case .consumer(let view) = $0 { view } else { nil } }
             .absent(when: "the consumer does not exist") { try Problem(refused: .noConsumer($0[id])) },

@@ -14,7 +14,7 @@ extension LockOperations {
 
     static let semaphores: [LockDefinition] = [
         LockDefinition("acquireSemaphore", "Takes permits of a semaphore and returns a fencing token.")
-            .command(.semaphoreAcquire, "SEMAPHORE.ACQUIRE", "write blocking")
+            .command("SEMAPHORE.ACQUIRE", "write blocking")
             .route(.post, "/v1/semaphores/{name}/acquire").mayWait
             .takes([name, session, limit, permits, wait, sequence]) {
                 var request = try acquire(.semaphore, [AcquireItem(name: $0[name], mode: .exclusive)], $0)
@@ -24,7 +24,7 @@ extension LockOperations {
             }
             .answers(.pair(.number("token"), .number("permits"), bare: true)) { $0.grant },
         LockDefinition("releaseSemaphore", "Gives permits back and returns how many the session has left.")
-            .command(.semaphoreRelease, "SEMAPHORE.RELEASE", "write").route(.post, "/v1/semaphores/{name}/release").free
+            .command("SEMAPHORE.RELEASE", "write").route(.post, "/v1/semaphores/{name}/release").free
             .takes([name, session, permits, sequence]) { try release(.semaphore, $0, permits: $0[permits]) }
             .answers(.single(.number("permits")), \.holdsLeft),
         inspect("getSemaphore", "semaphore").route(.get, "/v1/semaphores/{name}").note("By RESP, use `LOCK.INFO`."),
@@ -32,7 +32,7 @@ extension LockOperations {
 
     static let elections: [LockDefinition] = [
         LockDefinition("campaign", "Stands for leader and returns a fencing token once the session is elected.")
-            .command(.electionCampaign, "ELECTION.CAMPAIGN", "write blocking")
+            .command("ELECTION.CAMPAIGN", "write blocking")
             .route(.post, "/v1/elections/{name}/campaign").mayWait
             .takes([name, session, value, wait, sequence]) {
                 var request = try acquire(.election, [AcquireItem(name: $0[name], mode: .exclusive)], $0)
@@ -41,7 +41,7 @@ extension LockOperations {
             }
             .answers(.single(.number("token"))) { $0.grant?.token },
         LockDefinition("getElection", "Shows the leader's session, value and token.")
-            .command(.electionLeader, "ELECTION.LEADER", "readonly").route(.get, "/v1/elections/{name}")
+            .command("ELECTION.LEADER", "readonly").route(.get, "/v1/elections/{name}")
             .takes([name, namespace]) {
                 try .lockQuery(.electionLeader(namespace: $0[namespace], name: $0[name]), .readIndex)
             }
@@ -50,7 +50,7 @@ extension LockOperations {
             }
             .absent(when: "the election has no leader"),
         LockDefinition("resign", "Gives up leadership and returns how many holds the session has left.")
-            .command(.electionResign, "ELECTION.RESIGN", "write").route(.post, "/v1/elections/{name}/resign").free
+            .command("ELECTION.RESIGN", "write").route(.post, "/v1/elections/{name}/resign").free
             .takes([name, session, sequence]) { try release(.election, $0) }
             .answers(.single(.number("holds")), \.holdsLeft),
     ]

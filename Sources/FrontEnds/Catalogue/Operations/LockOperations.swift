@@ -3,6 +3,7 @@ import NIOCore
 import SynclineFormats
 import SynclineLockCore
 package import SynclinePrimitives
+import SynclineRESP
 import SynclineRaftCore
 import SynclineReplica
 import SynclineServices
@@ -36,7 +37,7 @@ package enum LockOperations {
     static let locks: [LockDefinition] = [
         LockDefinition("takeLock", "Acquires a lock in a new session, and returns the fencing token and the session.")
             .note("The node renews the session during the wait. Then renew it yourself, and close it to release.")
-            .command(.lockTake, "LOCK.TAKE", "write blocking").route(.post, "/v1/locks/{name}/take").mayWait
+            .command("LOCK.TAKE", "write blocking").route(.post, "/v1/locks/{name}/take").mayWait
             .takesLock([
                 name, SessionOperations.ttl, wait, mode, SessionOperations.label, SessionOperations.delay, namespace,
             ]) {
@@ -45,7 +46,7 @@ package enum LockOperations {
 
         LockDefinition("acquireLock", "Acquires a lock and returns its fencing token.")
             .note("A session that already holds the lock in a stronger mode keeps that mode.")
-            .command(.lockAcquire, "LOCK.ACQUIRE", "write blocking").route(.post, "/v1/locks/{name}/acquire").mayWait
+            .command("LOCK.ACQUIRE", "write blocking").route(.post, "/v1/locks/{name}/acquire").mayWait
             .takes([name, session, mode, wait, priority, sequence]) {
                 try .lock(.acquire(acquire(.lock, [AcquireItem(name: $0[name], mode: $0[mode])], $0)))
             }
@@ -54,7 +55,7 @@ package enum LockOperations {
                 try result.grant.map { ($0.token, try given[mode], $0.holds) }
             },
         LockDefinition("acquireLocks", "Acquires several locks, all or none, and returns their tokens.")
-            .command(.lockAcquireAll, "LOCK.ACQUIREALL", "write blocking").route(.post, "/v1/locks/acquire-all").mayWait
+            .command("LOCK.ACQUIREALL", "write blocking").route(.post, "/v1/locks/acquire-all").mayWait
             .takes([session, wait, priority, sequence, items], acquireAll)
             .answersRESP(UInt64.view.list) { if case .granted(let tokens, _) = $0 { tokens } else { nil } }
             .answersHTTP(.single(.named("locks", grants))) { result, given in
@@ -62,7 +63,7 @@ package enum LockOperations {
                 return zip(try given[items], tokens).map { ($0.name, $0.mode, $1) }
             },
         LockDefinition("convertLock", "Changes the mode of a held lock and returns its token.")
-            .command(.lockConvert, "LOCK.CONVERT", "write blocking").route(.post, "/v1/locks/{name}/convert").mayWait
+            .command("LOCK.CONVERT", "write blocking").route(.post, "/v1/locks/{name}/convert").mayWait
             .takes([name, session, newMode, wait, sequence]) {
                 var convert = try Convert(session: $0[session], name: $0[name], mode: $0[newMode], wait: $0[wait])
                 convert.sequence = try $0[sequence]
@@ -73,12 +74,12 @@ package enum LockOperations {
                 if case .converted(let token) = $0 { (token, try $1[newMode]) } else { nil }
             },
         LockDefinition("releaseLock", "Releases a lock once and returns how many holds the session has left.")
-            .command(.lockRelease, "LOCK.RELEASE", "write").route(.post, "/v1/locks/{name}/release").free
+            .command("LOCK.RELEASE", "write").route(.post, "/v1/locks/{name}/release").free
             .takes([name, session, sequence]) { try release(.lock, $0) }
             .answers(.single(.number("holds")), \.holdsLeft),
-        inspect("getLock", "lock").command(.lockInfo, "LOCK.INFO", "readonly").route(.get, "/v1/locks/{name}"),
+        inspect("getLock", "lock").command("LOCK.INFO", "readonly").route(.get, "/v1/locks/{name}"),
         LockDefinition("listLocks", "Lists the locks of a namespace, page by page.")
-            .command(.lockList, "LOCK.LIST", "readonly").route(.get, "/v1/locks").everywhere
+            .command("LOCK.LIST", "readonly").route(.get, "/v1/locks").everywhere
             .takes([namespace, prefix, cursor, pageSize]) {
                 try .lockQuery(
                     .list(namespace: $0[namespace], prefix: $0[prefix], cursor: $0[cursor], limit: $0[pageSize]),
@@ -92,13 +93,13 @@ package enum LockOperations {
             "checkLock",
             "Tells whether a token belongs to a current holder. The grant to write the lock allows this too."
         )
-        .command(.lockCheck, "LOCK.CHECK", "readonly").route(.get, "/v1/locks/{name}/check").free
+        .command("LOCK.CHECK", "readonly").route(.get, "/v1/locks/{name}/check").free
         .takes([name, token, namespace]) {
             try .lockQuery(.check(namespace: $0[namespace], name: $0[name], token: $0[token]), .readIndex)
         }
         .answers(.single(.flag("current"))) { if case .check(let isCurrent) = $0 { isCurrent } else { nil } },
         LockDefinition("breakLock", "Takes a lock from its holders and returns how many there were.")
-            .command(.lockBreak, "LOCK.BREAK", "write admin").route(.post, "/v1/locks/{name}/break").everywhere
+            .command("LOCK.BREAK", "write admin").route(.post, "/v1/locks/{name}/break").everywhere
             .takes([name, reason, namespace]) {
                 try .lock(.breakLock(namespace: $0[namespace], name: $0[name], reason: $0[reason]))
             }
@@ -159,7 +160,7 @@ extension FieldType<Wait> {
 
     fileprivate static let wait = Self(schema: .oneOf([span.schema, .words(["forever"])])) { argument, field in
         switch argument {
-        case .bytes(let word) where word.withUnsafeReadableBytes({ Argument.equals($0, "FOREVER") }): return .forever
+        case .bytes(let word) where word.withUnsafeReadableBytes({ $0.isOption("FOREVER") }): return .forever
         case .json(.string(let word)) where word.lowercased() == "forever": return .forever
         case .json(.string): throw BadRequest.wrongType(field.json, expected: "an integer or \"forever\"")
         default:

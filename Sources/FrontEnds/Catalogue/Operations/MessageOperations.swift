@@ -41,7 +41,7 @@ enum MessageOperations {
     static let all: [QueueDefinition] = [
         QueueDefinition("receive", "Leases messages to the caller, or returns none if none came in time.")
             .note("Settle each message before its lease runs out, or it is delivered again.")
-            .command(.queueReceive, "QUEUE.RECEIVE", "write blocking").route(.post, "/v1/queues/{name}/receive")
+            .command("QUEUE.RECEIVE", "write blocking").route(.post, "/v1/queues/{name}/receive")
             .takes([name, count, wait, lease, bytes, consumer, perKey]) { try receive($0[count], $0) }
             .answers(.single(.named("messages", DeliveryEncoder.list))) {
                 if case .received(let messages) = $0 { messages } else { nil }
@@ -50,11 +50,11 @@ enum MessageOperations {
         QueueDefinition("subscribe", "Pushes messages as they come and returns the number of subscriptions.")
             .note("It needs RESP3. A push is `queue-message`, the queue and a delivery.")
             .note("When the server ends the subscription, it pushes `queue-end`, the queue and the reason.")
-            .command(.queueSubscribe, "QUEUE.SUBSCRIBE", "pubsub")
+            .command("QUEUE.SUBSCRIBE", "pubsub")
             .takes([name, credit, lease, consumer]) { try receive($0[credit], $0) }
             .answersRESP(Int.view) { _ in nil },
         QueueDefinition("peek", "Shows the first messages in a state without taking them.")
-            .command(.queuePeek, "QUEUE.PEEK", "readonly").route(.get, "/v1/queues/{name}/messages").everywhere
+            .command("QUEUE.PEEK", "readonly").route(.get, "/v1/queues/{name}/messages").everywhere
             .takes([name, state, pageSize, after]) {
                 try .peek($0[name], $0[state], after: $0[after], limit: $0[pageSize])
             }
@@ -62,7 +62,7 @@ enum MessageOperations {
                 if case .messages(let messages) = $0 { messages } else { nil }
             },
         QueueDefinition("getMessage", "Shows one message in any state.")
-            .command(.queueGet, "QUEUE.GET", "readonly").route(.get, "/v1/queues/{name}/messages/{id}")
+            .command("QUEUE.GET", "readonly").route(.get, "/v1/queues/{name}/messages/{id}")
             .takes([name, anyID]) { given in
                 switch try given[anyID] {
                 case .own(let id): try .message(given[name], id)
@@ -72,7 +72,7 @@ enum MessageOperations {
             .answers(PeekedMessage.view) { if case .message(let message) = $0 { message } else { nil } }
             .absent(when: "the queue has no such message") { try noMessage($0[anyID]) },
         QueueDefinition("cancelMessage", "Removes a message that is not in flight and tells whether it existed.")
-            .command(.queueCancel, "QUEUE.CANCEL", "write").route(.delete, "/v1/queues/{name}/messages/{id}").everywhere
+            .command("QUEUE.CANCEL", "write").route(.delete, "/v1/queues/{name}/messages/{id}").everywhere
             .takes([name, id]) { try .cancel($0[name], $0[id]) }
             .answersRESP(Bool.view, isCancelled)
             .answersHTTP(.single(.flag("cancelled"))) { result, given in

@@ -64,7 +64,7 @@ package enum PublishOperations {
             .note("A duplicate gets the id of the message that was stored first.")
             .note("By HTTP, a body of a type such as `text/plain`, or no body at all, is the message itself.")
             .note("Only then do the other fields stand in the query, with objects as JSON text.")
-            .command(.queuePublish, "QUEUE.PUBLISH", "write")
+            .command("QUEUE.PUBLISH", "write")
             .route(.post, "/v1/queues/{name}/messages", status: 201).body(.messages, raw: body)
             .takes([name] + parts + [messages, lock, producer, declares], publish)
             .answersRESP(QueueMessageID.view) { if case .published(let all) = $0 { all.first?.id } else { nil } }
@@ -75,7 +75,7 @@ package enum PublishOperations {
             .status(409, "The queue is full or paused, or the lock's token is out of date. Nothing was stored.")
             .status(413, "The message is too large. Nothing was stored."),
         QueueDefinition("publishMany", "Stores several messages, all or none in each lane, and returns their ids.")
-            .command(.queuePublishMany, "QUEUE.PUBLISHMANY", "write")
+            .command("QUEUE.PUBLISHMANY", "write")
             .takes([name, bodies]) { given in
                 try .publish(Publish(queue: given[name], messages: given[bodies].map { PublishMessage(body: $0) }))
             }

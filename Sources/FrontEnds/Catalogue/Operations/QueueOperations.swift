@@ -31,19 +31,19 @@ package enum QueueOperations {
 
     static let all: [QueueDefinition] = [
         QueueDefinition("listQueues", "Lists the queues in the order of their names, page by page.")
-            .command(.queueList, "QUEUE.LIST", "readonly").route(.get, "/v1/queues").everywhere
+            .command("QUEUE.LIST", "readonly").route(.get, "/v1/queues").everywhere
             .takes([prefix, after, pageSize]) { try .list(prefix: $0[prefix], after: $0[after], limit: $0[pageSize]) }
             .answers(.pair(.named("next", next), .named("queues", QueueView.view.list))) {
                 if case .list(let views, let next) = $0 { (next, views) } else { nil }
             },
         QueueDefinition("getQueue", "Shows the depth, ages, totals and settings of a queue.")
-            .command(.queueStats, "QUEUE.STATS", "readonly").route(.get, "/v1/queues/{name}")
+            .command("QUEUE.STATS", "readonly").route(.get, "/v1/queues/{name}")
             .takes([name]) { try .stats($0[name]) }
             .answers(QueueView.view) { if case .stats(let view) = $0 { view } else { nil } }
             .absent(when: "the queue does not exist") { try Problem(refused: .noQueue($0[name])) },
         QueueDefinition("declareQueue", "Creates a queue, or confirms that it exists with these settings.")
             .note("A declaration that names no lanes accepts the lanes that the queue has.")
-            .command(.queueDeclare, "QUEUE.DECLARE", "write").route(.put, "/v1/queues/{name}", status: 201)
+            .command("QUEUE.DECLARE", "write").route(.put, "/v1/queues/{name}", status: 201)
             .takes([name] + QueueSetting.all) {
                 var settings = QueueSettings()
                 settings.lanes = 0
@@ -58,29 +58,29 @@ package enum QueueOperations {
             .status(200, "The queue already exists with these settings.")
             .status(409, "The queue exists with other settings, which the problem lists. Nothing was changed."),
         QueueDefinition("updateQueue", "Changes the settings that are named and leaves the others.")
-            .command(.queueUpdate, "QUEUE.UPDATE", "write").route(.patch, "/v1/queues/{name}")
+            .command("QUEUE.UPDATE", "write").route(.patch, "/v1/queues/{name}")
             .takes([name] + QueueSetting.all.map(\.withoutDefault)) { try .update($0[name], QueueSetting.change($0)) }
             .answersHTTP(.pair(.name("name"), .named("settings", QueueSettings.view))) {
                 if case .updated(let settings) = $0 { (try $1[name], settings) } else { nil }
             },
         QueueDefinition("deleteQueue", "Deletes a queue and returns how many messages were in it.")
-            .command(.queueDelete, "QUEUE.DELETE", "write").route(.delete, "/v1/queues/{name}")
+            .command("QUEUE.DELETE", "write").route(.delete, "/v1/queues/{name}")
             .takes([name]) { try .delete($0[name]) }
             .answers(.single(.number("messages_removed"))) { if case .deleted(let count) = $0 { count } else { nil } },
         QueueDefinition("purgeQueue", "Removes the messages in all states and returns how many there were.")
-            .command(.queuePurge, "QUEUE.PURGE", "write").route(.post, "/v1/queues/{name}/purge").everywhere
+            .command("QUEUE.PURGE", "write").route(.post, "/v1/queues/{name}/purge").everywhere
             .takes([name]) { try .purge($0[name]) }
             .answers(.single(.number("messages_removed"))) { if case .purged(let count) = $0 { count } else { nil } },
         QueueDefinition("pauseQueue", "Refuses publishes, or delivers nothing, until the queue is resumed.")
-            .command(.queuePause, "QUEUE.PAUSE", "write admin").route(.post, "/v1/queues/{name}/pause")
+            .command("QUEUE.PAUSE", "write admin").route(.post, "/v1/queues/{name}/pause")
             .takes([name, side]) { try .pause($0[name], $0[side]) }
             .answersHTTP(paused) { try ($1[name], $1[side], true) },
         QueueDefinition("resumeQueue", "Ends a pause.")
-            .command(.queueResume, "QUEUE.RESUME", "write admin").route(.post, "/v1/queues/{name}/resume")
+            .command("QUEUE.RESUME", "write admin").route(.post, "/v1/queues/{name}/resume")
             .takes([name, side]) { try .resume($0[name], $0[side]) }
             .answersHTTP(paused) { try ($1[name], $1[side], false) },
         QueueDefinition("redriveQueue", "Sends dead letters back and returns how many have moved and are left.")
-            .command(.queueRedrive, "QUEUE.REDRIVE", "write").route(.post, "/v1/queues/{name}/redrive").everywhere
+            .command("QUEUE.REDRIVE", "write").route(.post, "/v1/queues/{name}/redrive").everywhere
             .takes([name, count, rate, target, cause, letter]) {
                 let redrive = try Redrive(
                     queue: $0[name],
@@ -93,7 +93,7 @@ package enum QueueOperations {
             }
             .answers(progress) { if case .redrive(let moved, let left) = $0 { (moved, left) } else { nil } },
         QueueDefinition("cancelRedrive", "Stops a redrive. The messages that it has moved stay where they are.")
-            .command(.queueRedriveCancel, "QUEUE.REDRIVECANCEL", "write").route(.delete, "/v1/queues/{name}/redrive")
+            .command("QUEUE.REDRIVECANCEL", "write").route(.delete, "/v1/queues/{name}/redrive")
             .takes([name]) { try .cancelRedrive($0[name]) }
             .answers(progress) { if case .redrive(let moved, let left) = $0 { (moved, left) } else { nil } },
     ]

@@ -40,13 +40,13 @@ enum SessionOperations {
 
     static let all: [LockDefinition] = [
         LockDefinition("openSession", "Opens a session, which owns locks, and returns its id.")
-            .command(.sessionOpen, "SESSION.OPEN", "write").route(.post, "/v1/sessions", status: 201)
+            .command("SESSION.OPEN", "write").route(.post, "/v1/sessions", status: 201)
             .takes([newID, ttl, label, owner, delay, namespace]) { try .lock(.openSession(open($0))) }
             .answers(.pair(.name("session"), .number("ttl_ms"), bare: true)) {
                 if case .sessionOpened(let id, let ttl) = $0 { (id.name, ttl) } else { nil }
             },
         LockDefinition("listSessions", "Lists the sessions of a namespace, page by page.")
-            .command(.sessionList, "SESSION.LIST", "readonly").route(.get, "/v1/sessions")
+            .command("SESSION.LIST", "readonly").route(.get, "/v1/sessions")
             .takes([namespace, cursor, pageSize]) {
                 try .lockQuery(.sessions(namespace: $0[namespace], cursor: $0[cursor], limit: $0[pageSize]), .readIndex)
             }
@@ -54,17 +54,17 @@ enum SessionOperations {
                 if case .sessions(let views, let cursor) = $0 { (cursor, views) } else { nil }
             },
         LockDefinition("getSession", "Shows a session with what it holds and waits for.")
-            .command(.sessionInfo, "SESSION.INFO", "readonly").route(.get, "/v1/sessions/{id}")
+            .command("SESSION.INFO", "readonly").route(.get, "/v1/sessions/{id}")
             .takes([id]) { try .lockQuery(.session($0[id]), .readIndex) }
             .answers(SessionView.view) { if case .session(let view) = $0 { view } else { nil } },
         LockDefinition("closeSession", "Closes a session and returns how many locks that released.")
-            .command(.sessionClose, "SESSION.CLOSE", "write").route(.delete, "/v1/sessions/{id}").free
+            .command("SESSION.CLOSE", "write").route(.delete, "/v1/sessions/{id}").free
             .takes([id]) { try .lock(.closeSession($0[id])) }
             .answers(.single(.number("locks_released"))) {
                 if case .sessionClosed(let count) = $0 { count } else { nil }
             },
         LockDefinition("renewSession", "Renews a session and returns the milliseconds that it has left.")
-            .command(.sessionRenew, "SESSION.RENEW", "fast").route(.post, "/v1/sessions/{id}/renew").free
+            .command("SESSION.RENEW", "fast").route(.post, "/v1/sessions/{id}/renew").free
             .takes([id]) { try .renew($0[id]) }
             .answers(.single(.number("ttl_ms"))) { if case .renewed(let ttl) = $0 { ttl } else { nil } },
     ]

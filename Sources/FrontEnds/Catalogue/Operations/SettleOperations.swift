@@ -18,17 +18,17 @@ enum SettleOperations {
         .means("The time from the request until the leases end.")
 
     static let all: [QueueDefinition] = [
-        settle(.queueAck, "ack", "Acknowledges messages as done, which removes them.", []) { _ in .ack },
-        settle(.queueNack, "nack", "Counts a failed attempt for each message.", [delay, at, reason]) {
+        settle("ack", "Acknowledges messages as done, which removes them.", []) { _ in .ack },
+        settle("nack", "Counts a failed attempt for each message.", [delay, at, reason]) {
             try .nack(delayMilliseconds: $0[at] ?? $0[delay], reason: $0[reason])
         },
-        settle(.queueReturn, "return", "Gives messages back without counting an attempt.", [delay, at]) {
+        settle("return", "Gives messages back without counting an attempt.", [delay, at]) {
             try .giveBack(delayMilliseconds: $0[at] ?? $0[delay])
         },
-        settle(.queueReject, "reject", "Makes dead letters of messages at once.", [reason]) {
+        settle("reject", "Makes dead letters of messages at once.", [reason]) {
             try .reject(reason: $0[reason])
         },
-        settle(.queueExtend, "extend", "Restarts the leases of deliveries.", [lease]) {
+        settle("extend", "Restarts the leases of deliveries.", [lease]) {
             try .extend(leaseMilliseconds: $0[lease])
         },
     ]
@@ -37,7 +37,6 @@ enum SettleOperations {
     static let settled = ReplyFormat.pair(.number("settled"), .named("results", results))
 
     private static func settle(
-        _ id: CommandID,
         _ verb: String,
         _ summary: String,
         _ options: [any AnyField],
@@ -45,7 +44,7 @@ enum SettleOperations {
     ) -> QueueDefinition {
         QueueDefinition(verb, summary)
             .note("It returns how many deliveries it changed. A message that is already gone is no error.")
-            .command(id, "QUEUE.\(verb.uppercased())", "write").route(.post, "/v1/queues/{name}/\(verb)")
+            .command("QUEUE.\(verb.uppercased())", "write").route(.post, "/v1/queues/{name}/\(verb)")
             .body(.receipts).free
             .takes([name, receipts, receipt] + options) {
                 try .settle(Settle(queue: $0[name], receipts: named($0), settlement: settlement($0)))

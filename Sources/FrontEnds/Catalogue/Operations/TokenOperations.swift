@@ -31,7 +31,7 @@ enum TokenOperations {
     static let all: [TokenDefinition] = [
         TokenDefinition("createToken", "Makes a token, and its principal if that does not exist.")
             .note("The token is shown only this once. A principal may have two, so that one can replace the other.")
-            .command(.tokenCreate, "TOKEN.CREATE", "write admin").route(.post, "/v1/tokens", status: 201)
+            .command("TOKEN.CREATE", "write admin").route(.post, "/v1/tokens", status: 201)
             .takes([name, grants, ttl, secret, operations, bytes, connections], create)
             .answers(.record(issued, named: "IssuedToken")) { result in
                 guard case .create(let name, let record, _, _, _) = result.request.command else { return nil }
@@ -41,7 +41,7 @@ enum TokenOperations {
             "listTokens",
             "Lists the principals with their grants, their limits and the ids of their tokens."
         )
-        .command(.tokenList, "TOKEN.LIST", "readonly admin").route(.get, "/v1/tokens")
+        .command("TOKEN.LIST", "readonly admin").route(.get, "/v1/tokens")
         .takes([]) { _ in TokenRequest() }
         .answers(.pair(version, .named("principals", Principal.view.list))) {
             if case .table(let table?) = $0.answer { (table.version, table.principals) } else { nil }
@@ -51,13 +51,13 @@ enum TokenOperations {
             "Replaces the grants or limits that are given and returns the table's version."
         )
         .note("The principal's connections are closed, and its tokens stay valid.")
-        .command(.tokenUpdate, "TOKEN.UPDATE", "write admin").route(.patch, "/v1/tokens/{name}")
+        .command("TOKEN.UPDATE", "write admin").route(.patch, "/v1/tokens/{name}")
         .takes([name, grants, operations, bytes, connections]) {
             try TokenRequest(command: .update(name: $0[name], grants: $0[grants], limits($0)))
         }
         .answers(.single(version), \.version),
         TokenDefinition("revokeToken", "Removes a principal, or one of its tokens, and returns the table's version.")
-            .command(.tokenRevoke, "TOKEN.REVOKE", "write admin").route(.delete, "/v1/tokens/{name}")
+            .command("TOKEN.REVOKE", "write admin").route(.delete, "/v1/tokens/{name}")
             .takes([name, id]) { try TokenRequest(command: .revoke(name: $0[name], id: $0[id])) }
             .answers(.single(version), \.version),
     ]

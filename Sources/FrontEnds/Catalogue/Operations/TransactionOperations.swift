@@ -59,7 +59,7 @@ enum TransactionOperations {
             .note("It may also be `EXPIRE key [TTL ms]`, or a condition.")
             .note("The conditions are `IFABSENT key`, `IFPRESENT key`, `IFEQUALS key value` and `IFVERSION key v`.")
             .note("Each step needs only the grants that it would need by itself.")
-            .command(.cacheCommit, "CACHE.COMMIT", "write").route(.post, "/v1/cache/commit").body(.messages)
+            .command("CACHE.COMMIT", "write").route(.post, "/v1/cache/commit").body(.messages)
             .takesKeys([steps], transaction)
             .answersRESP(results) { if case .transacted(let done) = $0 { done } else { nil } }
             .answersHTTP(.single(.named("results", results))) { result, _ in

@@ -2,6 +2,7 @@
 import NIOCore
 import SynclineCacheCore
 import SynclinePorts
+import SynclineRedisCommands
 import SynclineServices
 
 /// A connection's client-side cache, which is one more level of sharers. What the client reads is tracked, and it is
@@ -109,7 +110,7 @@ final class KeyTracker: CacheTracker {
     func endOwnWrites(_ request: CacheRequest, _ result: CacheResult) {
         guard terms.isNoLoop else { return }
         let keys = request.writtenKeys
-        let versions = result.changedVersions(of: keys)
+        let versions = result.changedVersions(by: request)
         for (index, key) in keys.enumerated() {
             let version = index < versions.count ? versions[index] : nil
             if tracking.endWrite(key, version: version) { decide(key) }
@@ -189,9 +190,9 @@ final class KeyTracker: CacheTracker {
             // No prefix means every key, which is one that is empty.
             let new = (wanted.prefixes.isEmpty ? [[]] : wanted.prefixes).filter { !terms.prefixes.contains($0) }
             guard terms.prefixes.count + new.count <= RequestLimits.watches else {
-                throw .other("LIMIT a connection may track \(RequestLimits.watches) prefixes")
+                throw RedisError(line: "LIMIT a connection may track \(RequestLimits.watches) prefixes")
             }
-            do { try follow(new) } catch { throw .other(error.line) }
+            do { try follow(new) } catch { throw RedisError(line: error.line) }
             changed.prefixes = (terms.prefixes + new).sorted { $0.lexicographicallyPrecedes($1) }
         }
         (tracking.terms, tracking.isRedirectBroken) = (changed, false)
@@ -226,11 +227,14 @@ final class KeyTracker: CacheTracker {
 
 extension CacheResult {
     /// Returns the versions that the writes of a request made, in its order; nil for one that made none.
-    fileprivate func changedVersions(of keys: [CacheKey]) -> [CacheVersion?] {
-        switch self {
-        case .written(let answer, let version): [answer.mayHaveChanged ? version : nil]
-        case .transacted(let done): keys.map { done.unchanged.contains($0) ? nil : done.versions[$0] }
-        case .writes(let writes): writes.map { $0.answer.mayHaveChanged ? $0.version : nil }
+    fileprivate func changedVersions(by request: CacheRequest) -> [CacheVersion?] {
+        switch (self, request) {
+        case (.written(let answer, let version), .write(_, let operation, _)):
+            [operation.mayHaveChanged(answering: answer) ? version : nil]
+        case (.transacted(let done), _):
+            request.writtenKeys.map { done.unchanged.contains($0) ? nil : done.versions[$0] }
+        case (.writes(let done), .writeMany(let asked)), (.writes(let done), .setAll(let asked, _)):
+            zip(asked, done).map { $0.operation.mayHaveChanged(answering: $1.answer) ? $1.version : nil }
         default: []
         }
     }

@@ -6,26 +6,18 @@ import SynclineCatalogue
 import SynclineLoopSupport
 import SynclinePorts
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineScriptCore
 import SynclineServices
 import SynclineTelemetry
 
 extension RESPConnectionHandler {
-    /// A RESP2 connection that listens to channels may still send these commands.
-    static let allowedWhileListening: [CommandID] = [
-        .subscribe, .unsubscribe, .psubscribe, .punsubscribe, .ping, .quit, .reset,
-    ]
-
-    func parser(_ id: CommandID, _ arguments: RESPArguments, in database: CacheDatabase) -> CacheCommandParser {
-        CacheCommandParser(id: id, arguments: arguments, clock: services.wallClock, database: database)
-    }
-
-    func mayStart(_ next: Ordering, _ call: ParsedCacheCommand) -> Bool {
+    func mayStart(_ next: Ordering, _ call: ParsedCommand) -> Bool {
         mayStart(next) && flights.allows(call.request)
     }
 
     /// Begins the first command that waits.
-    func start(_ call: ParsedCacheCommand, _ order: Ordering) {
+    func start(_ call: ParsedCommand, _ order: Ordering) {
         let (number, id) = replies.start(order)
         if order.bytes > 0 { replies.promise(number, bytes: order.bytes) }
         let request = call.request
@@ -33,7 +25,6 @@ extension RESPConnectionHandler {
         flights.begin(request)
         if startUnchecked(request, shape, slot: number) { return }
         if order.mayWait, !lacksDatabase { return startWait(call, as: id, slot: number) }
-        if id == .publish || id == .pubsub { return startOnChannels(request, as: id, slot: number) }
         perform(request, as: id, slot: number, askedAt: number, keepsValues: shape.showsValues) { result in
             self.flights.end(request)
             let reply =
@@ -46,7 +37,7 @@ extension RESPConnectionHandler {
         }
     }
 
-    private func startWait(_ call: ParsedCacheCommand, as id: CommandID, slot: UInt64) {
+    private func startWait(_ call: ParsedCommand, as id: CommandID, slot: UInt64) {
         guard case .collections(let request) = call.request, let host = scriptHost else { return }
         let waiting = services.channels.metrics.waiting
         waiting.add(1)
@@ -63,7 +54,7 @@ extension RESPConnectionHandler {
     }
 
     /// Begins a single write with one closure instead of three, or returns false if anything has to watch over it.
-    private func startUnchecked(_ request: CacheRequest, _ shape: CacheShape, slot: UInt64) -> Bool {
+    private func startUnchecked(_ request: CacheRequest, _ shape: ReplyShape, slot: UInt64) -> Bool {
         guard case .write(let key, let operation, let options) = request, tracker == nil, !lacksDatabase,
             !gate.isScreening, let cache
         else { return false }
@@ -86,17 +77,18 @@ extension RESPConnectionHandler {
         completion: @escaping (CacheResult) -> Void
     ) {
         // EXEC has judged each of its commands, because a SELECT may stand among them.
-        if lacksDatabase, id != .exec, id != .cacheStats { return completion(.failed(.noDatabase)) }
+        if lacksDatabase, id != .exec, id != .cacheStats, !id.has(.pubsub) { return completion(.failed(.noDatabase)) }
         tracker?.trackReads(request.readKeys, slot: slot, askedAt: askedAt)
         tracker?.beginOwnWrites(request, slot: slot)
-        let host = id == .exec || id.isAboutScripts || id.isOfCollections && request.isAboutAll ? scriptHost : nil
+        let mayRide = id.has(.runsScript) || id == .exec
+        let host = mayRide || id.has(.pubsub) || id.has(.collection) && request.isAboutAll ? scriptHost : nil
         if let host {
             if let result = riders.takeResult(of: slot) {
                 if case .transacted(let done) = result { gate.meter?.spend(operations: done.calls) }
                 cache?.count(hits: 1)
                 return completion(result)
             }
-            if mayLead, !id.isOfCollections, replies.hasWaiting { host.riders = offerRiders() }
+            if mayLead, mayRide, replies.hasWaiting { host.riders = offerRiders() }
         }
         cache?.perform(request, as: table[id].name, scripts: host, keepsValues: keepsValues, isUse: isUse(id)) {
             outcome in
@@ -109,23 +101,23 @@ extension RESPConnectionHandler {
         }
     }
 
-    private func isUse(_ id: CommandID) -> Bool { id == .touch || !isNoTouch && !id.isLook }
+    private func isUse(_ id: CommandID) -> Bool { isNoTouch ? id == .touch : !id.has(.look) }
 
     /// Values were asked for, so that many of them are no sign of a slow reader.
-    func write(_ result: CacheResult, _ shape: CacheShape) {
+    func write(_ result: CacheResult, _ shape: ReplyShape) {
         let before = writer.buffer.readableBytes
         switch (result, shape) {
-        case (_, .catalogued(let id)): write(.cache(result), as: table[id].operations[0])
+        case (_, .catalogued(let id)): write(.cache(result), as: id.operations[0])
         case (.transacted(let done), _): return write(done.results[0], shape)
         case (.scripted(.error(let line)), _): writeError(line)
         case (.scripted(let reply), _): writer.write(reply)
-        default: services.encoder.write(result, shape, into: &writer).map(writeError)
+        default: services.encoder.write(result, shape, to: &writer).map(writeError)
         }
         output.countAsked(writer.buffer.readableBytes - before)
     }
 
     /// Writes it without copying its long values.
-    func write(_ result: CacheResult, _ shape: CacheShape, to output: inout LongOutput) {
+    func write(_ result: CacheResult, _ shape: ReplyShape, to output: inout LongOutput) {
         switch (result, shape) {
         case (_, .catalogued), (.failed, _), (.scripted(.error), _): capture(&output) { write(result, shape) }
         case (.transacted(let done), _): write(done.results[0], shape, to: &output)

@@ -6,6 +6,7 @@ import SynclineCatalogue
 import SynclinePorts
 import SynclinePrimitives
 import SynclineRESP
+import SynclineRedisCommands
 
 // `CLIENT TRACKING` and its kin, with Redis' replies.
 
@@ -41,7 +42,7 @@ extension RESPConnectionHandler {
     }
 
     private func beginTracking(_ terms: TrackingTerms) throws(RedisError) {
-        guard let cache else { throw .other(cacheRefusal) }
+        guard let cache else { throw RedisError(line: cacheRefusal) }
         let changed = tracker ?? KeyTracker(self, cache)
         try changed.change(to: terms)
         tracker = changed
@@ -71,17 +72,19 @@ extension RESPConnectionHandler {
             switch command.text(index).uppercased() {
             case "REDIRECT" where hasMore:
                 guard terms.redirect == 0 else {
-                    throw .other("ERR A client can only redirect to a single other client")
+                    throw RedisError("A client can only redirect to a single other client")
                 }
                 index += 1
                 guard let id = StrictInteger.parse([UInt8](buffer: command.argument(index))) else {
                     throw .notInteger
                 }
                 guard let target = UInt64(exactly: id), let other = services.registry.entry(target) else {
-                    throw .other("ERR The client ID you want redirect to does not exist")
+                    throw RedisError("The client ID you want redirect to does not exist")
                 }
                 guard isOwn(other) else {
-                    throw .other("NOPERM invalidations can be redirected only to a connection of the same principal")
+                    throw RedisError(
+                        line: "NOPERM invalidations can be redirected only to a connection of the same principal"
+                    )
                 }
                 terms.redirect = target
             case "BCAST": terms.isBroadcast = true
@@ -101,22 +104,22 @@ extension RESPConnectionHandler {
     /// Checks that the options fit each other and the tracking that is already on.
     private func check(_ terms: TrackingTerms) throws(RedisError) {
         guard terms.isBroadcast || terms.prefixes.isEmpty else {
-            throw .other("ERR PREFIX option requires BCAST mode to be enabled")
+            throw RedisError("PREFIX option requires BCAST mode to be enabled")
         }
         let again = "before disabling tracking for this client, and then re-enabling it with a different mode."
         if let known = tracker?.terms, known.isBroadcast != terms.isBroadcast {
-            throw .other("ERR You can't switch BCAST mode on/off \(again)")
+            throw RedisError("You can't switch BCAST mode on/off \(again)")
         }
         guard !terms.isBroadcast || !(terms.isOptIn || terms.isOptOut) else {
-            throw .other("ERR OPTIN and OPTOUT are not compatible with BCAST")
+            throw RedisError("OPTIN and OPTOUT are not compatible with BCAST")
         }
         guard !(terms.isOptIn && terms.isOptOut) else {
-            throw .other("ERR You can't specify both OPTIN mode and OPTOUT mode")
+            throw RedisError("You can't specify both OPTIN mode and OPTOUT mode")
         }
         if let known = tracker?.terms,
             terms.isOptIn && known.isOptOut || terms.isOptOut && known.isOptIn
         {
-            throw .other("ERR You can't switch OPTIN/OPTOUT mode \(again)")
+            throw RedisError("You can't switch OPTIN/OPTOUT mode \(again)")
         }
         try checkPrefixes(terms.prefixes)
     }
@@ -124,7 +127,7 @@ extension RESPConnectionHandler {
     private func checkPrefixes(_ prefixes: [[UInt8]]) throws(RedisError) {
         let limit = RequestLimits.watches
         guard prefixes.count <= limit, prefixes.allSatisfy({ $0.count <= CacheLimits.keyBytes }) else {
-            throw .other("ERR a client may track \(limit) prefixes of at most \(CacheLimits.keyBytes) bytes")
+            throw .limit("a client may track \(limit) prefixes of at most \(CacheLimits.keyBytes) bytes")
         }
         let only = "Prefixes for a single client must not overlap."
         func overlap(_ first: [UInt8], _ second: [UInt8]) -> Bool {
@@ -133,11 +136,11 @@ extension RESPConnectionHandler {
         func text(_ prefix: [UInt8]) -> String { String(decoding: prefix, as: UTF8.self) }
         for (index, prefix) in prefixes.enumerated() {
             for known in tracker?.terms.prefixes ?? [] where overlap(prefix, known) {
-                throw .other("ERR Prefix '\(text(prefix))' overlaps with an existing prefix '\(text(known))'. \(only)")
+                throw RedisError("Prefix '\(text(prefix))' overlaps with an existing prefix '\(text(known))'. \(only)")
             }
             for other in prefixes[(index + 1)...] where overlap(prefix, other) {
-                throw .other(
-                    "ERR Prefix '\(text(prefix))' overlaps with another provided prefix '\(text(other))'. \(only)"
+                throw RedisError(
+                    "Prefix '\(text(prefix))' overlaps with another provided prefix '\(text(other))'. \(only)"
                 )
             }
         }

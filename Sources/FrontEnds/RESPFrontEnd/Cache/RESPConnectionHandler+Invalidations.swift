@@ -8,7 +8,6 @@ import SynclineServices
 
 // How invalidations reach a client: as pushes, or on a channel of SUBSCRIBE.
 extension RESPConnectionHandler {
-    static let invalidationChannel = "__redis__:invalidate"
 
     /// Returns false if the connection that is to be told instead has gone.
     func tell(_ key: CacheKey?, redirect: UInt64) -> Bool {
@@ -30,7 +29,7 @@ extension RESPConnectionHandler {
     }
 
     func receive(invalidated key: CacheKey?) {
-        guard writer.version == .three || listens(to: Self.invalidationChannel) else { return }
+        guard writer.version == .three || listens(to: Topic.invalidations) else { return }
         push("invalidations") { writer in
             if writer.version == .three {
                 writer.push(2)
@@ -38,7 +37,7 @@ extension RESPConnectionHandler {
             } else {
                 writer.array(3)
                 writer.bulk("message")
-                writer.bulk(Self.invalidationChannel)
+                writer.bulk(Topic.invalidations)
             }
             guard let key else { return writer.null() }
             writer.array(1)

@@ -6,6 +6,7 @@ import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineScriptCore
 import SynclineServices
 
@@ -311,7 +312,7 @@ extension RESPConnectionHandler {
             if case .answered(.done, _) = result {
                 writer.simple("OK" as StaticString)
             } else {
-                write(.cache(CacheResult(result), .okOrNull))
+                write(.cache(CacheResult(result), .plain))
             }
             if run.writes[run.answered].id == .setex { setexes += 1 }
             run.answered += 1

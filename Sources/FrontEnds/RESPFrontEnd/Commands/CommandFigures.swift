@@ -2,12 +2,13 @@
 import NIOCore
 import Synchronization
 import SynclineCatalogue
+import SynclineRedisCommands
 
 /// The calls and bytes of all connections, for `INFO`.
 final class CommandFigures: Sendable {
     struct Totals {
         /// A row for each `CommandID`.
-        var commands = CommandID.allCases.map { _ in (calls: 0, nanoseconds: 0.0) }
+        var commands = CommandTable.shared.ids.map { _ in (calls: 0, nanoseconds: 0.0) }
         var inputBytes = 0
         var outputBytes = 0
     }
@@ -38,11 +39,13 @@ struct CommandTally {
 
     mutating func flush(into figures: CommandFigures, outputBytes: Int = 0) {
         figures.totals.withLock { totals in
-            totals.commands[Int(id.rawValue)].calls += calls
-            totals.commands[Int(id.rawValue)].nanoseconds += nanoseconds
+            totals.commands[Int(id.number)].calls += calls
+            totals.commands[Int(id.number)].nanoseconds += nanoseconds
             totals.inputBytes += inputBytes
             totals.outputBytes += outputBytes
         }
-        self = CommandTally()
+        inputBytes = 0
+        calls = 0
+        nanoseconds = 0
     }
 }

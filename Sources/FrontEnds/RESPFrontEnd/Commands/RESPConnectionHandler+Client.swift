@@ -4,6 +4,7 @@ import Synchronization
 import SynclineAccessCore
 import SynclineCatalogue
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {

@@ -9,6 +9,7 @@ import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
@@ -54,7 +55,8 @@ extension RESPConnectionHandler {
         case .client:
             client(command)
             return tracker?.pendingAnswer.take()
-        case .command: describeCommands(command)
+        case .command:
+            do { try writer.describe(table, askedBy: command) } catch { writeError(error.line) }
         case .config: config(command)
         case .slowLog: slowLog(command)
         case .nodes: Roster.view.write(services.node(as: caller.accessContext).roster(), &writer)
@@ -76,10 +78,7 @@ extension RESPConnectionHandler {
     func arityError(_ id: CommandID) { writeError(table[id].arityError) }
 
     func unknownSubcommand(_ command: RESPCommand, _ known: [String]) {
-        let word = String(command.text(1).prefix(64))
-        let name = command.text(0).uppercased()
-        let hint = Suggestion.nearest(to: word, among: known).map { "; did you mean '\(name) \($0)'?" } ?? ""
-        writeError("ERR unknown subcommand '\(word)' of \(name); it has \(known.joined(separator: ", "))\(hint)")
+        writeError(RedisError.unknownSubcommand(command.text(1), of: command.text(0).uppercased(), among: known).line)
     }
 
     private func run(_ command: RESPCommand, _ body: (RESPCommand) throws -> Void) {
@@ -166,7 +165,7 @@ extension RESPConnectionHandler {
         writer.map(7 + refusals.count)
         // Client libraries keep copies of keys only of a server by this name (redis-py).
         writer.pair("server", cache == nil ? "syncline" : "redis")
-        writer.pair("version", ServerIdentity.redisVersion)
+        writer.pair("version", ServerIdentity.protocolVersion)
         writer.pair("proto", UInt64(version.rawValue))
         writer.pair("id", entry?.id ?? 0)
         writer.pair("mode", "standalone")
@@ -219,9 +218,7 @@ extension RESPConnectionHandler {
 
     private func info(_ command: RESPCommand) -> EventLoopFuture<String>? {
         tally.flush(into: services.figures)
-        // Client libraries ask before anything else, so who may not read the node's figures gets no error.
-        let mayRead = caller.login.may(.node(.read))
-        let sections = mayRead ? (1..<command.count).map { command.text($0).lowercased() } : ["server"]
+        let sections = ServerInfo.sections((1..<command.count).map { command.text($0).lowercased() }, for: caller.login)
         let facts = ServerInfo.Facts(
             services: services,
             protocolPort: context?.channel.localAddress?.port ?? services.configuration.port,
@@ -278,17 +275,9 @@ extension RESPConnectionHandler {
     }
 }
 
-extension Problem {
-    static let noDatabase = Problem(
-        .invalid,
-        "SELECT was refused, because there are only databases 0 to 15; the cache takes no commands until one of them "
-            + "is selected, so nothing was done"
-    )
-}
-
 extension RESPCommand {
     /// Ask this only of a SELECT.
     func selectedDatabase() throws(RedisError) -> CacheDatabase {
-        try CacheCommandParser.database([UInt8](buffer: argument(1)))
+        try CacheDatabase(index: [UInt8](buffer: argument(1)))
     }
 }

@@ -3,6 +3,7 @@ import NIOCore
 import Synchronization
 import SynclineCatalogue
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineSecrets
 import SynclineServices
 
@@ -65,8 +66,8 @@ extension RESPConnectionHandler {
             case .auth, .hello, .quit, .select, .nodes, .sentinel, .role: return (id, true)
             case .ping: return (id, arguments.count == 1)
             case .client:
-                return (id, Argument.equals(arguments[1], "SETINFO") || Argument.equals(arguments[1], "SETNAME"))
-            default: return (id, (try? table.operation(id, arguments))?.operation.isFree == true)
+                return (id, arguments[1].isOption("SETINFO") || arguments[1].isOption("SETNAME"))
+            default: return (id, (try? id.operation(for: arguments))?.operation.isFree == true)
             }
         }
     }

@@ -4,6 +4,7 @@ import SynclineCatalogue
 import SynclineFormats
 import SynclineLockCore
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineReplica
 import SynclineServices
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import Synchronization
+import SynclineAccessCore
 import SynclineCacheCore
 import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives
+import SynclineRedisCommands
 import SynclineServices
 import SynclineTelemetry
 
@@ -30,17 +32,25 @@ enum ServerInfo {
         wanted.isEmpty || wanted.contains { ["all", "everything", "default"].contains($0) }
     }
 
+    /// Client libraries ask before anything else, so who may not read the node's figures gets no error.
+    static func sections(_ wanted: [String], for login: Login) -> [String] {
+        login.may(.node(.read)) ? wanted : ["server"]
+    }
+
     static func hasKeyspace(_ wanted: [String]) -> Bool { isAll(wanted) || wanted.contains("keyspace") }
 
     /// - Parameter keys: The cluster's number of keys in each database, as far as known.
-    static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus, keys: [UInt64]) -> String {
-        let sections: [(String, [(String, String)])] = [
+    /// - Parameter status: Nil leaves out what only the loops can tell.
+    static func info(_ wanted: [String], _ facts: Facts, _ status: NodeStatus?, keys: [UInt64]) -> String {
+        var sections: [(String, [(String, String)])] = [
             ("Server", server(facts, status)), ("Clients", clients(facts)), ("Memory", memory(facts.services)),
             ("Persistence", [("loading", "0"), ("aof_enabled", "1")]),
-            ("Stats", stats(facts)), ("Replication", replication(status)), ("CPU", processor()),
-            ("Commandstats", commands(facts.services.figures)), ("Cluster", cluster(status)),
-            ("Keyspace", keys.enumerated().flatMap { keyspace(status, $0, $1) }),
+            ("Stats", status == nil ? [] : stats(facts)),
+            ("Replication", [("role", "master")] + (status.map(replicas) ?? [])), ("CPU", processor()),
+            ("Commandstats", commands(facts.services.figures)),
+            ("Cluster", status.map(cluster) ?? [("cluster_enabled", "0")]),
         ]
+        if let status { sections.append(("Keyspace", keys.enumerated().flatMap { keyspace(status, $0, $1) })) }
         let all = isAll(wanted)
         let isDefault = !wanted.contains("all") && !wanted.contains("everything")
         return
@@ -58,13 +68,13 @@ enum ServerInfo {
         cluster(status).map { "\($0.0):\($0.1)\r\n" }.joined()
     }
 
-    private static func server(_ facts: Facts, _ status: NodeStatus) -> [(String, String)] {
+    private static func server(_ facts: Facts, _ status: NodeStatus?) -> [(String, String)] {
         let uptime = max(0, (facts.now - facts.services.startedAt).nanoseconds / 1_000_000_000)
         return [
             ("redis_version", ServerIdentity.redisVersion), ("redis_mode", "standalone"),
             ("syncline_version", facts.services.identity.version), ("syncline_node", facts.services.identity.nodeName),
             ("os", "Linux"), ("arch_bits", String(Int.bitWidth)), ("process_id", String(getpid())),
-            ("run_id", status.clusterID), ("tcp_port", String(facts.protocolPort)),
+            ("run_id", status?.clusterID ?? ""), ("tcp_port", String(facts.protocolPort)),
             ("uptime_in_seconds", String(uptime)), ("uptime_in_days", String(uptime / 86_400)),
             ("executable", "syncline"), ("config_file", ""),
         ]
@@ -175,8 +185,8 @@ enum ServerInfo {
         ]
     }
 
-    private static func replication(_ status: NodeStatus) -> [(String, String)] {
-        [("role", "master"), ("connected_slaves", String(status.members.count { !$0.isSelf && $0.isConnected }))]
+    private static func replicas(_ status: NodeStatus) -> [(String, String)] {
+        [("connected_slaves", String(status.members.count { !$0.isSelf && $0.isConnected }))]
     }
 
     private static func cluster(_ status: NodeStatus) -> [(String, String)] {

@@ -2,6 +2,7 @@
 import NIOCore
 import Synchronization
 import SynclineCatalogue
+import SynclineRedisCommands
 import SynclineServices
 
 /// What other connections may see of a connection; safe from any thread.

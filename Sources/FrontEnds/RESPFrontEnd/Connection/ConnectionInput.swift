@@ -3,6 +3,7 @@ import NIOCore
 import SynclineCatalogue
 import SynclineLoopSupport
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 /// What a connection has read and not yet taken, with its age and its share of the node's budget.

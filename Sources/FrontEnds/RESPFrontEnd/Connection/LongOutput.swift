@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
-import SynclineCollectionCommands
 import SynclineCollectionCore
 import SynclineLoopSupport
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineScriptCore
 import SynclineServices
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
+import SynclineCacheCore
 import SynclineCatalogue
 import SynclineFormats
 import SynclinePorts
 import SynclineQueueCore
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
@@ -54,16 +56,21 @@ extension RESPConnectionHandler {
         // `withArguments` is not used, because its generic result and error cost more than the parsing.
         command.buffer.withUnsafeReadableBytes { bytes in
             let arguments = RESPArguments(bytes: bytes, slots: command.slots)
-            guard let id = table.find(arguments[0]) else { return refuse(.ping, unknownCommand(command)) }
-            if let refusal = refusal(id, count: arguments.count) {
-                return id == .exec && transaction != nil ? refuseExec() : refuse(id, refusal)
+            let id: CommandID
+            do throws(RedisError) {
+                id = try table.admit(arguments, from: transaction == nil ? .connection : .multi)
+            } catch {
+                let named = table.find(arguments[0]) ?? .ping
+                return named == .exec && transaction != nil ? refuseExec() : refuse(named, error.line)
             }
-            if id.isOnlyOfRedisClients { hasUsedRedisFeatures = true }
-            if id.needsLease {
+            if let refusal = refusal(of: id) { return refuse(id, refusal) }
+            if id.has(.ofLibraries) { hasUsedRedisFeatures = true }
+            if id.has(.needsLease) {
                 hasUsedKeys = true
                 if failover.isStranded { return refuseWithoutLease(id) }
             }
-            if id == .subscribe || id == .psubscribe || id == .pubsub, let opening = services.channels.opening,
+            if id.has(.pubsub), id == .subscribe || id == .psubscribe || id == .pubsub,
+                let opening = services.channels.opening,
                 let eventLoop
             {
                 return hold(command, until: opening.hop(to: eventLoop))
@@ -76,24 +83,29 @@ extension RESPConnectionHandler {
         }
     }
 
-    func refusal(_ id: CommandID, count: Int) -> String? {
-        guard table[id].accepts(count: count) else { return table[id].arityError }
-        if isConfined, !Self.allowedWhileListening.contains(id) { return RedisError.confined(id).line }
-        if id.isCache { return cache == nil ? cacheRefusal : id.isOfCollections ? cache?.lackOfCollections?.line : nil }
+    /// Returns why this connection or this node cannot take a command that the table admits.
+    func refusal(of id: CommandID) -> String? {
+        if isConfined, !id.has(.whileListening) {
+            return "ERR Can't execute '\(table[id].name.lowercased())': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / "
+                + "PING / QUIT / RESET are allowed in this context"
+        }
+        if id.has(.cache) {
+            return cache == nil ? cacheRefusal : id.has(.collection) ? cache?.lackOfCollections?.line : nil
+        }
         return servesAll ? nil : services.configuration.filter.refusal(ServiceSet(family: table[id].family))?.line
     }
 
     var cacheRefusal: String { (services.configuration.filter.refusal(.cache) ?? .unanswered).line }
 
     private func accept(_ id: CommandID, _ command: RESPCommand, _ arguments: RESPArguments) throws {
-        if transaction != nil || !id.isCache, try acceptTransactional(id, command, arguments) { return }
-        if id == .mget, answerFromLines(arguments) { return }
-        guard let form = try table.operation(id, arguments) else {
-            guard id.isCache, id != .script else { return acceptLocal(id, command) }
-            let call = try parser(id, arguments, in: database).call()
+        if transaction != nil || !id.has([.cache, .own]), try acceptTransactional(id, command, arguments) { return }
+        if id.has(.data) {
+            if id == .mget, answerFromLines(arguments) { return }
+            let call = try table[id].parse(arguments, in: database, context: services)
             if case .script(let script) = call.request, answerFromLines(script, as: id) { return }
             return accept(id, call)
         }
+        guard let form = try id.operation(for: arguments) else { return acceptLocal(id, command) }
         if id == .queuePublish, arguments.count == 3 {
             return accept(id, try PublishOperations.plain(command), .plain(form))
         }
@@ -107,7 +119,7 @@ extension RESPConnectionHandler {
         case .queue(let operation): accept(id, operation, .plain(form))
         case .take(let take): append(id, input.lastActivity, .take(take, form))
         case .token(let request): append(id, input.lastActivity, .token(request, form))
-        case .cache(let request): accept(id, ParsedCacheCommand(request.moved(to: database), .catalogued(id)))
+        case .cache(let request): accept(id, ParsedCommand(request.moved(to: database), as: .catalogued(id)))
         }
     }
 
@@ -116,7 +128,7 @@ extension RESPConnectionHandler {
         admit(id, if: mayStart(order), else: .operation(operation, order, shape)) { start(operation, order, shape) }
     }
 
-    func accept(_ id: CommandID, _ call: ParsedCacheCommand) {
+    func accept(_ id: CommandID, _ call: ParsedCommand) {
         let order = Ordering(call.request)
         admit(id, if: mayStart(order, call), else: .cache(call, order)) { start(call, order) }
     }
@@ -160,20 +172,12 @@ extension RESPConnectionHandler {
 
     /// A value and a message have limits of their own, which may be lower than that of any argument.
     private func limitLine(_ refusal: RESPError, _ command: RESPCommand) -> String {
-        if case .bulkTooLong = refusal, let id = table.find(command.text(0))?.id {
-            if id.isCache { return RedisError.valueTooLong.line }
+        let id = table.find(command.text(0))
+        if case .bulkTooLong = refusal, let id {
+            if id.has(.cache) { return RedisError(.tooLong).line }
             let limit = UInt64(services.configuration.messageBytes)
-            if id.isQueue { return Problem(refused: .tooLarge(limit: limit)).line }
+            if table[id].family == .queue { return Problem(refused: .tooLarge(limit: limit)).line }
         }
-        return "ERR \(refusal.message)"
-    }
-
-    private func unknownCommand(_ command: RESPCommand) -> String {
-        let name = command.text(0).unlessToken
-        let arguments = (1..<min(command.count, 5)).map { "'\(command.text($0).unlessToken)' " }.joined()
-        let text = "unknown command '\(name)', with args beginning with: \(arguments)"
-        if let line = MissingFeature.refusal(of: name, saying: text) { return line }
-        let near = Suggestion.nearest(to: name, among: table.commands.lazy.map(\.name))
-        return "ERR \(text)" + (near.map { "; did you mean '\($0)'?" } ?? "")
+        return (id?.has(.own) == true ? "ERR " : "LIMIT ") + refusal.message
     }
 }

@@ -5,6 +5,7 @@ import SynclineAccessCore
 import SynclineCatalogue
 import SynclineLoopSupport
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineSecrets
 import SynclineServices
 

@@ -6,6 +6,7 @@ import SynclineLockCore
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineReplica
 import SynclineServices
 

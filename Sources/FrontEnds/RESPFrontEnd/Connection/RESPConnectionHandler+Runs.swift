@@ -5,6 +5,7 @@ import SynclineCatalogue
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 // A run is made of the commands `QUEUE.PUBLISH queue body`, or `QUEUE.ACK queue receipt`, that follow each other in the
@@ -36,7 +37,7 @@ extension RESPConnectionHandler {
         if id == .queuePublish { gate.meter?.spend(operations: run.count, bytes: run.end) }
         if gate.isScreening { caller.count(run: run.count) }
         replies.append(Slot(id: id, commands: Int32(run.count), arrived: input.lastActivity, state: .inFlight(nil)))
-        let form = table[id].operations[0]
+        let form = id.operations[0]
         let shape: QueueShape =
             if case .settle(let settle) = operation { .acks(form, settle) } else { .publishes(form, count: run.count) }
         // An answer that is given at once must not begin to advance from within.
@@ -49,7 +50,7 @@ extension RESPConnectionHandler {
     /// No command that waits is overtaken, so none can change the login or the mode of replies under the run.
     private func mayTakeRun(_ id: CommandID) -> Bool {
         !replies.hasWaiting && transaction == nil && !replyMode.silences(replies.endNumber)
-            && refusal(id, count: 3) == nil
+            && refusal(of: id) == nil
     }
 
     /// Returns nil for what is no queue's name.

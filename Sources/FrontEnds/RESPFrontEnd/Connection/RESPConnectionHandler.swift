@@ -9,6 +9,7 @@ import SynclinePorts
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineReplica
 import SynclineServices
 import SynclineTLS

@@ -3,6 +3,7 @@ import NIOCore
 import SynclineCatalogue
 import SynclinePrimitives
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 /// A connection's commands from their arrival until their replies are written, in their order.

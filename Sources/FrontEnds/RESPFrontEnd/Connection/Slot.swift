@@ -5,6 +5,7 @@ import SynclineCatalogue
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineReplica
 import SynclineServices
 import SynclineTLS
@@ -15,7 +16,7 @@ struct Slot {
         /// A parsed command that waits for those before it.
         indirect case request(Request, Ordering, RESPOperation)
         indirect case operation(QueueOperation, Ordering, QueueShape)
-        indirect case cache(ParsedCacheCommand, Ordering)
+        indirect case cache(ParsedCommand, Ordering)
         indirect case take(LockTake, RESPOperation)
         indirect case token(TokenRequest, RESPOperation)
         case local(RESPCommand)
@@ -53,7 +54,7 @@ struct Slot {
 enum SlotReply {
     case result(ServiceResult, RESPOperation)
     indirect case queue(QueueResult, QueueShape)
-    case cache(CacheResult, CacheShape)
+    case cache(CacheResult, ReplyShape)
     /// The answer to pops, with what has to be put back if the client does not get it.
     indirect case popped(SlotReply, [PoppedMembers])
     case error(String)
@@ -64,8 +65,8 @@ enum SlotReply {
     /// Bytes that are RESP already.
     indirect case written(LongOutput)
 
-    init(_ result: CacheResult, _ shape: CacheShape, to request: CacheRequest) {
-        if case .collection = shape, let popped = request.popped(in: result) {
+    init(_ result: CacheResult, _ shape: ReplyShape, to request: CacheRequest) {
+        if case .members = shape, let popped = request.popped(in: result) {
             self = .popped(.cache(result, shape), [popped])
         } else {
             self = .cache(result, shape)

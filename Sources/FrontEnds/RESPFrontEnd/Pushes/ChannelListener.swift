@@ -56,12 +56,3 @@ final class ChannelListener {
         for topic in exchange(&topics, with: []) { hub.remove(subscriber, from: topic) }
     }
 }
-
-extension Topic {
-    /// Whether only the node itself publishes on it.
-    var isOfNode: Bool {
-        !isPattern
-            && (name.elementsEqual(RESPConnectionHandler.invalidationChannel.utf8)
-                || name.elementsEqual("+switch-master".utf8))
-    }
-}

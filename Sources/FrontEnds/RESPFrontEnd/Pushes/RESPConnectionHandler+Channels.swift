@@ -4,6 +4,7 @@ import SynclineAccessCore
 import SynclineCatalogue
 import SynclineLoopSupport
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
@@ -71,14 +72,6 @@ extension RESPConnectionHandler {
     }
 
     // MARK: Messages
-
-    /// Begins a PUBLISH or a PUBSUB.
-    func startOnChannels(_ request: CacheRequest, as id: CommandID, slot: UInt64) {
-        cache?.perform(request, as: table[id].name, on: services.channels) { result in
-            self.flights.end(request)
-            self.answer(slot, .cache(result, .plain))
-        }
-    }
 
     /// Tells this connection alone, in the name of the node.
     func publish(_ text: String, on channel: String) {

@@ -5,6 +5,7 @@ import SynclineCatalogue
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 // What a connection is told without asking: lock events, messages and invalidations.

@@ -4,6 +4,7 @@ import SynclineCatalogue
 import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineReplica
 import SynclineServices
 
@@ -32,10 +33,10 @@ final class Subscriptions {
     /// Returns the new subscription, which is to be pumped behind the reply.
     func add(_ terms: Receive) throws(RedisError) -> Subscription {
         guard !subscriptions.contains(where: { $0.terms.queue == terms.queue }) else {
-            throw .other("ERR the connection is subscribed to '\(terms.queue)'; QUEUE.UNSUBSCRIBE it first")
+            throw RedisError("the connection is subscribed to '\(terms.queue)'; QUEUE.UNSUBSCRIBE it first")
         }
         guard count < Self.maxSubscriptions else {
-            throw .other("LIMIT a connection may subscribe to \(Self.maxSubscriptions) queues")
+            throw RedisError(line: "LIMIT a connection may subscribe to \(Self.maxSubscriptions) queues")
         }
         let subscription = Subscription(terms)
         subscriptions.append(subscription)

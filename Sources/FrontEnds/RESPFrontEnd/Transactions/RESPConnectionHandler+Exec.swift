@@ -4,61 +4,8 @@ import SynclineCacheCore
 import SynclineCatalogue
 import SynclineLoopSupport
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
-
-/// An EXEC under way. Its array is gathered apart from the connection's output, where pushes may come between.
-private final class Execution {
-    enum Part {
-        case mistake(String)
-        /// The next result of the transaction answers it.
-        case committed(CacheShape)
-        /// A command that, like the next case, is answered after the transaction and by itself.
-        case local(CommandID, RESPCommand)
-        case aboutAll(CommandID, ParsedCacheCommand)
-
-        /// Whether nothing of it is left to do after the transaction.
-        var endsWithCommit: Bool {
-            switch self {
-            case .mistake, .committed: true
-            case .local, .aboutAll: false
-            }
-        }
-    }
-
-    /// Once the array has this many bytes, what is answered after the transaction gets an error.
-    static let maxBytes = 2 * CacheService.readBytes
-
-    /// What the node says about itself is made in one piece and is slow to make, so it has a lower limit.
-    static let maxReportBytes = 1 << 20
-
-    let number: UInt64
-    var transaction: RequestTransaction
-    /// A SELECT is carried out after the transaction, but it decides about the commands behind it. After
-    /// one that is refused there is no database.
-    var database: CacheDatabase?
-    var parts: ArraySlice<Part> = []
-    var results: ArraySlice<CacheResult> = []
-    var output = LongOutput(ByteBuffer())
-    var popped: [PoppedMembers] = []
-    var reportBytes = 0
-    /// Answers that come at once must not nest.
-    var isWaiting = false
-    var isGathering = false
-    /// The loop's turns and all results of a long transaction, which take too long to free at once.
-    var leftovers: (turns: LoopTurns, results: [CacheResult])?
-
-    init(number: UInt64, checks: [CacheCheck], database: CacheDatabase?) {
-        (self.number, self.database) = (number, database)
-        transaction = RequestTransaction(checks: checks, requests: [])
-        transaction.readsOnlyValues = true
-    }
-
-    deinit {
-        guard let (turns, results) = leftovers else { return }
-        turns.discard(transaction.requests)
-        turns.discard(results)
-    }
-}
 
 extension RESPConnectionHandler {
     /// Begins the EXEC at the head of the queue, whose state is already "in flight". Nil stands for one with arguments.
@@ -106,8 +53,7 @@ extension RESPConnectionHandler {
         guard !queued.isAborted, queued.commands.count <= ConvoyLimits.memberRequests, watched.checks.isEmpty,
             !watched.isBroken
         else { return nil }
-        var transaction = RequestTransaction(requests: [])
-        transaction.readsOnlyValues = true
+        var transaction = RequestTransaction(watching: [])
         for case let (id, command)? in queued.commands {
             guard id != .script, part(id, command, in: database, &transaction).endsWithCommit else { return nil }
         }
@@ -129,19 +75,14 @@ extension RESPConnectionHandler {
     {
         // An EVALSHA further on may need the script.
         if id == .script, command.count == 3, command.text(1).uppercased() == "LOAD" { _ = try? load(command) }
-        guard id.isCache, id != .script else { return .local(id, command) }
+        guard id.has(.data) else { return .local(id, command) }
         guard let database else { return .mistake(Problem.noDatabase.line) }
         do {
             let call = try command.withArguments { arguments throws(RedisError) in
-                try parser(id, arguments, in: database).call()
+                try table[id].parse(arguments, in: database, context: services)
             }
-            guard !call.request.isAboutAllKeys else { return .aboutAll(id, call) }
-            switch call.shape {
-            case .timeToLive, .expiry: transaction.readsOnlyValues = false
-            default: break
-            }
-            if id.isLook { transaction.looks.insert(transaction.requests.count) }
-            transaction.requests.append(call.request)
+            guard !call.request.isAboutCluster else { return .aboutAll(id, call) }
+            transaction.append(call, as: id)
             return .committed(call.shape)
         } catch {
             return .mistake(error.line)
@@ -176,7 +117,7 @@ extension RESPConnectionHandler {
             case _ where execution.output.count > Execution.maxBytes:
                 let text = "the answers have more than \(Execution.maxBytes) bytes; this command was not carried out"
                 capture(&execution.output) { writeError(Problem(.tooLarge, text).line) }
-            case .local(let id, _) where id.isReport && execution.reportBytes > Execution.maxReportBytes:
+            case .local(let id, _) where id.has(.report) && execution.reportBytes > Execution.maxReportBytes:
                 let text = "a transaction may ask for \(Execution.maxReportBytes) bytes of reports about the node"
                 capture(&execution.output) {
                     writeError(Problem(.tooLarge, text + "; this command was not carried out").line)
@@ -185,14 +126,14 @@ extension RESPConnectionHandler {
                 if id == .script { slice.count(command, as: id) }
                 var pending: EventLoopFuture<String>?
                 capture(&execution.output) { pending = runLocal(id, command) }
-                if id.isReport { execution.reportBytes += execution.output.count - before }
+                if id.has(.report) { execution.reportBytes += execution.output.count - before }
                 execution.isWaiting = pending != nil
                 pending?.assumeIsolated().whenComplete { result in
                     finish { self.capture(&execution.output) { self.write(SlotReply(result, to: id)) } }
                 }
             case .aboutAll(let id, let call):
                 execution.isWaiting = true
-                cache?.perform(call.request, as: table[id].name) { result in
+                cache?.perform(call.request, as: table[id].name, scripts: scriptHost) { result in
                     finish { self.write(result, call.shape, to: &execution.output) }
                 }
             }

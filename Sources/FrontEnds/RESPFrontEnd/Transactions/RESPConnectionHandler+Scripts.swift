@@ -3,6 +3,7 @@ import NIOCore
 import SynclineAccessCore
 import SynclineCatalogue
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineScriptCore
 import SynclineServices
 
@@ -19,10 +20,7 @@ extension RESPConnectionHandler {
 
     var scriptHost: ScriptHost? {
         if host == nil, let loop = context.map({ services.scripts.loop($0.eventLoop, budget) }) {
-            host = ScriptHost(services.scripts, loop: loop, accessContext: caller.accessContext) { [services] in
-                ScriptRunner($0, $1, $2, services)
-            }
-            host?.channels = services.channels
+            host = ScriptHost(services.scripts, loop: loop, accessContext: caller.accessContext, context: services)
         }
         // NOLOOP tells the connection's own changes by their versions.
         host?.needsVersions = tracker?.terms.isNoLoop == true

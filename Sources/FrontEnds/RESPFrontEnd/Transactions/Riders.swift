@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclineCatalogue
+import SynclineRedisCommands
 import SynclineServices
 
 /// The scripts and transactions that wait behind a connection's running one, and are offered to its convoy. They stay

@@ -84,7 +84,7 @@ struct LoadGenerator<Tally: BenchTally> {
     func check(isStrict: Bool) async throws {
         let isConnected = try await sum { $0.connections.count { $0.isOpen } } > 0
         let error = try await each { $0.counts.firstError }.compactMap { $0 }.first
-        if let refusal = error.map(SynclineError.init(serverText:)), refusal.isDenial { throw refusal }
+        if let refusal = error.map({ SynclineError(serverText: $0) }), refusal.isDenial { throw refusal }
         guard isConnected else {
             let cause = error ?? "a node closed them"
             throw SynclineError(code: .unreachable, message: "the connections were lost: \(cause)")

@@ -57,7 +57,7 @@ struct KeyReader {
         while let place = cursor {
             do {
                 cursor = try await readPage(from: place, count: count, into: &collection)
-            } catch let refusal as ImportRefusal where refusal.code == "ERR" && count > 1 {
+            } catch let refusal as ImportRefusal where ["ERR", "LIMIT"].contains(refusal.code) && count > 1 {
                 // Syncline limits the bytes of an answer.
                 count /= 2
             }

@@ -26,6 +26,9 @@ final class ListWorkers {
         random = SeededRandom(seed: seed)
     }
 
+    /// Beside an application they leave room for it.
+    private var slowness: UInt64 { world.swarm.hasApplication ? 30 : 1 }
+
     func begin() {
         produce()
         for _ in 0...random.below(4) { work() }
@@ -37,8 +40,8 @@ final class ListWorkers {
         again: @escaping () -> Void,
         _ body: @escaping (SimProcess, SimProcess.Connection) -> Void
     ) {
-        world.after(random.interval(from: .microseconds(10), to: .milliseconds(pause))) { [unowned self] in
-            guard world.phase == .chaos else { return }
+        world.after(random.interval(from: .microseconds(10), to: .milliseconds(pause * slowness))) { [unowned self] in
+            guard world.phase == .chaos, world.isWitnessed else { return }
             guard let process = world.nodes[Int(random.below(UInt64(world.nodes.count)))].process else {
                 return again()
             }
@@ -51,7 +54,7 @@ final class ListWorkers {
     }
 
     private func produce() {
-        world.after(.milliseconds(random.chance(1, in: 12) ? 1_200 : random.below(12))) { [unowned self] in
+        world.after(.milliseconds(random.chance(1, in: 12) ? 1_200 : random.below(12) * slowness)) { [unowned self] in
             if world.phase == .chaos { produce() }
         }
         connect(within: 1, again: {}) { [unowned self] process, connection in
@@ -75,13 +78,7 @@ final class ListWorkers {
         let again = { [unowned self] in if !exchange(&hasEnded, with: true) { work() } }
         if world.phase == .chaos { world.after(.milliseconds(2_000), again) }
         connect(within: 3, again: again) { [unowned self] process, connection in
-            guard let budget = process.engine?.context.budget else { return }
-            let shared = process.scripts.loop(connection.port.loop, budget)
-            let host = ScriptHost(process.scripts, loop: shared, accessContext: connection.caller.accessContext) {
-                _,
-                _,
-                _ in invariantFailure("a pop runs no script")
-            }
+            guard let host = process.scriptHost(for: connection, context: FixedContext(now: 0, seed: 0)) else { return }
             let moves = random.chance(1, in: 5)
             let pop = CollectionOperation(.list, .remove(Selection(limit: 1), returnsMembers: true))
             var request = CollectionRequest(
@@ -95,7 +92,11 @@ final class ListWorkers {
             if !moves { doubtful[number] = process }
             let leaves = random.chance(1, in: 8)
             let answered = process.whileAlive { [unowned self, request, began = world.now] (result: CacheResult) in
-                if !leaves, case .collected = result { doubtful[number] = nil }
+                if !leaves, case .collected = result {
+                    doubtful[number] = nil
+                } else {
+                    world.after(.milliseconds(1)) { [unowned self] in follow(pop: number) }
+                }
                 judge(result, of: request, since: began)
                 again()
             }
@@ -106,15 +107,23 @@ final class ListWorkers {
         }
     }
 
+    /// The death of a process excuses no pop that it had finished with.
+    private func follow(pop number: Int) {
+        guard let process = doubtful[number], process.isAlive, let context = process.engine?.context else { return }
+        guard context.hasOpenPops || context.isPuttingBack else { return doubtful[number] = nil }
+        world.after(.milliseconds(100)) { [unowned self] in follow(pop: number) }
+    }
+
     private func judge(_ result: CacheResult, of request: CollectionRequest, since began: WorldTime) {
-        guard let jobs = result.seen else { return }
+        guard world.isWitnessed, let jobs = result.seen else { return }
         for job in jobs {
             world.violations.expect(delivered[job] == nil, .exactlyOnce, "job \(job) has come out twice")
             delivered[job] = true
             open[job] = nil
             if began + .milliseconds(200) < world.now { world.probes.hit(.popWaited) }
         }
-        guard jobs.isEmpty, world.swarm.faults.isEmpty, began > .zero + .milliseconds(3_000) else { return }
+        guard jobs.isEmpty, world.swarm.faults.isEmpty, world.serviceCheck == nil, began > .zero + .milliseconds(3_000)
+        else { return }
         for (job, place) in open
         where request.keys.contains(place.list) && max(place.since, began) + .milliseconds(600) < world.now {
             world.violations.expect(

@@ -37,11 +37,15 @@ extension Simulation {
         serviceCheck?.open.append(now)
         application.request(at: process) { [unowned self, asked = now] failure in
             serviceCheck?.open.removeAll { $0 == asked }
-            guard let failure, asked > serviceCheck?.lastFailure.asked ?? .zero else { return }
-            noteWorld("a request of \(asked) fails: \(failure)")
-            serviceCheck?.lastFailure = (asked, failure)
+            if let failure { noteFailure(failure, asked: asked) }
         }
         return false
+    }
+
+    func noteFailure(_ failure: String, asked: WorldTime) {
+        guard asked > serviceCheck?.lastFailure.asked ?? .zero else { return }
+        noteWorld("a request of \(asked) fails: \(failure)")
+        serviceCheck?.lastFailure = (asked, failure)
     }
 
     func beginServiceCheck() {

@@ -35,6 +35,8 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case eviction = "eviction"
     case commitAtomicity = "commit-atomicity"
     case commitOrder = "commit-order"
+    case commandReplies = "command-replies"
+    case channels = "channels"
     case members = "members"
     case copies = "copies"
     case map = "map"

@@ -38,6 +38,7 @@ final class SimProcess: @unchecked Sendable {
     private(set) var links: SimLinks?
     private(set) var redis: SimRedisClient?
     private(set) var scripts = ScriptStore()
+    private(set) var channels: ChannelHub?
     /// The services for each timeout that clients use.
     private var services = OrderedMap<Interval, AsyncRequests>()
     var current: SimThread?
@@ -103,7 +104,17 @@ final class SimProcess: @unchecked Sendable {
         }
         let engine = try Engine(configuration, environment: environment)
         self.engine = engine
+        if world.swarm.modelClients > 0 { relayServices(of: engine.context) }
         for loop in engine.context.loops { loop.start() }
+    }
+
+    private func relayServices(of context: NodeContext) {
+        let hub = ChannelHub(peers: ServiceRelay.channels(of: context), origin: world.random.next())
+        channels = hub
+        scripts = ScriptStore(peers: ServiceRelay.scripts(of: context))
+        context.onScripts = { [scripts] in scripts.receive($0, from: $1) }
+        context.onChannels = { hub.receive($0, from: $1) }
+        hub.open(on: loops[0], within: .seconds(5)) { [weak context] in context?.isLinkedToRunningNodes == true }
     }
 
     private func openDirectory() throws -> DataDirectory {
@@ -168,6 +179,7 @@ final class SimProcess: @unchecked Sendable {
     func dismantle() {
         for thread in exchange(&threads, with: []) { thread.dropWork() }
         services.removeAll()
+        channels = nil
         scripts = ScriptStore()
         engine.take()?.dismantle()
         loops = []

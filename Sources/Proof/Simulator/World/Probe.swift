@@ -30,7 +30,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
     case commitNeedsUpgrade, redisFetched, convoyShared, convoyRidden, homePeeked, scriptOnLines, shareConfirmed
-    case draftAtHome, draftLost, popWaited, popAbandoned
+    case draftAtHome, draftLost, popWaited, popAbandoned, everyCommandServed, doubtResolved, subscriberClosed
     case principalChanged, principalsRead
 
     case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung

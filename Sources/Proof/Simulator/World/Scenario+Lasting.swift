@@ -64,7 +64,9 @@ extension Scenario {
         steady("blocking-pops", "workers wait for jobs in lists, give up and go, in calm or while nodes die") {
             swarm,
             random in
-            swarm.faults = random.chance(1, in: 2) ? [] : [.loss, .connectionReset, .transferLeadership, .kill, .pause]
+            swarm.faults =
+                random.chance(1, in: 2)
+                ? [] : [.loss, .connectionReset, .transferLeadership, .kill, .pause, .slowDisks]
             swarm.hasListWorkers = true
             swarm.clients = 1
             swarm.queues.clients = 0
@@ -72,6 +74,24 @@ extension Scenario {
             swarm.cache.limitBytes = max(swarm.cache.limitBytes, 2 << 10)
             swarm.ioThreads = Int(random.below(3))
             swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
+        },
+        steady("commands", "clients with a model send all of Redis' commands, in calm or under short faults") {
+            swarm,
+            random in
+            let faults: [FaultKind] = [
+                .connectionReset, .transferLeadership, .kill, .pause, .slowLinks, .slowDisk, .delay, .duplication,
+            ]
+            swarm.faults = random.chance(1, in: 3) ? [] : faults.filter { _ in random.chance(1, in: 2) }
+            swarm.faultMax = .milliseconds(1_500)
+            if !swarm.faults.isEmpty { swarm.chaos = .milliseconds(15_000) }
+            swarm.calmMax = .milliseconds(1_000)
+            swarm.modelClients = swarm.faults.isEmpty ? 1 : 2
+            swarm.modelThinkMax = .milliseconds(10)
+            swarm.prefersFirstLevel = false
+            swarm.clients = 1
+            swarm.queues.clients = 0
+            swarm.cache.clients = 0
+            swarm.ioThreads = Int(random.below(3))
         },
         steady("dead-waits", "nodes die while receives with long leases wait at them") { swarm, _ in
             (swarm.faults, swarm.checksDeadWaits) = ([.kill], true)

@@ -97,7 +97,7 @@ extension Simulation {
             })
         else { return false }
         guard isCacheAtRest, whatIsMissingInCluster == nil, application?.whatIsMissing == nil, unrepairedFiles.isEmpty,
-            sqsUsers?.isAtRest != false
+            sqsUsers?.isAtRest != false, redisUsers?.whatIsMissing == nil
         else { return false }
         guard swarm.growth != nil || living.count > nodes.count / 2 else { return false }
         for shard in 0..<swarm.shards {
@@ -123,6 +123,7 @@ extension Simulation {
             }
         }
         missing += whatIsMissingInCache
+        if let text = redisUsers?.whatIsMissing { missing.append(text) }
         if let cluster = whatIsMissingInCluster { missing.append(cluster) }
         for client in clients where !client.active.isEmpty {
             missing.append("client \(client.index) has \(client.active.count) open sessions")

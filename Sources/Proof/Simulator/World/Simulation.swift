@@ -78,6 +78,7 @@ package final class Simulation {
     private(set) var application: Application?
     private(set) var sqsUsers: SQSUsers?
     private(set) var listWorkers: ListWorkers?
+    private(set) var redisUsers: RedisUsers?
     var serviceCheck: ServiceCheck?
     /// Whether the witnesses know the history, which they do until the disks of all nodes go back.
     var isWitnessed = true
@@ -134,6 +135,7 @@ package final class Simulation {
         if swarm.hasApplication { application = Application(in: self, seed: StableHash.combine(options.seed, 9)) }
         if swarm.hasSQSUsers { sqsUsers = SQSUsers(in: self, seed: StableHash.combine(options.seed, 10)) }
         if swarm.hasListWorkers { listWorkers = ListWorkers(in: self, seed: StableHash.combine(options.seed, 11)) }
+        if swarm.modelClients > 0 { redisUsers = RedisUsers(in: self, seed: StableHash.combine(options.seed, 12)) }
         for index in 0..<swarm.clients {
             clients.append(
                 SimClient(
@@ -189,7 +191,7 @@ package final class Simulation {
         } else if swarm.copiesDisks {
             Identities(self).run()
         } else {
-            options.withServiceBug(runCluster)
+            options.withBug(runCluster)
         }
         return SimulationResult(
             seed: options.seed,
@@ -215,6 +217,7 @@ package final class Simulation {
         application?.act()
         sqsUsers?.act()
         listWorkers?.begin()
+        redisUsers?.begin()
         beginChaos()
         while violations.isClean, phase != .finished, let (time, event) = queue.next() {
             eventTime = time

@@ -3,6 +3,7 @@ import SynclineCacheCore
 import SynclineEngine
 import SynclineLockCore
 import SynclinePlacementCore
+import SynclinePrimitives
 import SynclineQueueCore
 import SynclineRaftCore
 import SynclineReplica
@@ -23,9 +24,9 @@ extension SimulationOptions {
         #endif
     }
 
-    func withServiceBug(_ run: () -> Void) {
+    func withBug(_ run: () -> Void) {
         #if PLANTED_BUGS
-            PlantedServiceBug.planted.withValue(bug(), operation: run)
+            Planting.name.withValue(caseName, operation: run)
         #else
             run()
         #endif
@@ -72,12 +73,12 @@ extension SimulationOptions {
         var plantedClusterBug: PlantedClusterBug? { bug() }
 
         /// The command line says `keep-lines` for `keepLines`.
-        private func bug<Bug: RawRepresentable<String>>() -> Bug? {
+        private var caseName: String? {
             guard let words = planted?.split(separator: "-"), let first = words.first else { return nil }
-            return Bug(
-                rawValue: words.dropFirst().reduce(String(first)) { $0 + $1.prefix(1).uppercased() + $1.dropFirst() }
-            )
+            return words.dropFirst().reduce(String(first)) { $0 + $1.prefix(1).uppercased() + $1.dropFirst() }
         }
+
+        private func bug<Bug: RawRepresentable<String>>() -> Bug? { caseName.flatMap(Bug.init) }
 
         var plantedQueueBug: PlantedQueueBug? {
             switch planted {

@@ -49,6 +49,9 @@ package struct Swarm: Sendable {
     /// Whether `SQSUsers` use the queues. `SQSRules` then take the place of the model of native queues.
     var hasSQSUsers = false
     var hasListWorkers = false
+    /// The number of `ModelClient`s, which is two at most. With any, channels are used too.
+    var modelClients = 0
+    var modelThinkMax = Interval.milliseconds(100)
     /// The faults that stay during that check, and the time that they get to show before it counts.
     var lastingFaults = FaultKind.lasting + [.slowDisks, .slowLinks, .slowLinks, .narrowLinks]
     var settling = Interval.zero
@@ -187,6 +190,10 @@ extension Swarm {
         hasRedis = random.chance(1, in: 4)
         if hasRedis { faults += [.redisDown, .redisCutOff, .redisEvicts, .redisEvicts, .redisEmptied] }
         faults += [.wrongWallClock, .clocksBehind, .hostPause].filter { _ in random.chance(1, in: 4) }
+        // A backing Redis has no collections, and the first level has no databases either.
+        guard !hasRedis, !staysAtFirstLevel else { return }
+        modelClients = 1 + Int(random.below(2))
+        hasListWorkers = hasWideWindows
     }
 
     /// With wide windows, nodes on slow disks must serve. Each segment costs the simulated log's thread seven syncs,

@@ -39,16 +39,19 @@ extension LoopCache {
 }
 
 extension NodeContext {
+    package var hasOpenPops: Bool { cache.stripes.contains { $0.requestor.withLock { $0.hasOpenPops } } }
+    package var isPuttingBack: Bool { cache.restorations.load(ordering: .relaxed) > 0 }
+
     /// Waits until what the closed connections have popped is back, and returns whether it is.
     package func settlePops(within limit: Interval) async -> Bool {
         let deadline = clock.now() + limit
         while clock.now() < deadline {
-            if !cache.stripes.contains(where: { $0.requestor.withLock { $0.hasOpenPops } }) {
+            if !hasOpenPops {
                 // An answer may still be between the loop of its shard and that of its connection.
                 for loop in loops + loops {
                     await withCheckedContinuation { passed in loop.post(.perform { _ in passed.resume() }) }
                 }
-                if cache.restorations.load(ordering: .relaxed) == 0 { return true }
+                if !isPuttingBack { return true }
             }
             try? await Task.sleep(for: .milliseconds(10))
         }

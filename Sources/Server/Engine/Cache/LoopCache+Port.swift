@@ -188,7 +188,7 @@ extension LoopCache: CachePort {
             self.loop.context.metrics.cache.writeTime.observe(self.clock.now().since(begun).nanoseconds)
             switch result {
             case .written(let answer, let version):
-                guard mustBeStored, answer.mayHaveChanged else {
+                guard mustBeStored, answer.isCarriedOut else {
                     return completion(.answered(answer, version: version))
                 }
                 self.awaitStore(key, shard, answer, version, deadline, completion)
@@ -273,17 +273,6 @@ extension LoopCache: CachePort {
     }
 
     var confirmingReplicas: Int { (loop.map.shards.lazy.map(\.voters.count).min() ?? 1) / 2 }
-}
-
-extension CacheAnswer {
-    /// False: certainly nothing was changed.
-    var mayHaveChanged: Bool {
-        switch self {
-        case .notDone, .refused, .stub: false
-        case .value(_, let wasApplied), .collection(_, let wasApplied): wasApplied
-        case .done, .count, .number, .numbers: true
-        }
-    }
 }
 
 extension CacheFailure {

@@ -223,7 +223,7 @@ extension LoopCache {
     ) {
         guard loop.backingStore != nil else { return completion(.committed(outcomes)) }
         let awaited = zip(commit.steps, outcomes).filter { step, outcome in
-            step.isWrite && outcome.answers.contains(where: \.mayHaveChanged)
+            step.isWrite && outcome.answers.contains(where: \.isCarriedOut)
                 && cache.durability(options.durability, of: step.key) == .through
         }
         var (left, result) = (awaited.count, CacheTransactionResult.committed(outcomes))

@@ -81,22 +81,6 @@ package final class CacheCaller {
     /// It needs no grant, since it undoes a pop that had one.
     package func putBack(_ popped: PoppedMembers) { port.putBack(popped) }
 
-    /// Carries out a request about channels.
-    package func perform(
-        _ request: CacheRequest,
-        as name: String,
-        on hub: ChannelHub,
-        completion: @escaping (CacheResult) -> Void
-    ) {
-        if let problem = refusal(of: request, as: name) { return completion(.failed(problem)) }
-        switch request {
-        case .publish(let message): hub.publish(message, on: service.loop, completion: completion)
-        case .subscriptions(let question):
-            hub.ask(question, for: accessContext.login, on: service.loop, completion: completion)
-        default: completion(.failed(.unanswered))
-        }
-    }
-
     private func refusal(of request: CacheRequest, as name: String) -> Problem? {
         guard isChecked else { return nil }
         do { try accessContext.require(request.permissions(of: accessContext.login), for: name) } catch { return error }
@@ -131,9 +115,7 @@ package final class CacheCaller {
             }
             guard isAllowed, !login.ended.isFired else { return false }
         }
-        #if PLANTED_BUGS
-            let expiry = PlantedServiceBug.current == .setLosesExpiry ? .never : expiry
-        #endif
+        let expiry = PlantedServiceBug.setLosesExpiry.isPlanted ? .never : expiry
         service.write(
             key,
             .set(value: value, expiry: expiry, condition: .always, wantsOld: false),

@@ -173,19 +173,7 @@ extension RequestTransaction {
 extension CacheOperation {
     /// A write that returns or compares content is also a read.
     fileprivate func permissions(_ key: CacheKey) -> [Permission] {
-        let reads =
-            switch self {
-            case .set(_, _, let condition, let wantsOld), .remove(let condition, let wantsOld):
-                switch condition {
-                case .equals, .differs: true
-                case .always, .absent, .present, .version: wantsOld
-                }
-            case .expire(_, _, let wantsValue): wantsValue
-            case .add, .addDecimal, .append, .setRange, .bitField: true
-            case .collection(let operation): operation.showsContent
-            case .setCollection: false
-            }
-        return reads ? [.cache(.write, key), .cache(.read, key)] : [.cache(.write, key)]
+        showsContent ? [.cache(.write, key), .cache(.read, key)] : [.cache(.write, key)]
     }
 }
 

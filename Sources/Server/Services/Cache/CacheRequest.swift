@@ -53,10 +53,10 @@ package enum CacheRequest: Sendable, Equatable {
         }
     }
 
-    /// Whether it lists or counts the keys of the cluster, which no transaction can hold.
-    package var isAboutAllKeys: Bool {
+    /// Whether it asks about the whole cluster, which no transaction can hold.
+    package var isAboutCluster: Bool {
         switch self {
-        case .scan, .keys, .randomKey, .count: true
+        case .scan, .keys, .randomKey, .count, .subscriptions, .replicate: true
         default: false
         }
     }
@@ -183,18 +183,6 @@ package enum CacheResult: Sendable, Equatable {
         case .page(let page): page.keys.reduce(0) { $0 + $1.bytes.count }
         case .keys(let keys): keys.reduce(0) { $0 + $1.bytes.count }
         default: 0
-        }
-    }
-}
-
-extension CacheAnswer {
-    /// Returns false when nothing was changed for certain. A count of zero may be INCR's, so it says nothing.
-    package var mayHaveChanged: Bool {
-        switch self {
-        case .done, .number, .numbers: true
-        case .count(let count): count != 0
-        case .value(_, let wasApplied), .collection(_, let wasApplied): wasApplied
-        case .notDone, .refused, .stub: false
         }
     }
 }

@@ -71,8 +71,12 @@ package final class CacheService {
         case .writeMany(let writes): CacheWriteBatch(writes, self, completion).begin()
         case .scan(let scan): page(scan, isShown, completion)
         case .collections(let asked): perform(asked, by: host, isUse: isUse, completion: completion)
-        case .publish, .subscriptions:
-            completion(.failed(Problem(.invalid, "channels are served only to Redis clients")))
+        case .publish(let message):
+            guard let hub = host?.channels else { return completion(.failed(.unanswered)) }
+            hub.publish(message, on: loop, completion: completion)
+        case .subscriptions(let question):
+            guard let host, let hub = host.channels else { return completion(.failed(.unanswered)) }
+            hub.ask(question, for: host.accessContext.login, on: loop, completion: completion)
         case .keys(let pattern, let database): KeyWalk(self, database, KeyFilter(pattern, isShown), completion).next(0)
         case .randomKey(let database): anyKey(CacheScan(cursor: port.randomCursor(), in: database), isShown, completion)
         case .count(let database): port.count(in: database) { completion(Self.result($0) { .count($0) }) }

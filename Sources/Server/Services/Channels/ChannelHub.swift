@@ -58,10 +58,16 @@ package final class ChannelHub: Sendable {
 
     package let metrics: CollectionMetrics
     private let peers: (any RelayPeers)?
-    private let origin = UInt64.random(in: 0 ... .max)
+    private let origin: UInt64
     private let state = Mutex(State())
 
-    package init(peers: (any RelayPeers)? = nil, metrics: CollectionMetrics = CollectionMetrics()) {
+    /// - Parameter origin: A number that tells this process from earlier ones of its node.
+    package init(
+        peers: (any RelayPeers)? = nil,
+        metrics: CollectionMetrics = CollectionMetrics(),
+        origin: UInt64 = .random(in: 0 ... .max)
+    ) {
+        self.origin = origin
         self.peers = peers
         self.metrics = metrics
     }

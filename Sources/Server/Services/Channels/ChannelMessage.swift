@@ -115,3 +115,13 @@ extension ByteReader {
         try list(limit: ChannelLimits.listedNames, "channels") { reader throws(DecodingError) in try reader.channel() }
     }
 }
+
+extension Topic {
+    package static let invalidations = "__redis__:invalidate"
+    package static let failovers = "+switch-master"
+
+    /// Whether only the node itself publishes on it.
+    package var isOfNode: Bool {
+        !isPattern && (name.elementsEqual(Self.invalidations.utf8) || name.elementsEqual(Self.failovers.utf8))
+    }
+}

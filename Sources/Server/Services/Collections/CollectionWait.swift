@@ -65,9 +65,7 @@ package final class CollectionWait {
     package func cancel(with problem: Problem? = nil) {
         let result = problem.map(CacheResult.failed) ?? .collected([], keys: [])
         ending = result
-        #if PLANTED_BUGS
-            if PlantedServiceBug.current == .timeoutDropsPop { end(result) }
-        #endif
+        if PlantedServiceBug.timeoutDropsPop.isPlanted { end(result) }
         if isAsleep { end(result) }
     }
 

@@ -96,9 +96,7 @@ final class WaitingRoom {
                 for (_, waiter) in watch.waiters where waiter.isAsleep { waiter.end(.failed(Problem(failure))) }
             case .found(let read):
                 wake(watch, for: read)
-                #if PLANTED_BUGS
-                    if PlantedServiceBug.current == .pushDuringLookMissed { return }
-                #endif
+                if PlantedServiceBug.pushDuringLookMissed.isPlanted { return }
                 watch.pause =
                     read.state == .invalid ? min(Self.longestPause, watch.pause * 2 + .milliseconds(1)) : .zero
                 if read.state == .invalid {

@@ -59,9 +59,7 @@ final class LockTaking {
         let isEarly = openedAt == nil
         acquire(by: caller, as: name) { [self] result in
             let next = { [self] in
-                #if PLANTED_BUGS
-                    if PlantedServiceBug.current == .earlyAcquireFinal { return settle(result) }
-                #endif
+                if PlantedServiceBug.earlyAcquireFinal.isPlanted { return settle(result) }
                 // The acquire has overtaken the opening if that had to be sent again.
                 guard isEarly, case .lock(.lock(.refused(.noSession))) = result else { return settle(result) }
                 acquire(by: caller, as: name, completion: settle)

@@ -126,10 +126,8 @@ final class Receiving {
                 looks? -= 1
                 switch response.queueResponse {
                 case .queue(let view?) where view.depth.ready == 0: break
-                #if PLANTED_BUGS
-                    case .queue(let view?)
-                    where view.depth.ready == 1 && PlantedServiceBug.current == .lookMissesMessage: break
-                #endif
+                case .queue(let view?)
+                where view.depth.ready == 1 && PlantedServiceBug.lookMissesMessage.isPlanted: break
                 case nil: failures.append(response)
                 default: untried.append(lane)
                 }

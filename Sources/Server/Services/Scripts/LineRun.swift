@@ -2,6 +2,7 @@
 import SynclineCacheCore
 import SynclineLoopSupport
 import SynclinePorts
+import SynclinePrimitives
 import SynclineScriptCore
 
 /// A run of a script that is expected only to read, on the node's own lines and without a pause. It is to a transaction
@@ -35,10 +36,8 @@ struct LineRun {
             switch runner.advance(on: &overlay) {
             case .ended(let reply) where !overlay.hasBeenWritten && reply.weight <= RequestBudget.unit:
                 return (reply, runner.calls)
-            #if PLANTED_BUGS
-                case .ended(let reply) where PlantedServiceBug.current == .lineScriptWrites:
-                    return (reply, runner.calls)
-            #endif
+            case .ended(let reply) where PlantedServiceBug.lineScriptWrites.isPlanted:
+                return (reply, runner.calls)
             case .worked(let steps):
                 work += steps + runner.takeUsedSteps() + overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep
             case .needs(let keys): guard learn(keys) else { return nil }

@@ -21,7 +21,7 @@ package enum ScriptProgress {
     case worked(Int)
     /// The overlay must learn these keys before the script can go on.
     case needs([CacheKey])
-    /// The script goes on when it was given the `answer` to this request, which is about all keys.
+    /// The script goes on when it was given the `answer` to this request, which is about the whole cluster.
     case asks(CacheRequest)
     /// The overlay must be given the finding about a stub.
     indirect case consults(Consultation)

@@ -174,7 +174,7 @@ final class ConvoyRun {
         let share = forwarded.append(steps)
         let member = Member(body: body, keys: []) { outcomes in
             #if PLANTED_BUGS
-                let share = PlantedServiceBug.current == .firstAnswersForAll ? share.movedToFront : share
+                let share = PlantedServiceBug.firstAnswersForAll.isPlanted ? share.movedToFront : share
             #endif
             own.take(share.outcomes(of: outcomes), of: steps)
             body.replay(body.results.indices, on: &own)

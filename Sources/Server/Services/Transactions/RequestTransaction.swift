@@ -94,16 +94,16 @@ extension Problem {
     static let tooLargeTransaction = Problem(
         .tooLarge,
         "a transaction may have \(TransactionLimits.keys) keys and 8 MiB for each shard, so split it; nothing was done"
-    ).asPlainError
+    ).asRedisLimit
     static let tooManyValues = Problem(
         .tooLarge,
         "a transaction may read and change \(TransactionRun.maxBytes) bytes of values, so split it; nothing was done"
-    ).asPlainError
+    ).asRedisLimit
     static let lateTransaction = Problem(CacheFailure.unavailable(reason: "the keys could not be held in time"))
     static func tooManyReadValues(_ budget: RequestBudget) -> Problem {
         let limit = min(TransactionLimits.consistentReadBytes, budget.limit)
         let text = "a transaction may read \(limit) bytes of values at once, so split it; nothing was done"
-        return Problem(.tooLarge, text).asPlainError
+        return Problem(.tooLarge, text).asRedisLimit
     }
 
     static func unknownTransaction(_ reason: String) -> Problem {
@@ -126,7 +126,7 @@ extension Problem {
             let text =
                 "several keys need all nodes at this version (syncline cluster upgrade), and in a new cluster all "
                 + "founders must have started once; nothing was done"
-            self = Problem(.upgradeFirst, text).asPlainError
+            self.init(.upgradeFirst, text)
         case .repeatedKey: self.init(.invalid, "a commit names a key twice; nothing was done")
         case .keyTooLong: self.init(CacheRefusal.keyTooLong)
         case .outOfMemory: self.init(CacheRefusal.outOfMemory)

@@ -31,7 +31,9 @@ package struct TransactionOverlay {
         var outcome: (answers: ArraySlice<CacheAnswer>, version: CacheVersion)?
 
         /// Whether the key was read, and found absent.
-        private var wasAbsent: Bool { if let base { base.value == nil } else { false } }
+        private var wasAbsent: Bool {
+            if let base { base.value == nil } else { PlantedServiceBug.unreadKeyIsAbsent.isPlanted }
+        }
 
         /// Whether the key is a part of the commit, and its bytes if so.
         var isNeeded: Bool { isSeen || draft.isChanged }
@@ -387,9 +389,7 @@ package struct TransactionOverlay {
         guard lines[place].forwarded == nil else { return forward(operation, place) }
         let before = lines[place].draft.changedBytes
         if operation.needsCurrent, !lines[place].draft.isChanged { lines[place].isSeen = true }
-        #if PLANTED_BUGS
-            if inner != nil, PlantedServiceBug.current == .membersAreNoCondition { lines[place].isSeen = false }
-        #endif
+        if inner != nil, PlantedServiceBug.membersAreNoCondition.isPlanted { lines[place].isSeen = false }
         if saved != nil, saved?[place] == nil { saved?.updateValue(lines[place].draft, forKey: place) }
         let answer: CacheAnswer
         if let inner, let told = consultations.settle(inner, of: key, in: &lines[place].draft) {
@@ -442,7 +442,9 @@ package struct TransactionOverlay {
     mutating func take(_ outcomes: [StepOutcome], of steps: [TransactionStep]) {
         for (step, outcome) in zip(steps, outcomes) where !step.operations.isEmpty {
             lines[place(step.key)].outcome = (outcome.answers[...], outcome.version)
-            if !outcome.answers.contains(where: \.mayHaveChanged) { unchanged.insert(step.key) }
+            if !zip(step.operations, outcome.answers).contains(where: { $0.mayHaveChanged(answering: $1) }) {
+                unchanged.insert(step.key)
+            }
         }
     }
 

@@ -112,7 +112,7 @@ struct TransactionPlan {
         private mutating func add(_ key: CacheKey, _ operation: CacheOperation, isConsulted: Bool) {
             if isConsulted { consulted.insert(key) }
             written.insert(key)
-            if operation.returnsValue { values += 1 }
+            if operation.returnsString { values += 1 }
             if !homeCanCarryOut(operation, on: key) { mayForward = false }
         }
 
@@ -126,7 +126,7 @@ struct TransactionPlan {
             var values = values
             for (key, count) in zip(consulted.keys, reads) where count > 0 && written.contains(key) {
                 guard readsOnlyValues, homeCanCarryOut(.get, on: key) else { return nil }
-                if CacheOperation.get.returnsValue { values += count }
+                if CacheOperation.get.returnsString { values += count }
             }
             return values
         }
@@ -148,15 +148,6 @@ extension CacheRequest {
         case .move(let move): move.replacesTarget ? [move.source] : [move.source, move.target]
         case .collections(let request): request.keys
         default: readKeys
-        }
-    }
-}
-
-extension CacheOperation {
-    fileprivate var returnsValue: Bool {
-        switch self {
-        case .set(_, _, _, let wants), .remove(_, let wants), .expire(_, _, let wants): wants
-        case .add, .addDecimal, .append, .setRange, .bitField, .collection, .setCollection: false
         }
     }
 }

@@ -239,14 +239,14 @@ final class TransactionRun {
         guard mayWait(host) else { return }
         let mayRead = { (key: CacheKey) in host.accessContext.login.may(.cache(.read, key)) }
         let isShown = { mayRead($0) && !self.overlay.hasRemoved($0) }
-        listings += 1
+        if case .subscriptions = request {} else { listings += 1 }
         var request = request
         // COUNT is only a hint, and each page is a round trip within the script's time.
         if listings > Self.shortListings, case .scan(var scan) = request {
             scan.count = max(scan.count, LoopTurns.items)
             request = .scan(scan)
         }
-        service.perform(request, showing: isShown) { result in
+        service.perform(request, showing: isShown, scripts: host) { result in
             self.body.work += ScriptLimits.stepsPerSlice
             runner.answer(self.overlay.amend(result, to: request, showing: mayRead))
             self.go(.performing)
@@ -259,7 +259,7 @@ final class TransactionRun {
             let limit = "\(service.timeout.nanoseconds / 1_000_000) ms (request-timeout-ms)"
             if body.runner != nil { host.store.metrics.failures.increment() }
             let what = body.runner == nil ? "transaction" : "script"
-            end(.failed(Problem(.invalid, "the \(what) ran for more than \(limit); nothing was done")))
+            end(.failed(Problem(.invalid, "the \(what) ran for more than \(limit); nothing was done").asRedisLimit))
             return false
         }
         let before = reservation.bytes
@@ -409,8 +409,10 @@ final class TransactionRun {
         guard case let messages = result.messages, !messages.isEmpty, let hub = host?.channels else {
             return completion(result)
         }
+        if PlantedServiceBug.answeredBeforeMessages.isPlanted { completion(result) }
+        let completion = PlantedServiceBug.answeredBeforeMessages.isPlanted ? { _ in } : completion
         let share = service.budget.overdraw(messages.reduce(0) { $0 + $1.bytes })
-        hub.send(messages, on: service.loop) { [completion] _ in withExtendedLifetime(share) { completion(result) } }
+        hub.send(messages, on: service.loop) { _ in withExtendedLifetime(share) { completion(result) } }
     }
 
     // MARK: Convoys

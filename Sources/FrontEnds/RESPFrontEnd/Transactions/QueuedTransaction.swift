@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import SynclineCacheCore
+import SynclineLoopSupport
+import SynclinePorts
+import SynclineRESP
+import SynclineRedisCommands
+import SynclineServices
+
+/// What a connection has received since MULTI.
+final class QueuedTransaction {
+    static let maxCommands = 65_536
+    static let maxBytes = 64 << 20
+    /// An argument is taken to cost this many bytes beyond its own.
+    static let argumentBytes = 32
+
+    /// MULTI has the slot of this number. What `CLIENT CACHING` said before it holds for the whole transaction.
+    let slot: UInt64
+    private(set) var commands: [(id: CommandID, command: RESPCommand)?] = []
+    /// A command was refused, so EXEC carries out none.
+    private(set) var isAborted = false
+    private var taken = 0
+    private(set) var bytes = 0
+    private var reservation = Reservation()
+
+    /// The database that the last queued SELECT names.
+    var selected: CacheDatabase?
+
+    init(slot: UInt64) { self.slot = slot }
+
+    func abort() { (isAborted, commands, reservation) = (true, [], Reservation()) }
+
+    /// EXEC takes the commands one by one, so that they are not all freed at its end.
+    func takeFirst() -> (id: CommandID, command: RESPCommand)? {
+        guard taken < commands.count else { return nil }
+        taken += 1
+        return commands[taken - 1].take()
+    }
+
+    func append(_ id: CommandID, _ command: RESPCommand, from budget: RequestBudget) throws(Problem) {
+        guard !isAborted else { return }
+        bytes += command.buffer.readableBytes + command.count * Self.argumentBytes
+        guard commands.count < Self.maxCommands, bytes <= Self.maxBytes else {
+            throw Problem(.limit, "a transaction may have \(Self.maxCommands) commands and \(Self.maxBytes) bytes")
+        }
+        do { try reservation.grow(to: bytes, from: budget) } catch { throw Problem(error) }
+        // The command is copied, because it would keep all the input alive that it arrived with.
+        let buffer = ByteBuffer(bytes: command.buffer.readableBytesView)
+        commands.append((id, RESPCommand(buffer: buffer, slots: command.slots)))
+    }
+}
+
+/// What a connection watches until its next EXEC.
+struct WatchedKeys {
+    static let maxKeys = TransactionLimits.keys
+
+    private(set) var checks: [CacheCheck] = []
+    /// A WATCH has failed. Its client may have sent the EXEC already, which must then not go ahead unguarded.
+    var isBroken = false
+    private var keys: Set<CacheKey> = []
+    private var bytes = 0
+    private var reservation = Reservation()
+
+    /// A key that is watched already keeps the version that it had then.
+    mutating func add(_ new: [CacheKey], _ reads: [CacheRead], from budget: RequestBudget) throws(Problem) {
+        for (key, read) in zip(new, reads) where !keys.contains(key) {
+            guard keys.count < Self.maxKeys else {
+                throw Problem(.limit, "a connection may watch \(Self.maxKeys) keys")
+            }
+            bytes += key.bytes.count + QueuedTransaction.argumentBytes
+            do { try reservation.grow(to: bytes, from: budget) } catch { throw Problem(error) }
+            keys.insert(key)
+            checks.append(CacheCheck(key, unchangedSince: read))
+        }
+    }
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclinePorts
+package import SynclineServices
+
+/// What a command asks for, and what its answer looks like.
+package struct ParsedCommand {
+    package let request: CacheRequest
+    package let shape: ReplyShape
+
+    package init(_ request: CacheRequest, as shape: ReplyShape = .plain) {
+        self.request = request
+        self.shape = shape
+    }
+
+    static func read(_ key: CacheKey, as shape: ReplyShape) -> Self { Self(.read(key), as: shape) }
+
+    static func write(_ key: CacheKey, _ operation: CacheOperation, as shape: ReplyShape = .plain) -> Self {
+        Self(.write(key, operation, CacheWriteOptions()), as: shape)
+    }
+}
+
+extension RequestTransaction {
+    /// Begins the transaction of an EXEC.
+    package init(watching checks: [CacheCheck]) {
+        self.init(checks: checks, requests: [])
+        readsOnlyValues = true
+    }
+
+    package mutating func append(_ command: ParsedCommand, as id: CommandID) {
+        switch command.shape {
+        case .timeToLive, .expiry: readsOnlyValues = false
+        default: break
+        }
+        if id.has(.look) { looks.insert(requests.count) }
+        requests.append(command.request)
+    }
+}

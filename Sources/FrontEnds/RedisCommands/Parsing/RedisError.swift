@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclineCacheCore
+package import SynclineCollectionCore
+import SynclineFormats
+package import SynclineServices
+
+/// The refusal of a command. One that Redis makes too has Redis' own words, because its clients look for them.
+///
+/// No other begins with ERR, for which PhpRedis merely returns false.
+package struct RedisError: Error, Equatable {
+    package let line: String
+
+    package init(line: String) { self.line = line }
+    package init(_ text: String, code: String = "ERR") { line = "\(code) \(text)" }
+    package init(_ refusal: CacheRefusal) { line = Problem(refusal).line }
+
+    package static let syntax = RedisError("syntax error")
+    package static let notInteger = RedisError(CacheRefusal.notInteger)
+    static let notFloat = RedisError(CacheRefusal.notFloat)
+    static let notPositive = RedisError("value is out of range, must be positive")
+
+    package static func limit(_ text: String) -> Self { Self(text, code: "LIMIT") }
+    package static func unsupported(_ text: String) -> Self { Self(text, code: "UNSUPPORTED") }
+
+    package static func arity(_ command: String) -> Self {
+        Self("wrong number of arguments for '\(command.lowercased())' command")
+    }
+
+    package static func unknownSubcommand(_ word: String, of command: String, among known: [String]) -> Self {
+        let word = String(word.prefix(64))
+        let hint = Suggestion.nearest(to: word, among: known).map { "; did you mean '\(command) \($0)'?" } ?? ""
+        return Self("unknown subcommand '\(word)' of \(command); it has \(known.joined(separator: ", "))\(hint)")
+    }
+}
+
+extension RedisError {
+    package init(_ refusal: CollectionRefusal) {
+        let limits = CollectionLimits()
+        let text =
+            switch refusal {
+            case .wrongType: "Operation against a key holding the wrong kind of value"
+            case .notInteger: "hash value is not an integer"
+            case .notFloat: "hash value is not a float"
+            case .overflow: "increment or decrement would overflow"
+            case .notFinite: "increment would produce NaN or Infinity"
+            case .scoreNotNumber: "resulting score is not a number (NaN)"
+            case .noKey: "no such key"
+            case .noIndex: "index out of range"
+            case .idTooLow: "The ID specified in XADD is equal or smaller than the target stream top item"
+            case .idsExhausted: "The stream has exhausted the last possible ID, unable to add more items"
+            case .memberTooLong: "a member may have \(limits.memberBytes >> 20) MiB, so split it; nothing was done"
+            case .collectionTooLarge:
+                "a collection may have \(limits.collectionBytes >> 20) MiB, so use several keys; nothing was done"
+            case .readTooLong: "a read may return \(limits.readBytes >> 20) MiB, so ask for fewer members"
+            case .writeTooLong:
+                "a write may return or store \(limits.writeBytes >> 20) MiB, so do it in parts; nothing was done"
+            case .sampleTooLarge:
+                "a command may draw \(CollectionLimits.handledMembers) members, so ask for fewer; nothing was done"
+            case .tooMuchToCombine:
+                "a command may combine \(CollectionLimits.mergedMembers) members of sets or "
+                    + "\(CollectionLimits.handledMembers) of sorted sets, so scan them instead; nothing was done"
+            case .tooMuchToMatch: "the pattern takes more than 16 million comparisons, so use a shorter one"
+            case .invalid: "the operation does not suit the type of its collection"
+            }
+        switch refusal {
+        case .wrongType: self.init(text, code: "WRONGTYPE")
+        case .memberTooLong, .collectionTooLarge, .readTooLong, .writeTooLong, .sampleTooLarge, .tooMuchToCombine,
+            .tooMuchToMatch:
+            self = .limit(text)
+        default: self.init(text)
+        }
+    }
+}
+
+extension Problem {
+    package static let noDatabase = Problem(
+        .unsupported,
+        "SELECT was refused, because there are only databases 0 to 15; the cache takes no commands until one of them "
+            + "is selected, so nothing was done"
+    )
+}

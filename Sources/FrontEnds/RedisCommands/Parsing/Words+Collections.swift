@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclineCollectionCore
+import SynclinePrimitives
+import SynclineServices
+
+/// The grammar that several types of collections share.
+extension Words {
+    private var type: CollectionType {
+        guard let type = command.type else { invariantFailure("\(command.name) names no type of collection") }
+        return type
+    }
+
+    func call(_ key: CacheKey, _ action: CollectionOperation.Action, as shape: MemberShape = .one(.name))
+        -> ParsedCommand
+    {
+        let operation = CollectionOperation(type, action)
+        guard !operation.isWrite else { return .write(key, .collection(operation), as: .members(shape)) }
+        let request = CollectionRequest(keys: [key], program: .each([operation]))
+        return ParsedCommand(.collections(request), as: .members(shape))
+    }
+
+    func call(
+        keys: [CacheKey],
+        program: CollectionProgram,
+        as shape: MemberShape,
+        timeout: UInt64? = nil,
+        limit: Int = -1
+    ) throws(RedisError) -> ParsedCommand {
+        guard timeout == nil || keys.count <= CollectionWait.maxKeys else {
+            throw .limit("a command may wait for \(CollectionWait.maxKeys) keys, so use several connections")
+        }
+        var request = CollectionRequest(keys: keys, program: program)
+        request.timeout = timeout
+        request.limit = limit
+        return ParsedCommand(.collections(request), as: .members(shape))
+    }
+
+    mutating func scan(showing part: MemberShape.Part) throws(RedisError) -> ParsedCommand {
+        let key = try key()
+        guard let cursor = UInt64(Self.text(try next())) else { throw RedisError("invalid cursor") }
+        var count = 10
+        var pattern: KeyPattern?
+        while !isEmpty {
+            if try choose("COUNT", or: "MATCH") { count = try integer() } else { pattern = try self.pattern() }
+            guard count > 0 else { throw .syntax }
+        }
+        return call(key, .scan(cursor: cursor, count: count, pattern: pattern), as: .array(part))
+    }
+
+    /// - Parameter option: The word that asks for each member's value too, and what is then shown.
+    mutating func sample(option: (word: StaticString, part: MemberShape.Part)? = nil) throws(RedisError)
+        -> ParsedCommand
+    {
+        let key = try key()
+        guard !isEmpty else { return call(key, .sample(count: 1, .distinct, seed: context.makeSeed())) }
+        let count = try signedCount()
+        let shape: MemberShape = if let option, take(option.word) { .pairs(option.part) } else { .array(.name) }
+        guard shape == .array(.name) || abs(count) <= .max / 2 else { throw RedisError("value is out of range") }
+        return call(
+            key,
+            .sample(count: abs(count), count < 0 ? .repeating : .distinct, seed: context.makeSeed()),
+            as: shape
+        )
+    }
+
+    /// Reads `numkeys key [key …]`.
+    mutating func countedKeys(else tooFew: RedisError = .syntax) throws(RedisError) -> [CacheKey] {
+        let count = try integer(from: 1, else: RedisError("numkeys should be greater than 0"))
+        guard count <= rest.count else { throw tooFew }
+        return try keys(count)
+    }
+
+    /// Reads `key [key …] timeout`.
+    mutating func blockingPop(fromHead: Bool) throws(RedisError) -> ParsedCommand {
+        let pop = CollectionOperation(type, .pop(fromHead: fromHead))
+        return try call(
+            keys: keys(rest.count - 1),
+            program: .popFirst(pop),
+            as: .keyAndMember(type == .list ? .name : .nameAndScore),
+            timeout: timeout()
+        )
+    }
+
+    /// Reads `[timeout] numkeys key [key …] end [COUNT count]`.
+    mutating func multiplePop(blocks: Bool) throws(RedisError) -> ParsedCommand {
+        let timeout = blocks ? try timeout() : nil
+        let keys = try countedKeys()
+        let fromHead = try type == .list ? choose("LEFT", or: "RIGHT") : choose("MIN", or: "MAX")
+        let count = take("COUNT") ? try integer(from: 1, else: RedisError("count should be greater than 0")) : 1
+        let pop = CollectionOperation(type, .pop(fromHead: fromHead, count: count))
+        return try call(
+            keys: keys,
+            program: .popFirst(pop),
+            as: .keyAndMembers(type == .list ? .name : .nameAndScore),
+            timeout: timeout
+        )
+    }
+}
+
+extension CollectionOperation.Action {
+    static func pop(fromHead: Bool, count: Int = 1) -> Self {
+        .remove(Selection(isReversed: !fromHead, limit: count), returnsMembers: true)
+    }
+}

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclineCollectionCore
+import SynclinePorts
+import SynclinePrimitives
+package import SynclineRESP
+package import SynclineScriptCore
+package import SynclineServices
+
+/// Writes the answers of the cache as Redis writes them.
+package struct CacheEncoder: Sendable {
+    /// The clock gives milliseconds since 1970.
+    let clock: @Sendable () -> Int64
+    let channels: ChannelHub?
+
+    package init(channels: ChannelHub? = nil, clock: @escaping @Sendable () -> Int64) {
+        self.channels = channels
+        self.clock = clock
+    }
+
+    /// Does what the generic function does, which another module could not specialise.
+    package func write(_ result: CacheResult, _ shape: ReplyShape, to writer: inout RESPWriter) -> String? {
+        write(result, shape, into: &writer)
+    }
+
+    /// Returns the answer as a script gets it.
+    package func reply(_ result: CacheResult, _ shape: ReplyShape, isRESP3: Bool = false) -> ScriptReply {
+        if case .scripted(let reply) = result { return reply }
+        var builder = ScriptReplyBuilder(isRESP3: isRESP3)
+        return write(result, shape, into: &builder).map(ScriptReply.error) ?? builder.reply
+    }
+
+    /// Returns the error instead of writing when the answer is one.
+    package func write(_ result: CacheResult, _ shape: ReplyShape, into writer: inout some ReplySink) -> String? {
+        switch result {
+        case .written(.collection(let answer, _), _): return write(.collected([answer], keys: []), shape, into: &writer)
+        case .collected(let answers, let keys):
+            if case .refused(let refusal) = answers.last { return RedisError(refusal).line }
+            guard case .members(let form) = shape else { return Problem.unanswered.line }
+            // A move that has waited in vain answers as the pops do.
+            if answers.isEmpty {
+                writer.nullArray()
+            } else {
+                form.write(answers, keys: keys.map(\.name), into: &writer)
+            }
+        case .announced(let channel): writer.integer(channels?.receivers(of: channel) ?? 0)
+        case .read(let value):
+            guard value.collection == nil || !shape.needsString else { return Problem(CacheRefusal.wrongType).line }
+            read(value, shape, into: &writer)
+        case .reads(let values) where shape == .existing: writer.integer(values.count { $0.value != nil })
+        case .reads(let values):
+            writer.array(values.count)
+            for value in values { bulk(value.collection == nil ? value.value : nil, into: &writer) }
+        case .written(let answer, _): written(answer, shape, into: &writer)
+        case .writes(let writes): written(writes, shape, into: &writer)
+        case .page(let page):
+            writer.array(2)
+            writer.bulk(Array(String(page.next).utf8))
+            keys(page.keys, into: &writer)
+        case .keys(let found) where shape == .oneKey: bulk(found.first?.name, into: &writer)
+        case .keys(let found): keys(found, into: &writer)
+        case .count(let count): writer.integer(Int(clamping: count))
+        case .removedAll: writer.simple("OK")
+        case .line, .statistics, .flushed, .evicted, .resealed, .transacted, .convoyed, .checkFailed, .scripted:
+            return Problem.unanswered.line
+        case .failed(let problem): return problem.line
+        }
+        return nil
+    }
+
+    // MARK: Reads
+
+    private func read(_ read: CacheRead, _ shape: ReplyShape, into writer: inout some ReplySink) {
+        switch shape {
+        case .length: writer.integer(read.value?.count ?? 0)
+        case .type: writer.simple(read.value == nil ? "none" : KeyType(read.collection?.type).name)
+        case .bitFields(let fields):
+            written(.numbers(fields.map { $0.read(from: read.value ?? []) }), shape, into: &writer)
+        case .usage(let keyBytes) where read.value != nil:
+            writer.integer(keyBytes + (read.collection?.cost ?? read.value?.count ?? 0) + CacheEntry.overhead)
+        case .references where read.value != nil: writer.integer(1)
+        case .encoding:
+            let word = read.value.map { StrictInteger.parse($0) != nil ? "int" : $0.count <= 44 ? "embstr" : "raw" }
+            bulk((read.collection?.encoding ?? word).map { Array($0.utf8) }, into: &writer)
+        case .range(let start, let end):
+            writer.bulk(read.value.map { Array(Self.range($0, start, end)) } ?? [])
+        case .timeToLive(let isSeconds): writer.integer(lifetime(read, from: 0, isSeconds))
+        case .expiry(let isSeconds): writer.integer(lifetime(read, from: clock(), isSeconds))
+        default: bulk(read.value, into: &writer)
+        }
+    }
+
+    private func lifetime(_ read: CacheRead, from start: Int64, _ isSeconds: Bool) -> Int {
+        guard read.value != nil else { return -2 }
+        guard let remaining = read.remaining else { return -1 }
+        let (sum, overflow) = start.addingReportingOverflow(Int64(clamping: remaining))
+        let milliseconds = start == 0 || overflow ? (overflow ? Int64.max : sum) : Self.moment(sum)
+        // Rounded to the nearest second, like Redis.
+        return isSeconds ? Int(milliseconds / 1_000 + (milliseconds % 1_000 >= 500 ? 1 : 0)) : Int(milliseconds)
+    }
+
+    /// Most moments are named by the second. On its way to the key's expiry one becomes a span and is added to another
+    /// clock's time, which makes a few milliseconds of difference; what is that near to a second was one.
+    static func moment(_ milliseconds: Int64) -> Int64 {
+        let second = (milliseconds / 1_000 + (milliseconds % 1_000 >= 500 ? 1 : 0)).multipliedReportingOverflow(
+            by: 1_000
+        )
+        return !second.overflow && abs(second.partialValue - milliseconds) < momentError
+            ? second.partialValue : milliseconds
+    }
+
+    /// The unit is milliseconds.
+    static let momentError: Int64 = 20
+
+    static func range(_ value: [UInt8], _ start: Int64, _ end: Int64) -> ArraySlice<UInt8> {
+        let count = Int64(value.count)
+        if start < 0, end < 0, start > end { return [] }
+        let first = max(0, start < 0 ? count + start : start)
+        let last = min(count - 1, max(0, end < 0 ? count + end : end))
+        guard first <= last, count > 0 else { return [] }
+        return value[Int(first)...Int(last)]
+    }
+
+    private func bulk(_ value: [UInt8]?, into writer: inout some ReplySink) {
+        if let value { writer.bulk(value) } else { writer.null() }
+    }
+
+    // MARK: Writes
+
+    private func written(_ answer: CacheAnswer, _ shape: ReplyShape, into writer: inout some ReplySink) {
+        switch (answer, shape) {
+        case (.done, .isDone): writer.integer(1)
+        case (.notDone, .isDone): writer.integer(0)
+        case (.done, _): writer.simple("OK")
+        case (.notDone, _): writer.null()
+        case (.count(let count), _): writer.integer(Int(count))
+        case (.value(let value, _), _): bulk(value, into: &writer)
+        case (.number(let text), _): writer.bulk(text)
+        case (.numbers(let numbers), _):
+            writer.array(numbers.count)
+            for number in numbers {
+                if let number { writer.integer(Int(number)) } else { writer.null() }
+            }
+        case (.collection, _), (.stub, _): writer.error(Problem.unanswered.line)
+        case (.refused(let refusal), _): writer.error(Problem(refusal).line)
+        }
+    }
+
+    private func written(_ writes: [CacheWritten], _ shape: ReplyShape, into writer: inout some ReplySink) {
+        switch shape {
+        case .sum:
+            let counts = writes.map { if case .count(let count) = $0.answer { Int(count) } else { 0 } }
+            writer.integer(counts.reduce(0, +))
+        default: writer.simple("OK")
+        }
+    }
+
+    private func keys(_ keys: [CacheKey], into writer: inout some ReplySink) {
+        writer.array(keys.count)
+        for key in keys { writer.bulk(key.name) }
+    }
+}
+
+extension CacheCollection {
+    /// The name of the form that Redis gives to about so many members.
+    fileprivate var encoding: String {
+        switch type {
+        case .stream: "stream"
+        case _ where count <= 128: "listpack"
+        case .hash, .set: "hashtable"
+        case .sortedSet: "skiplist"
+        case .list: "quicklist"
+        }
+    }
+}

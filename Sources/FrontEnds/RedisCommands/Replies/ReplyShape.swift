@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclineCacheCore
+import SynclinePorts
+package import SynclineServices
+
+/// What the answer to a command of the cache looks like.
+package enum ReplyShape: Equatable {
+    /// The kind of the answer decides its shape.
+    case plain
+    /// The catalogue says how this command is answered.
+    case catalogued(CommandID)
+    // Of a read.
+    case value
+    case length
+    /// Both ends are included, and negative ones count from the end.
+    case range(Int64, Int64)
+    case type
+    case encoding, references
+    case bitFields([BitField])
+    case usage(keyBytes: Int)
+    /// The answer is the time that is left, -1 for a key that never expires, or -2 for no key.
+    case timeToLive(isSeconds: Bool)
+    /// The answer is the expiry in Unix time, or -1 or -2 as above.
+    case expiry(isSeconds: Bool)
+    // Of several reads.
+    case existing
+    // Of a write.
+    case isDone
+    // Of several writes.
+    case sum
+
+    // Of a list of keys.
+    case oneKey
+    // Of a command for collections.
+    case members(MemberShape)
+
+    var needsString: Bool {
+        switch self {
+        case .value, .length, .range, .bitFields: true
+        default: false
+        }
+    }
+
+    package var showsValues: Bool {
+        switch self {
+        case .length, .type, .timeToLive, .expiry, .existing: false
+        default: true
+        }
+    }
+
+    /// Returns a result with the same answer that takes no room while it waits for its turn.
+    package func withoutValues(_ result: CacheResult) -> CacheResult {
+        switch result {
+        case .read(let read) where self == .length && read.collection == nil:
+            return .count(UInt64(read.value?.count ?? 0))
+        case .read(var read):
+            if read.value != nil { read.value = [] }
+            return .read(read)
+        case .reads(let reads): return .count(UInt64(reads.count { $0.value != nil }))
+        default: return result
+        }
+    }
+}

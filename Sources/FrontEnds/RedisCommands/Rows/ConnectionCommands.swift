@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineServices
+
+extension Command {
+    private static let clientSubcommands =
+        "ID|SETNAME name|GETNAME|SETINFO attribute value|INFO|LIST|KILL filter|UNBLOCK id|NO-EVICT on|NO-TOUCH on"
+        + "|TRACKING on|CACHING yes|TRACKINGINFO|GETREDIR|REPLY on"
+
+    static let connections: [Command] = [
+        Command("PING [message]", flags: [.fast, .whileListening], does: "Returns PONG, or the message."),
+        Command("ECHO message", flags: .fast, does: "Returns the message."),
+        Command(
+            "HELLO [protover [AUTH username password] [SETNAME name]]",
+            flags: [.noScript, .fast, .noMulti],
+            does: "Chooses the protocol version (2 or 3) and describes the server."
+        ),
+        Command(
+            "AUTH [username] password",
+            flags: [.noScript, .fast, .noMulti],
+            does: "Logs in with a token as the password. The user name is the token's principal, or default."
+        ),
+        Command(
+            "CLIENT \(clientSubcommands)",
+            flags: [.noScript, .report],
+            arity: -2,
+            lacks: "HELP PAUSE UNPAUSE",
+            does: "Shows and manages connections."
+        ),
+        Command(
+            "COMMAND [COUNT|DOCS name|INFO name|LIST]",
+            flags: [.loading, .report],
+            lacks: "GETKEYSANDFLAGS HELP",
+            does: "Describes the server's commands."
+        ),
+        Command(
+            "CONFIG GET parameter",
+            flags: [.admin, .noScript, .report],
+            arity: -2,
+            lacks: "HELP RESETSTAT REWRITE",
+            does: "Returns the settings that Redis clients ask for."
+        ),
+        Command(
+            "CLUSTER INFO",
+            flags: .admin,
+            arity: -2,
+            family: .cluster,
+            does: "Answers as Redis does without cluster mode, because any node serves any request."
+        ),
+        Command(
+            "SENTINEL GET-MASTER-ADDR-BY-NAME name|MASTER name|MASTERS|SENTINELS name|REPLICAS name",
+            flags: [.noScript, .loading, .noMulti, .own],
+            arity: -2,
+            family: .cluster,
+            does: "Answers as a Redis Sentinel does. All nodes name the same node, and no replicas."
+        ),
+        Command("ROLE", flags: [.noScript, .loading, .fast], does: "Returns master, because every node takes writes."),
+        Command(
+            "LATENCY LATEST|HISTOGRAM",
+            flags: [.noScript, .loading],
+            arity: -2,
+            lacks: "DOCTOR GRAPH HELP HISTORY RESET",
+            does: "Returns nothing, as Redis does without its latency monitor."
+        ),
+        Command("INFO [section …]", flags: .loading, does: "Returns facts about this server."),
+        Command(
+            "SLOWLOG GET|LEN|RESET [count]",
+            flags: [.admin, .loading, .report],
+            arity: -2,
+            family: .cluster,
+            lacks: "HELP",
+            does: "Lists, counts or removes this node's slow operations."
+        ),
+        Command("SELECT index", flags: .fast, does: "Selects one of the databases 0 to 15."),
+        Command(
+            "RESET",
+            flags: [.noScript, .fast, .whileListening],
+            does: "Resets the connection's state and logs it out."
+        ),
+        Command("QUIT", flags: [.noScript, .fast, .whileListening], arity: -1, does: "Closes the connection."),
+        Command("TIME", flags: .fast, does: "Returns the server's wall clock in seconds and microseconds."),
+    ]
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineFormats
+import SynclinePorts
+package import SynclineRESP
+import SynclineServices
+
+/// Where a command stands.
+package enum CommandOrigin: Sendable {
+    case connection, multi, script, readOnlyScript
+
+    fileprivate var isScript: Bool { self == .script || self == .readOnlyScript }
+
+    /// Returns the refusal of a command that may not stand here.
+    package func refusal(isRedisRule: Bool) -> RedisError {
+        RedisError(
+            isScript ? "This Redis command is not allowed from script" : "Command not allowed inside a transaction",
+            code: isRedisRule ? "ERR" : "UNSUPPORTED"
+        )
+    }
+}
+
+extension CommandTable {
+    /// Decides by the table alone whether a command may run. Its arguments are parsed later, because MULTI tells their
+    /// mistakes only with the answers.
+    package func admit(_ arguments: RESPArguments, from origin: CommandOrigin) throws(RedisError) -> CommandID {
+        guard let id = find(arguments[0]) else { throw unknown(arguments, from: origin) }
+        guard self[id].accepts(count: arguments.count) else {
+            throw origin.isScript
+                ? RedisError("Wrong number of args calling Redis command from script")
+                : RedisError(line: self[id].arityError)
+        }
+        if id.has(.lacksSubcommands), arguments.count > 1, case let word = arguments.quoted(1),
+            self[id].missingSubcommands.contains(word.uppercased()[...])
+        {
+            throw .unsupported("unknown subcommand '\(word)' of \(self[id].name); Syncline does not have it")
+        }
+        switch origin {
+        case .connection: break
+        case .multi: if id.has(.noMulti) { throw origin.refusal(isRedisRule: id.has(.own)) }
+        case .script, .readOnlyScript:
+            guard self[id].suitsScripts else { throw origin.refusal(isRedisRule: id.has([.noScript, .own])) }
+            if origin == .readOnlyScript, id.has(.write) || self[id] === Command.publish {
+                throw RedisError("Write commands are not allowed from read-only scripts.")
+            }
+        }
+        return id
+    }
+
+    private func unknown(_ arguments: RESPArguments, from origin: CommandOrigin) -> RedisError {
+        let name = arguments.quoted(0)
+        let first = (1..<min(arguments.count, 5)).map { "'\(arguments.quoted($0).unlessToken)' " }.joined()
+        let text =
+            origin.isScript
+            ? "Unknown Redis command called from script"
+            : "unknown command '\(name.unlessToken)', with args beginning with: \(first)"
+        if let feature = Command.missingFeatures[name.uppercased()[...]] {
+            return .unsupported("\(text); Syncline has no \(feature)")
+        }
+        let near = origin.isScript ? nil : Suggestion.nearest(to: name.unlessToken, among: commands.lazy.map(\.name))
+        return RedisError(text + (near.map { "; did you mean '\($0)'?" } ?? ""))
+    }
+}

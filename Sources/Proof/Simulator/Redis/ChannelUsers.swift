@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineEngine
+import SynclinePrimitives
+import SynclineRedisCommands
+import SynclineServices
+
+/// A publisher that moves between the nodes, and a subscriber at each. A subscriber misses a message only if it is told
+/// of a loss, or if its own or the sender's node dies.
+final class ChannelUsers {
+    private final class Listener {
+        let process: SimProcess
+        var subscriber: Subscriber?
+        /// The first message that was sent after it had subscribed.
+        var first = Int.max
+        var received = LookupTable<Int, Bool>()
+
+        init(at process: SimProcess) { self.process = process }
+    }
+
+    private struct Message {
+        let sender: SimProcess
+        let began: WorldTime
+        var outcome = CallOutcome.unknown
+    }
+
+    private static let channel = "news"
+    private static let topic = Topic(Array(channel.utf8))
+
+    private unowned let users: RedisUsers
+    private var listeners: [Listener] = []
+    private var messages: [Message] = []
+
+    init(among users: RedisUsers) { self.users = users }
+
+    private var world: Simulation { users.world }
+
+    /// Whether links keep what TCP promises. Only then can a hub know all that it has missed.
+    private var hasStreams: Bool { !world.swarm.faults.contains { [.loss, .duplication, .reordering].contains($0) } }
+
+    func publish() {
+        users.think(slowness: users.random.chance(1, in: 2) ? 0 : 12) { [unowned self] call in
+            guard world.phase == .chaos else { return }
+            subscribe(at: call.process)
+            let number = messages.count
+            let origin: CommandOrigin = [.connection, .multi, .script][Int(users.random.below(3))]
+            let words = [["PUBLISH", Self.channel, "\(number)"], ["INCR", "published"]]
+            let count = origin == .connection || users.random.chance(1, in: 2) ? 1 : 2
+            var batch = RedisBatch(words.prefix(count).compactMap { call.context.step($0) }, from: origin)
+            if origin == .script {
+                batch.frame(declaring: [], byDigest: false, fails: users.random.chance(1, in: 8)) {
+                    call.context.step($0)
+                }
+            }
+            call.batches = [batch]
+            messages.append(Message(sender: call.process, began: call.began))
+            users.send(call) { [unowned self] call in
+                messages[number].outcome = batch.fails ? .notDone : CallOutcome(of: call.results[0])
+                for listener in listeners where listener.received[number] != nil { requireSent(number) }
+                publish()
+            }
+        }
+    }
+
+    private func subscribe(at process: SimProcess) {
+        listeners.removeAll { !$0.process.isAlive }
+        guard let hub = process.channels, hub.opening == nil, !listeners.contains(where: { $0.process === process })
+        else { return }
+        let listener = Listener(at: process)
+        listeners.append(listener)
+        process.accept(client: 0, timeout: .milliseconds(5_000)) { [unowned self] connection in
+            let subscriber = Subscriber(as: connection.caller.login, on: connection.port.loop) {
+                [unowned self, weak listener] deliveries, hasLoss in
+                guard let listener, listener.process.isAlive else { return }
+                for delivery in deliveries { receive(delivery.message, by: listener) }
+                if hasLoss { close(listener) }
+            }
+            listener.subscriber = subscriber
+            if hub.add(subscriber, to: Self.topic) { listener.first = messages.count }
+        }
+    }
+
+    private func close(_ listener: Listener) {
+        world.probes.hit(.subscriberClosed)
+        world.violations.expect(!users.isCalm(since: world.now), .channels, "a subscriber is closed without any fault")
+        if let subscriber = listener.subscriber { listener.process.channels?.remove(subscriber, from: Self.topic) }
+        listeners.removeAll { $0 === listener }
+    }
+
+    private func receive(_ message: ChannelMessage, by listener: Listener) {
+        guard let number = Int(String(decoding: message.payload, as: UTF8.self)), number < messages.count else {
+            return world.violations.report(.channels, "nobody has published \(message)")
+        }
+        requireSent(number)
+        let isNew = exchange(&listener.received[number], with: true) == nil
+        guard hasStreams else { return }
+        world.violations.expect(isNew, .channels, "message \(number) comes twice")
+        for earlier in missed(by: listener, before: number) {
+            let isOrdered =
+                messages[earlier].sender === messages[number].sender || users.isCalm(since: messages[earlier].began)
+            world.violations.expect(
+                !isOrdered,
+                .channels,
+                "node \(listener.process.node.index) has message \(number) without \(earlier)"
+            )
+        }
+    }
+
+    private func requireSent(_ number: Int) {
+        world.violations.expect(
+            messages[number].outcome != .notDone,
+            .channels,
+            "message \(number) has failed and arrives"
+        )
+    }
+
+    private func missed(by listener: Listener, before end: Int) -> [Int] {
+        (min(listener.first, end)..<end).filter { messages[$0].outcome == .done && listener.received[$0] == nil }
+    }
+
+    var whatIsMissing: String? {
+        for listener in listeners where listener.process.isAlive && hasStreams {
+            if let number = missed(by: listener, before: messages.count).first(where: { messages[$0].sender.isAlive }) {
+                return
+                    "node \(listener.process.node.index) has neither message \(number) nor news of its loss"
+            }
+        }
+        return nil
+    }
+}

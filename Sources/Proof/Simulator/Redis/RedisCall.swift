@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclineEngine
+import SynclinePrimitives
+import SynclineRedisCommands
+import SynclineServices
+
+/// The batches that a client sends together. It hands them to a node's services as a connection does.
+final class RedisCall {
+    /// The wall time at which each world begins, in milliseconds.
+    private static let epoch: Int64 = 1_700_000_000_000
+
+    let process: SimProcess
+    let began: WorldTime
+    let context: FixedContext
+    let wallTime: Int64
+    var batches: [RedisBatch] = []
+    /// The result of each batch, or nil while it has none.
+    private(set) var results: [CacheResult?] = []
+    private var completion: (() -> Void)?
+
+    init(at process: SimProcess, seed: UInt64) {
+        self.process = process
+        began = process.world.now
+        wallTime = Self.epoch + Int64(began.since(.zero).milliseconds)
+        context = FixedContext(now: wallTime, seed: seed, channels: process.channels)
+    }
+
+    /// - Parameter completion: What is called when all is answered, or the client has given up.
+    func send(client: Int, timeout: Interval, completion: @escaping (RedisCall) -> Void) {
+        self.completion = { [unowned self] in completion(self) }
+        results = batches.map { _ in nil }
+        watch(until: began + timeout * 3 + .milliseconds(2_000))
+        process.accept(client: client, timeout: timeout) { [self] connection in
+            guard let host = process.scriptHost(for: connection, context: context) else { return }
+            guard batches[0].origin == .connection else { return transact(by: connection.caller.cache, host: host) }
+            for place in batches.indices { perform(place, by: connection.caller.cache, host: host) }
+        }
+    }
+
+    private func watch(until end: WorldTime) {
+        process.world.after(.milliseconds(200)) { [self] in
+            if process.isAlive, process.world.now < end, completion != nil {
+                watch(until: end)
+            } else {
+                completion.take()?()
+            }
+        }
+    }
+
+    private func take(_ result: CacheResult, at place: Int) {
+        guard process.isAlive else { return }
+        results[place] = result
+        if results.allSatisfy({ $0 != nil }) { completion.take()?() }
+    }
+
+    private func perform(_ place: Int, by cache: CacheCaller, host: ScriptHost) {
+        let step = batches[place].steps[0]
+        if case .collections(let request) = step.command.request, request.timeout != nil {
+            _ = cache.wait(request, as: step.words[0], by: host) { self.take($0, at: place) }
+        } else {
+            cache.perform(step.command.request, as: step.words[0], scripts: host) { self.take($0, at: place) }
+        }
+    }
+
+    private func transact(by cache: CacheCaller, host: ScriptHost) {
+        if case .script(let call) = batches[0].request, let (reply, _) = cache.runOnLines(call, by: host) {
+            return end(with: .scripted(reply))
+        }
+        guard case let keys = batches[0].watchedKeys, !keys.isEmpty else {
+            host.riders = batches.dropFirst().map(\.transaction)
+            return cache.perform(batches[0].request, as: "EXEC", scripts: host, completion: end)
+        }
+        cache.perform(.watch(keys), as: "WATCH") { [self] result in
+            guard case .reads(let reads) = result else { return end(with: result) }
+            var transaction = batches[0].transaction
+            transaction.checks = zip(keys, reads).map { CacheCheck($0, unchangedSince: $1) }
+            cache.perform(.transaction(transaction), as: "EXEC", scripts: host, completion: end)
+        }
+    }
+
+    /// The batches that have not shared the first one's commit are not sent at all.
+    private func end(with outcome: CacheResult) {
+        guard process.isAlive else { return }
+        results = if case .convoyed(let all) = outcome { all } else { [outcome] }
+        batches.removeLast(batches.count - results.count)
+        completion.take()?()
+    }
+}
+
+extension SimProcess {
+    func scriptHost(for connection: Connection, context: FixedContext) -> ScriptHost? {
+        guard let budget = engine?.context.budget else { return nil }
+        let shared = scripts.loop(connection.port.loop, budget)
+        world.options.plant(in: shared)
+        return ScriptHost(scripts, loop: shared, accessContext: connection.caller.accessContext, context: context)
+    }
+}
