@@ -154,7 +154,7 @@ struct CacheCommandTests {
             ("GETRANGE a x 1", "-ERR value is not an integer or out of range/"), ("SETRANGE a 5 _____", ":10/"),
             ("GET a", "$10/Hello_____/"), ("SETRANGE b 3 x", ":4/"), ("SETRANGE c 3 \"\"", ":0/"),
             ("EXISTS c", ":0/"), ("SETRANGE a -1 x", "-ERR offset is out of range/"),
-            ("SETRANGE a 99999999999 x", "-\(Problem(CacheRefusal.tooLong).line)/"),
+            ("SETRANGE a 99999999999 x", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)/"),
             ("TYPE a", "+string/"), ("TYPE x", "+none/"),
         ])
         #expect(try CacheTalk().say([Array("SETRANGE".utf8), [1, 0], [0x32], [0xff]]) == Array(":3\r\n".utf8))
