@@ -125,20 +125,6 @@ struct LinkWatchTests {
         #expect(watch.lagsBehindLeader)
     }
 
-    @Test("a node does not stay out for a leader that has more slow links, and needs a successor", arguments: [1, 2])
-    func narrowLeader(slowLinks: Int) {
-        var watch = LinkWatch()
-        var leader = Pulse()
-        leader.state.served = [.system]
-        leader.slowLinks = slowLinks
-        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
-        _ = watch.heard(leader, from: NodeID(1), now: .zero)
-        let now = Instant.zero + .milliseconds(1_500)
-        for _ in 0..<3 { watch.echoEnded(from: NodeID(1), asked: .zero, now: now) }
-        _ = watch.tick(PulseState(), now: now)
-        #expect(watch.lagsBehindLeader == (slowLinks == 1))
-    }
-
     @Test("a distant node is hindered, and so are both ends of one slow link")
     func distant() {
         #expect(hindrances { ends, step in ends.contains(2) && step > 30 ? 3 : 0 } == [nil, nil, .distant])

@@ -111,12 +111,9 @@ package struct LinkWatch: Sendable {
     /// The shards that this node or a linked one serves.
     package var served: [ShardID] { own.state.served + links.flatMap { $0.value.heard?.state.served ?? [] } }
 
-    /// Whether the requests to some leader have lately been late. One with more slow links is to blame itself, and can
-    /// hand its shards only to a node that takes a lease.
+    /// Whether the requests to some leader have lately been late.
     package var lagsBehindLeader: Bool {
-        links.contains { peer, link in
-            link.lateEchoes >= Self.samples && isLeader(peer) && link.heard?.slowLinks ?? 0 <= own.slowLinks
-        }
+        links.contains { $0.value.lateEchoes >= Self.samples && isLeader($0.key) }
     }
 
     private func isLeader(_ peer: NodeID) -> Bool {
