@@ -56,15 +56,22 @@ struct KeyWriter {
         do {
             try await link.ask("DEL", key: name)
             for batch in collection.batches(building: name) { try await link.send(batch) }
-            let count = try await unlessRefused { try await link.ask(collection.type.commands.count, key: name).int }
-            if let count, count != collection.count {
-                throw ImportRefusal(reason: "it was evicted or changed in Syncline while it was written")
-            }
+            try await requireWhole(collection, as: name, over: link)
             try await link.send([expiry(of: name)])
         } catch {
             // A part of a collection would pass for the whole.
             _ = try? await link.ask("DEL", key: name)
             throw error
+        }
+    }
+
+    private func requireWhole(_ collection: CollectionValue, as name: [UInt8], over link: ImportLink) async throws {
+        do {
+            guard try await link.ask(collection.type.commands.count, key: name).int == Int64(collection.count) else {
+                throw ImportRefusal(reason: "it was evicted or changed in Syncline while it was written")
+            }
+        } catch let refusal as ImportRefusal where refusal.code == "NOPERM" {
+            // A token that may only write gets a warning at the end.
         }
     }
 
