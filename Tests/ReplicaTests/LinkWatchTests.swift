@@ -125,6 +125,36 @@ struct LinkWatchTests {
         #expect(watch.lagsBehindLeader)
     }
 
+    @Test("a leader that does not serve yet asks for echoes, and tells of a late one for as long as it asks")
+    func ownEchoes() {
+        var watch = LinkWatch()
+        var answer = Pulse()
+        answer.pong = 0
+        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        _ = watch.heard(answer, from: NodeID(1), now: .zero)
+        watch.isLeading = true
+        #expect(watch.dueEchoes(now: .zero) == [NodeID(1)])
+        watch.echoEnded(from: NodeID(1), asked: .zero, now: .zero + .milliseconds(1_500))
+        let told = [1_500, 2_000].map {
+            watch.tick(PulseState(), now: .zero + .milliseconds($0)).map(\.pulse.slowLinks)
+        }
+        #expect(told == [[1], [0]] && watch.hindrance == nil)
+    }
+
+    @Test("a node does not stay out for a leader that has more slow links, and needs a successor", arguments: [1, 2])
+    func narrowLeader(slowLinks: Int) {
+        var watch = LinkWatch()
+        var leader = Pulse()
+        leader.state.served = [.system]
+        leader.slowLinks = slowLinks
+        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        _ = watch.heard(leader, from: NodeID(1), now: .zero)
+        let now = Instant.zero + .milliseconds(1_500)
+        for _ in 0..<3 { watch.echoEnded(from: NodeID(1), asked: .zero, now: now) }
+        _ = watch.tick(PulseState(), now: now)
+        #expect(watch.lagsBehindLeader == (slowLinks == 1) && watch.hasWorseLinks(NodeID(1)) == (slowLinks == 2))
+    }
+
     @Test("a distant node is hindered, and so are both ends of one slow link")
     func distant() {
         #expect(hindrances { ends, step in ends.contains(2) && step > 30 ? 3 : 0 } == [nil, nil, .distant])

@@ -166,6 +166,7 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("halted-copies", seeds: 8, reaches: [.copyHalted, .copyCameBack]),
         Self("commits-snapshot", reaches: [.snapshotInstalled, .recoveredFromSnapshot]),
         Self("narrow-leader", reaches: [.nodeHindered, .servedInTrouble]),
+        Self("narrow-home", seeds: 8, reaches: [.cacheLeaseLost, .servedInTrouble]),
         Self("lost-transfer", reaches: [.transferRepeated]),
         Self("zone-outage", reaches: [.zoneAwaited, .zoneReturned]),
     ]

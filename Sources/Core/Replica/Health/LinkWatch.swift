@@ -78,6 +78,11 @@ package struct LinkWatch: Sendable {
 
         /// One long round trip is most likely a pause of a process.
         var lasting: Interval? { roundTrips.count == LinkWatch.samples ? roundTrips.min() : nil }
+
+        /// Whether it has just been slow, or is not timed yet. An echo that nobody repeats says nothing after a while.
+        func seemsSlow(now: Instant) -> Bool {
+            roundTrips.max() ?? slowRoundTrip >= slowRoundTrip || lateEchoes > 0 && now < nextEcho + echoInterval
+        }
     }
 
     /// The round trip from which a link counts as slow.
@@ -99,6 +104,8 @@ package struct LinkWatch: Sendable {
     package private(set) var hindrance: HealthWatch.Hindrance?
     /// The nodes that are known to lead a shard. One that waits for this node's answer does not serve it yet.
     package var leaders: [NodeID] = []
+    /// Whether this node is one of them.
+    package var isLeading = false
     private var links = OrderedMap<NodeID, Link>()
     private var own = Pulse()
     private var cutOffSince: Instant?
@@ -113,8 +120,12 @@ package struct LinkWatch: Sendable {
 
     /// Whether the requests to some leader have lately been late.
     package var lagsBehindLeader: Bool {
-        links.contains { $0.value.lateEchoes >= Self.samples && isLeader($0.key) }
+        links.contains { $0.value.lateEchoes >= Self.samples && isLeader($0.key) && !hasWorseLinks($0.key) }
     }
+
+    /// Whether a peer has more slow links than this node, and so is to blame for the one between them. Nobody may stay
+    /// out of the cache for such a leader, because it can hand its shards only to a node that has a lease.
+    package func hasWorseLinks(_ peer: NodeID) -> Bool { links[peer]?.heard?.slowLinks ?? 0 > own.slowLinks }
 
     private func isLeader(_ peer: NodeID) -> Bool {
         links[peer]?.heard?.state.served.isEmpty == false || leaders.contains(peer)
@@ -168,9 +179,7 @@ package struct LinkWatch: Sendable {
         own.state = state
         for (peer, end) in congestedUntil where end <= now { congestedUntil[peer] = nil }
         // A slow link is told before it has lasted, or the first node to judge would seem the only one to have it.
-        own.slowLinks = links.count {
-            congestedUntil[$0.key] != nil || $0.value.roundTrips.max() ?? Self.slowRoundTrip >= Self.slowRoundTrip
-        }
+        own.slowLinks = links.count { congestedUntil[$0.key] != nil || $0.value.seemsSlow(now: now) }
         hindrance = judge(now)
         var due: [(peer: NodeID, pulse: Pulse)] = []
         for (peer, link) in links where now >= link.nextPing || own != before {
@@ -188,7 +197,7 @@ package struct LinkWatch: Sendable {
     /// shows a link that is too narrow for them. Only the links of leaders carry those.
     package mutating func dueEchoes(now: Instant) -> [NodeID] {
         let due = links.filter { peer, link in
-            now >= link.nextEcho && (!own.state.served.isEmpty || isLeader(peer))
+            now >= link.nextEcho && (isLeading || !own.state.served.isEmpty || isLeader(peer))
         }.map(\.key)
         for peer in due { links[peer]?.nextEcho = now + Self.pongPatience }
         return due

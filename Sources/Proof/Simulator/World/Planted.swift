@@ -29,7 +29,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "delay-overtaken", scenario: "sqs", checker: .queueOrder, seeds: 100),
         PlantedBug(name: "scope-forgets-ids", scenario: "sqs", checker: .queueDedup, seeds: 100),
         PlantedBug(name: "unknown-lane-made", scenario: "sqs", checker: .queueReach, seeds: 100),
-        PlantedBug(name: "letters-stranded", scenario: "sqs", checker: .queueReach, seeds: 100),
+        PlantedBug(name: "letters-stranded", scenario: "sqs", checker: .queueReach, seeds: 100, knownSeed: 11),
         PlantedBug(name: "attempt-ignored", scenario: "sqs", checker: .queueDelivery, seeds: 100),
         PlantedBug(name: "consumer-end-forgets", scenario: "queue-consumers", checker: .queueRules, seeds: 20),
         PlantedBug(name: "bodies-of-delayed", scenario: "queue-snapshots", checker: .queueBodies, seeds: 20),
@@ -53,7 +53,7 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "first-outcomes-for-all", scenario: "queues", checker: .replies, seeds: 20),
         PlantedBug(name: "no-synchronisation", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "no-acknowledgements", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
-        PlantedBug(name: "hit-without-lease", scenario: "cache-homes", checker: .cacheLines, seeds: 20),
+        PlantedBug(name: "hit-without-lease", scenario: "cache-homes", checker: .cacheLines, seeds: 20, knownSeed: 7),
         PlantedBug(name: "any-epoch", scenario: "cache-homes", checker: .cacheLines, seeds: 60, knownSeed: 9),
         PlantedBug(name: "keep-lines", scenario: "cache-homes", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "keep-line-in-put", scenario: "cache-homes", checker: .cacheLines, seeds: 20),
@@ -66,9 +66,9 @@ package struct PlantedBug: Sendable {
             knownSeed: 154
         ),
         PlantedBug(name: "install-below-floor", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 16),
-        PlantedBug(name: "keep-older-line", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 15),
+        PlantedBug(name: "keep-older-line", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 30),
         PlantedBug(name: "remove-before-expiry", scenario: "cache-homes", checker: .cacheLines, seeds: 40),
-        PlantedBug(name: "drop-sent-data", scenario: "cache-volatile", checker: .cacheLines, seeds: 80, knownSeed: 58),
+        PlantedBug(name: "drop-sent-data", scenario: "cache-volatile", checker: .cacheLines, seeds: 80, knownSeed: 70),
         PlantedBug(name: "one-answer-for-all", scenario: "cache-together", checker: .cacheHistory, seeds: 5),
         PlantedBug(
             name: "answer-before-acknowledgements",
@@ -77,7 +77,7 @@ package struct PlantedBug: Sendable {
             seeds: 60,
             knownSeed: 9
         ),
-        PlantedBug(name: "forgotten-verdicts", scenario: "cache", checker: .cacheHistory, seeds: 120, knownSeed: 53),
+        PlantedBug(name: "forgotten-verdicts", scenario: "cache", checker: .cacheHistory, seeds: 120, knownSeed: 71),
         PlantedBug(name: "sets-unchecked", scenario: "cache-sets", checker: .cacheHistory, seeds: 60),
         PlantedBug(name: "evict-unannounced", scenario: "cache-eviction", checker: .cacheLines, seeds: 10),
         PlantedBug(name: "evict-busy-lines", scenario: "commits-eviction", checker: .eviction, seeds: 10),
@@ -95,8 +95,8 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "whole-time-again", scenario: "hand-overs", checker: .clusterTime, seeds: 10),
         PlantedBug(name: "named-once", scenario: "crashes", checker: .liveness, seeds: 30),
         PlantedBug(name: "leads-while-hindered", scenario: "one-link", checker: .halfAlive, seeds: 10),
-        PlantedBug(name: "waits-outlive-node", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 9),
-        PlantedBug(name: "orphans-handed-over", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 12),
+        PlantedBug(name: "waits-outlive-node", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 29),
+        PlantedBug(name: "orphans-handed-over", scenario: "dead-waits", checker: .halfAlive, seeds: 40, knownSeed: 36),
         PlantedBug(name: "halted-stays", scenario: "halted-copies", checker: .liveness, seeds: 20),
         PlantedBug(name: "change-before-no-op", scenario: "membership", checker: .members, seeds: 60),
         PlantedBug(
@@ -104,7 +104,8 @@ package struct PlantedBug: Sendable {
             scenario: "membership",
             checker: .electionSafety,
             seeds: 60,
-            knownSeed: 2
+            knownSeed: 2,
+            others: [.durability]
         ),
         PlantedBug(name: "absent-voter-is-leader", scenario: "membership", checker: .durability, seeds: 60),
         PlantedBug(name: "number-ignored", scenario: "membership", checker: .members, seeds: 60),
@@ -124,7 +125,7 @@ package struct PlantedBug: Sendable {
             seeds: 300,
             knownSeed: 190
         ),
-        PlantedBug(name: "older-goal-obeyed", scenario: "membership", checker: .map, seeds: 300, knownSeed: 52),
+        PlantedBug(name: "older-goal-obeyed", scenario: "membership", checker: .map, seeds: 300, knownSeed: 189),
         PlantedBug(name: "deleted-before-settled", scenario: "membership", checker: .copies, seeds: 60),
         PlantedBug(name: "dead-removed-first", scenario: "membership", checker: .copies, seeds: 60),
         PlantedBug(name: "older-map-obeyed", scenario: "membership", checker: .map, seeds: 60, knownSeed: 11),
@@ -224,16 +225,34 @@ package struct PlantedBug: Sendable {
             scenario: "blocking-pops",
             checker: .liveness,
             seeds: 200,
-            knownSeed: 25
+            knownSeed: 47
         ),
         PlantedBug(name: "members-are-no-condition", scenario: "collections", checker: .commitOrder, seeds: 20),
         PlantedBug(name: "flush-runs-again", scenario: "commands", checker: .commandReplies, seeds: 200),
-        PlantedBug(name: "unread-key-is-absent", scenario: "commands", checker: .commandReplies, seeds: 200),
-        PlantedBug(name: "copy-life-is-time-to-live", scenario: "commands", checker: .commandReplies, seeds: 200),
+        PlantedBug(
+            name: "unread-key-is-absent",
+            scenario: "commands",
+            checker: .commandReplies,
+            seeds: 200,
+            knownSeed: 12
+        ),
+        PlantedBug(
+            name: "copy-life-is-time-to-live",
+            scenario: "commands",
+            checker: .commandReplies,
+            seeds: 200,
+            knownSeed: 8
+        ),
         PlantedBug(name: "late-pop-dropped", scenario: "blocking-pops", checker: .cacheDurability, seeds: 200),
-        PlantedBug(name: "answered-before-messages", scenario: "commands", checker: .channels, seeds: 200),
+        PlantedBug(
+            name: "answered-before-messages",
+            scenario: "commands",
+            checker: .channels,
+            seeds: 200,
+            knownSeed: 11
+        ),
         PlantedBug(name: "sent-before-sync", scenario: "mix", checker: .durableVote, seeds: 200),
-        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 37),
+        PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 56),
         PlantedBug(name: "folder-not-synced", scenario: "mix", checker: .durableVote, seeds: 200),
         PlantedBug(
             name: "answered-before-journal",
@@ -248,21 +267,29 @@ package struct PlantedBug: Sendable {
             scenario: "trouble",
             checker: .replicaDigest,
             seeds: 200,
-            knownSeed: 25
+            knownSeed: 39
         ),
         PlantedBug(name: "loss-taken-for-tear", scenario: "trouble", checker: .durability, seeds: 200, knownSeed: 21),
         PlantedBug(name: "log-not-scrubbed", scenario: "trouble", checker: .liveness, seeds: 200, knownSeed: 18),
         PlantedBug(name: "step-back-forgotten", scenario: "trouble", checker: .clusterTime, seeds: 200),
-        PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200),
-        PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 241),
+        PlantedBug(name: "election-ignores-disks", scenario: "trouble", checker: .service, seeds: 200, knownSeed: 23),
+        PlantedBug(name: "leads-without-lease", scenario: "trouble", checker: .service, seeds: 600, knownSeed: 369),
         PlantedBug(
             name: "requests-behind-catch-up",
             scenario: "trouble",
             checker: .service,
-            seeds: 200
+            seeds: 200,
+            knownSeed: 2
         ),
         PlantedBug(name: "slow-commits-ignored", scenario: "narrow-links", checker: .service, seeds: 60, knownSeed: 18),
-        PlantedBug(name: "no-probation", scenario: "narrow-links", checker: .service, seeds: 100, knownSeed: 44),
+        PlantedBug(name: "no-probation", scenario: "narrow-links", checker: .service, seeds: 100, knownSeed: 52),
+        PlantedBug(
+            name: "probation-for-any-leader",
+            scenario: "narrow-home",
+            checker: .service,
+            seeds: 100,
+            knownSeed: 5
+        ),
         PlantedBug(name: "lost-keys-hidden", scenario: "trouble", checker: .cacheLines, seeds: 200, knownSeed: 35),
         PlantedBug(name: "old-events-reported", scenario: "trouble", checker: .events, seeds: 200),
         PlantedBug(name: "prepares-wait", scenario: "commits-calm", checker: .liveness, seeds: 6),

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
+import SynclineEngine
 import SynclinePlacementCore
 import SynclinePrimitives
 import SynclineRaftCore
@@ -18,17 +20,15 @@ extension Scenario {
         },
         steady("narrow-leader", "a leader behind narrow links counts as hindered, and the others serve") { swarm, _ in
             swarm.follow(FaultScript.narrowLeader)
-            swarm.nodes = 3
-            swarm.patience = 8
-            swarm.hasApplication = true
-            swarm.lastingFaults = []
-            // Whatever else is drawn, the leader has more to send than the narrowest links of the mix carry.
+            swarm.loadNarrowLinks()
             swarm.shards = 1
-            swarm.heartbeat = Swarm().heartbeat
-            swarm.electionMin = Swarm().electionMin
-            swarm.electionMax = Swarm().electionMax
-            swarm.queues.clients = 3
-            swarm.queues.thinkMax = .milliseconds(120)
+        },
+        steady("narrow-home", "a leader behind narrow links costs the others their leases, and they serve") {
+            swarm,
+            _ in
+            swarm.follow(FaultScript.narrowHome)
+            swarm.loadNarrowLinks()
+            swarm.shards = 2
         },
         steady("lost-transfer", "the nodes die when a dead letter is in both shards") { swarm, random in
             swarm.follow(FaultScript.loseAnswerToTransfer)
@@ -48,6 +48,19 @@ extension Swarm {
         makeFaultScript = script
         faults = []
         chaos = .milliseconds(1_000)
+    }
+
+    /// Whatever else is drawn, a leader has more to send than the narrowest links of the mix carry.
+    fileprivate mutating func loadNarrowLinks() {
+        nodes = 3
+        patience = 8
+        hasApplication = true
+        lastingFaults = []
+        heartbeat = Swarm().heartbeat
+        electionMin = Swarm().electionMin
+        electionMax = Swarm().electionMax
+        queues.clients = 3
+        queues.thinkMax = .milliseconds(120)
     }
 }
 
@@ -80,14 +93,35 @@ extension FaultScript {
     }
 
     fileprivate static func narrowLeader() -> FaultScript {
-        FaultScript(steps: [
-            .reach(.orderReceived),
-            .act { $0.anyLeader().bandwidth = $0.swarm.heartbeatBandwidth + (2 << 10) },
-            .reach(.nodeHindered),
+        FaultScript(
+            steps: [.reach(.orderReceived), .act { $0.narrowLinks(of: $0.anyLeader()) }, .reach(.nodeHindered)]
+                + serveBesideNarrowLinks
+        )
+    }
+
+    /// The others are suspected when the leader's links are congested, and before it can have found that out.
+    fileprivate static func narrowHome() -> FaultScript {
+        var congested = WorldTime.zero
+        return FaultScript(
+            steps: [
+                .reach(.orderReceived),
+                // The system shard also moves to a node without a lease, so it must be the other.
+                .wait(until: "the leader of shard 1 has narrow links") { world in
+                    congested = world.now + .milliseconds(2_000)
+                    return world.nodes.first { $0.leads(1) }.map(world.narrowLinks) != nil
+                },
+                .wait(until: "they are congested") { $0.now >= congested },
+                .act { for node in $0.nodes where node.bandwidth == nil { node.process?.haveSuspected() } },
+            ] + serveBesideNarrowLinks
+        )
+    }
+
+    private static var serveBesideNarrowLinks: [Step] {
+        [
             .act { $0.beginServiceCheck() },
             .reach(.servedInTrouble),
             .act { for node in $0.nodes { node.bandwidth = nil } },
-        ])
+        ]
     }
 
     fileprivate static func loseAnswerToTransfer() -> FaultScript {
@@ -118,5 +152,18 @@ extension FaultScript {
             .reach(.zoneReturned),
             .reach(.shardSpread),
         ])
+    }
+}
+
+extension Simulation {
+    fileprivate func narrowLinks(of node: SimNode) { node.bandwidth = swarm.heartbeatBandwidth + (2 << 10) }
+}
+
+extension SimProcess {
+    fileprivate func haveSuspected() {
+        guard let member = keeper?.member else { return }
+        engine?.context.loops[0].post(
+            .perform { _ = $0.submit(.cache(.suspect(member)), to: .system, timeout: nil) { _ in } }
+        )
     }
 }

@@ -8,7 +8,8 @@ import SynclineStorage
 /// A node loses its lease when it does not answer a shard's leader. Renewals overtake all other messages, so over a
 /// congested link it would get another at once, and the leaders would wait for it again.
 extension LoopCache {
-    /// Ends the probation once all leaders answer in time behind the messages that wait on their links.
+    /// Ends the probation once all leaders answer in time behind the messages that wait on their links, except those
+    /// whose own links are to blame.
     func tryLinks() {
         #if PLANTED_BUGS
             if loop.context.configuration.plantedBug == .noProbation {
@@ -18,6 +19,7 @@ extension LoopCache {
         #endif
         let began = clock.now()
         let leaders = Set(loop.map.shardIDs.compactMap { loop.router.leader(of: $0) } + [loop.context.node]).sorted()
+            .filter(isWorthWaitingFor)
         var open = leaders.count
         let answered = loop.onThisLoop { [self] (_: [UInt8]) in
             open -= 1
@@ -26,6 +28,13 @@ extension LoopCache {
             keeper?.endProbation()
         }
         for leader in leaders { loop.context.ask(leader, .echo, completion: answered) }
+    }
+
+    private func isWorthWaitingFor(_ leader: NodeID) -> Bool {
+        #if PLANTED_BUGS
+            if loop.context.configuration.plantedBug == .probationForAnyLeader { return true }
+        #endif
+        return loop.upkeep?.links.hasWorseLinks(leader) != true
     }
 
     /// A little less than the question's timeout.

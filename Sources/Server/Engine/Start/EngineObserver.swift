@@ -38,6 +38,8 @@ package protocol EngineObserver: AnyObject {
         case slowCommitsIgnored
         /// A node that has not answered a leader gets a new lease at once.
         case noProbation
+        /// A node stays on probation for a leader whose own links are to blame.
+        case probationForAnyLeader
         /// The calls that an I/O thread has gathered leave in reverse.
         case handOversReversed
         /// The log may have a segment for each byte of the snapshots.

@@ -69,6 +69,7 @@ package final class NodeUpkeep {
             if [.slowCommitsIgnored, .noProbation].contains(context.configuration.plantedBug) { return }
         #endif
         links.leaders = loop.map.shardIDs.compactMap { loop.router.leader(of: $0) }
+        links.isLeading = links.leaders.contains(context.node)
         for peer in links.dueEchoes(now: now) {
             let ended = loop.onThisLoop { [unowned self] (_: [UInt8]) in
                 links.echoEnded(from: peer, asked: now, now: context.clock.now())
