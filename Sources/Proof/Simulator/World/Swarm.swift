@@ -190,6 +190,10 @@ extension Swarm {
         hasRedis = random.chance(1, in: 4)
         if hasRedis { faults += [.redisDown, .redisCutOff, .redisEvicts, .redisEvicts, .redisEmptied] }
         faults += [.wrongWallClock, .clocksBehind, .hostPause].filter { _ in random.chance(1, in: 4) }
+        // A backing Redis has no collections, and the first level has no databases either.
+        guard !hasRedis, !staysAtFirstLevel else { return }
+        modelClients = 1 + Int(random.below(2))
+        hasListWorkers = hasWideWindows
     }
 
     /// With wide windows, nodes on slow disks must serve. Each segment costs the simulated log's thread seven syncs,

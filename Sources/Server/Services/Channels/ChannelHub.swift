@@ -29,17 +29,20 @@ package final class ChannelHub: Sendable {
         var heard: (origin: UInt64, number: UInt64)?
     }
 
+    /// A promise would have to be completed, even by a process that ends while its messages wait.
+    private typealias Completion = NIOLoopBound<(ChannelReport) -> Void>
+
     private struct Poll {
         var open: [NodeID]
         var sum: ChannelReport
-        let ended: EventLoopPromise<ChannelReport>
+        let ended: Completion
         let timer: Scheduled<Void>?
     }
 
     /// What is left to send of a PUBLISH or of a transaction.
     private struct Publication {
         var messages: ArraySlice<ChannelMessage>
-        let ended: EventLoopPromise<ChannelReport>
+        let ended: Completion
     }
 
     private struct State {
@@ -84,12 +87,16 @@ package final class ChannelHub: Sendable {
         let opened = loop.makePromise(of: Void.self)
         let deadline = loop.now + limit
         state.withLock { $0.opening = opened.futureResult }
-        loop.scheduleRepeatedTask(initialDelay: .zero, delay: .milliseconds(10), notifying: opened) { [self] task in
-            guard loop.now >= deadline || isLinked() && isGreeted else { return }
-            state.withLock { $0.opening = nil }
-            sendWaiting()
-            task.cancel()
+        @Sendable func look(after delay: TimeAmount) {
+            let timer = loop.scheduleTask(in: delay) { [self] in
+                guard loop.now >= deadline || isLinked() && isGreeted else { return look(after: .milliseconds(10)) }
+                state.withLock { $0.opening = nil }
+                sendWaiting()
+                opened.succeed()
+            }
+            timer.futureResult.cascadeFailure(to: opened)
         }
+        look(after: .zero)
     }
 
     private var isGreeted: Bool {
@@ -130,8 +137,7 @@ package final class ChannelHub: Sendable {
 
     /// Sends the messages behind all earlier ones, as fast as the other nodes take them. The report is of the last.
     func send(_ messages: [ChannelMessage], on loop: any EventLoop, completion: @escaping (ChannelReport) -> Void) {
-        let ended = loop.makePromise(of: ChannelReport.self)
-        ended.futureResult.assumeIsolated().whenSuccess(completion)
+        let ended = Completion(completion, eventLoop: loop)
         state.withLock { state in
             state.waiting.append(Publication(messages: messages[...], ended: ended))
             state.waitingBytes += messages.reduce(0) { $0 + $1.bytes }
@@ -145,29 +151,25 @@ package final class ChannelHub: Sendable {
         on loop: any EventLoop,
         completion: @escaping (CacheResult) -> Void
     ) {
-        let ended = loop.makePromise(of: ChannelReport.self)
+        let ended = Completion({ completion(Self.result(of: question, $0, for: login)) }, eventLoop: loop)
         let finished = state.withLock { state in
             let awaited = tellAll(peers?.reachable ?? [], in: &state) { .question(ticket: $0, question) }
             return poll(awaited, adding: state.table.answer(question), for: ended, in: &state)
         }
         if let finished { end(finished) }
-        ended.futureResult.assumeIsolated().whenSuccess { report in
-            guard let names = report.names.map(Set.init) else {
-                let text =
-                    "PUBSUB lists \(ChannelLimits.listedNames) names of a node, so use a short and narrow pattern"
-                return completion(.failed(Problem(.limit, text)))
-            }
-            switch question {
-            case .patterns: completion(.count(UInt64(names.count)))
-            case .channels:
-                completion(
-                    .scripted(.array(names.filter { login.may(Permission(.read, .channel, $0)) }.map { .bulk($0) }))
-                )
-            case .subscribers(let channels):
-                completion(
-                    .scripted(.array(zip(channels, report.counts).flatMap { [.bulk($0), .integer(Int64($1))] }))
-                )
-            }
+    }
+
+    private static func result(of question: ChannelQuestion, _ report: ChannelReport, for login: Login) -> CacheResult {
+        guard let names = report.names.map(Set.init) else {
+            let text = "PUBSUB lists \(ChannelLimits.listedNames) names of a node, so use a short and narrow pattern"
+            return .failed(Problem(.limit, text))
+        }
+        switch question {
+        case .patterns: return .count(UInt64(names.count))
+        case .channels:
+            return .scripted(.array(names.filter { login.may(Permission(.read, .channel, $0)) }.map { .bulk($0) }))
+        case .subscribers(let channels):
+            return .scripted(.array(zip(channels, report.counts).flatMap { [.bulk($0), .integer(Int64($1))] }))
         }
     }
 
@@ -176,8 +178,7 @@ package final class ChannelHub: Sendable {
         state.withLock { state in
             guard state.opening == nil, !state.waiting.isEmpty else { return }
             let nodes = peers?.reachable ?? []
-            while let ended = state.waiting.first?.ended, haveRoom(nodes, in: &state, on: ended.futureResult.eventLoop)
-            {
+            while let ended = state.waiting.first?.ended, haveRoom(nodes, in: &state, on: ended.eventLoop) {
                 let message = state.waiting[offset: 0].messages.removeFirst()
                 state.waitingBytes -= message.bytes
                 state.published += 1
@@ -235,11 +236,11 @@ package final class ChannelHub: Sendable {
     private func poll(
         _ awaited: [NodeID],
         adding own: ChannelReport,
-        for ended: EventLoopPromise<ChannelReport>,
+        for ended: Completion,
         in state: inout State
     ) -> UInt64? {
         let ticket = state.lastTicket
-        let loop = ended.futureResult.eventLoop
+        let loop = ended.eventLoop
         let timer = awaited.isEmpty ? nil : loop.scheduleTask(in: Self.patience) { self.end(ticket) }
         state.polls[ticket] = Poll(open: awaited, sum: own, ended: ended, timer: timer)
         return awaited.isEmpty ? ticket : nil
@@ -251,8 +252,10 @@ package final class ChannelHub: Sendable {
             for node in poll?.open ?? [] { state.peers[node]?.isLate = true }
             return poll
         }
-        poll?.timer?.cancel()
-        if let poll { poll.ended.succeed(poll.sum) }
+        guard let poll else { return }
+        poll.timer?.cancel()
+        guard !poll.ended.eventLoop.inEventLoop else { return poll.ended.value(poll.sum) }
+        poll.ended.eventLoop.execute { poll.ended.value(poll.sum) }
     }
 
     // MARK: Other nodes

@@ -43,19 +43,21 @@ extension ScriptStore {
     /// Asks the other nodes for a script. Returns nil if there is nothing to wait for.
     func fetch(_ digest: String, on loop: any EventLoop) -> EventLoopFuture<Void>? {
         guard digest.utf8.count == 40, let nodes = peers?.reachable, !nodes.isEmpty else { return nil }
-        let (ended, isNew): (EventLoopFuture<Void>?, Bool) = searches.withLock { searches in
+        let (ended, isNew): (EventLoopPromise<Void>?, Bool) = searches.withLock { searches in
             guard searches[digest] == nil, searches.count < Self.maxSearches else {
-                return (searches[digest]?.ended.futureResult, false)
+                return (searches[digest]?.ended, false)
             }
             let search = Search(open: nodes, ended: loop.makePromise())
             searches[digest] = search
-            return (search.ended.futureResult, true)
+            return (search.ended, true)
         }
-        guard let ended, isNew else { return ended?.hop(to: loop) }
+        guard let ended, isNew else { return ended?.futureResult.hop(to: loop) }
         let timer = loop.scheduleTask(in: Self.patience) { self.update(digest) { $0.open = [] } }
-        ended.whenComplete { _ in timer.cancel() }
+        // A loop that ends fails its timers, and a promise must not be left open.
+        timer.futureResult.cascadeFailure(to: ended)
+        ended.futureResult.whenComplete { _ in timer.cancel() }
         for node in nodes { send(.wanted, Array(digest.utf8), to: node) }
-        return ended
+        return ended.futureResult
     }
 
     /// Takes what the store of another node has sent. A message of a later version is ignored.

@@ -111,7 +111,7 @@ package final class ScriptStore: Sendable {
             if case .digest(let digest) = call.body, let ended = fetch(digest, on: loop) { searches.append(ended) }
         }
         guard !searches.isEmpty else { return completion(found) }
-        EventLoopFuture.andAllComplete(searches, on: loop).assumeIsolated().whenComplete { _ in
+        EventLoopFuture.andAllSucceed(searches, on: loop).assumeIsolated().whenSuccess {
             completion(self.programs(for: requests.prefix(found.count)))
         }
     }
