@@ -103,9 +103,9 @@ extension Problem {
         case .overflow: self.init(.invalid, "increment or decrement would overflow")
         case .notFloat: self.init(.invalid, "value is not a valid float")
         case .notFinite: self.init(.invalid, "increment would produce NaN or Infinity")
-        case .tooLong: self = Problem(.invalid, "string exceeds maximum allowed size (proto-max-bulk-len)").asRedisLimit
+        case .tooLong: self = Problem(.invalid, "string exceeds maximum allowed size (proto-max-bulk-len)").asOwnLimit
         case .keyTooLong:
-            self = Problem(.invalid, "a key may have \(CacheLimits.keyBytes) bytes; nothing was done").asRedisLimit
+            self = Problem(.invalid, "a key may have \(CacheLimits.keyBytes) bytes; nothing was done").asOwnLimit
         case .outOfMemory:
             let text =
                 "command not allowed when used memory > 'maxmemory'. The write does not fit into its shard's share of "

@@ -31,7 +31,7 @@ package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
     /// The connection's framing or the rest of the body cannot be trusted.
     package var closesConnection = false
     /// RESP begins the line with `LIMIT` whatever the kind is, because Redis has no such limit.
-    private var isRedisLimit = false
+    private var isOwnLimit = false
     /// RESP says this instead of the detail, where Redis clients recognise an error by Redis' own words.
     private let redisDetail: String?
 
@@ -55,12 +55,12 @@ package struct Problem: Error, Equatable, Sendable, CustomStringConvertible {
         case .unauthenticated: "NOAUTH"
         case .wrongToken: "WRONGPASS"
         case .forbidden: "NOPERM"
-        default: isRedisLimit ? "LIMIT" : status == 400 ? "ERR" : code.respWord
+        default: isOwnLimit ? "LIMIT" : status == 400 ? "ERR" : code.respWord
         }
     }
-    var asRedisLimit: Problem {
+    var asOwnLimit: Problem {
         var problem = self
-        problem.isRedisLimit = true
+        problem.isOwnLimit = true
         return problem
     }
     package var line: String { firstWord + " " + (redisDetail ?? detail) }

@@ -94,16 +94,16 @@ extension Problem {
     static let tooLargeTransaction = Problem(
         .tooLarge,
         "a transaction may have \(TransactionLimits.keys) keys and 8 MiB for each shard, so split it; nothing was done"
-    ).asRedisLimit
+    ).asOwnLimit
     static let tooManyValues = Problem(
         .tooLarge,
         "a transaction may read and change \(TransactionRun.maxBytes) bytes of values, so split it; nothing was done"
-    ).asRedisLimit
+    ).asOwnLimit
     static let lateTransaction = Problem(CacheFailure.unavailable(reason: "the keys could not be held in time"))
     static func tooManyReadValues(_ budget: RequestBudget) -> Problem {
         let limit = min(TransactionLimits.consistentReadBytes, budget.limit)
         let text = "a transaction may read \(limit) bytes of values at once, so split it; nothing was done"
-        return Problem(.tooLarge, text).asRedisLimit
+        return Problem(.tooLarge, text).asOwnLimit
     }
 
     static func unknownTransaction(_ reason: String) -> Problem {

@@ -259,7 +259,7 @@ final class TransactionRun {
             let limit = "\(service.timeout.nanoseconds / 1_000_000) ms (request-timeout-ms)"
             if body.runner != nil { host.store.metrics.failures.increment() }
             let what = body.runner == nil ? "transaction" : "script"
-            end(.failed(Problem(.invalid, "the \(what) ran for more than \(limit); nothing was done").asRedisLimit))
+            end(.failed(Problem(.invalid, "the \(what) ran for more than \(limit); nothing was done").asOwnLimit))
             return false
         }
         let before = reservation.bytes
