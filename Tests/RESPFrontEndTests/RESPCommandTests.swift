@@ -198,6 +198,9 @@ struct RESPCommandTests {
             ("HELLO 3 AUTH u p", "WRONGPASS invalid username-password pair"), ("AUTH p", "ERR AUTH <password>"),
             ("AUTH u p", "WRONGPASS invalid username-password pair"), ("AUTH default p x", "ERR syntax error"),
             ("CLIENT MAINT_NOTIFICATIONS ON", "ERR unknown subcommand 'MAINT_NOTIFICATIONS' of CLIENT"),
+            ("CLIENT LIST TYPE normal", "UNSUPPORTED Syncline cannot filter clients by TYPE"),
+            ("CLIENT KILL SKIPME no user ada", "UNSUPPORTED Syncline cannot filter clients by USER"),
+            ("CLIENT KILL COLOUR red", "ERR syntax error"),
             ("CLIENT SETNAME \"a b\"", "ERR Client names cannot contain spaces"), ("PING a b", "ERR wrong number"),
         ]
         for (line, expected) in cases {

@@ -99,6 +99,7 @@ extension RESPConnectionHandler {
         var entries = services.registry.entries
         if !caller.login.may(.node(.admin)) { entries = entries.filter(isOwn) }
         if command.count > 2 {
+            if command.text(2).uppercased() == "TYPE" { return refuseFilter("TYPE", having: "ID") }
             guard command.text(2).uppercased() == "ID", command.count > 3 else {
                 return writeError("ERR syntax error; usage: CLIENT LIST [ID id …]")
             }
@@ -136,6 +137,8 @@ extension RESPConnectionHandler {
                 id = number
             case "ADDR": address = value
             case "SKIPME": skipsOwn = value.lowercased() != "no"
+            case let filter where ["TYPE", "USER", "LADDR", "MAXAGE"].contains(filter):
+                return refuseFilter(filter, having: "ID, ADDR or SKIPME")
             default: return writeError("ERR syntax error; filters are ID, ADDR and SKIPME")
             }
         }
@@ -146,6 +149,10 @@ extension RESPConnectionHandler {
         guard mayEnd(victims, as: "CLIENT KILL") else { return }
         writer.integer(victims.count)
         for victim in victims { end(victim, own: own) }
+    }
+
+    private func refuseFilter(_ name: String, having others: String) {
+        writeError(RedisError.unsupported("Syncline cannot filter clients by \(name), so use \(others)").line)
     }
 
     private func end(_ victim: ClientEntry, own: ClientEntry) {
