@@ -8,7 +8,7 @@ import SynclineScriptCore
 package import SynclineServices
 import SynclineTelemetry
 
-/// Runs one script once on an overlay. It never waits: it returns what it needs, and `TransactionRun` gets that.
+/// Runs one script once on an overlay. It never waits: it returns what it needs, and `TransactionRunner` gets that.
 final class ScriptRunner: ScriptRun {
     /// The commands without a parser that a script may call.
     enum Local: String {

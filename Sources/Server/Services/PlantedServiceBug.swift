@@ -23,4 +23,6 @@ enum PlantedServiceBug: String, Plantable {
     case unreadKeyIsAbsent
     /// A script is answered before the other nodes have its messages.
     case answeredBeforeMessages
+    /// A sweep removes the collection that names its keys before these, so a repetition finds nothing to finish.
+    case sweepRemovesNamesFirst
 }

@@ -6,7 +6,8 @@ import SynclinePrimitives
 import SynclineScriptCore
 
 /// A run of a script that is expected only to read, on the node's own lines and without a pause. It is to a transaction
-/// what a hit is to a read, and leaves to `TransactionRun` all that it cannot finish.
+/// what a hit is to a read, and leaves to `TransactionRun` all that it cannot finish. A `TransactionRunner` would make
+/// it a tenth more costly.
 struct LineRun {
     private let port: any CachePort
     private let host: ScriptHost

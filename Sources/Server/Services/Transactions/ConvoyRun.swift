@@ -30,8 +30,7 @@ final class ConvoyRun {
     private var convoy: Convoy
     private let convoys: Convoys
     private let service: CacheService
-    private var hold: TransactionHold?
-    private var overlay: TransactionOverlay
+    private let runner: TransactionRunner
     private var forwarded = JoinedSteps()
 
     /// A party for each ticket, and the place of the one that runs.
@@ -43,19 +42,16 @@ final class ConvoyRun {
 
     /// What becomes of a member that needs a key which a peek has not brought.
     private var unpeeked = LookupTable<CacheKey, ConvoyFate>()
-    private var peekRoom = ConvoyLimits.bytes
     private var reservation = Reservation()
     /// The moment from which the convoy waits for nothing further.
     private var closesAt = Instant.zero
-    private var isPeeking = false
-    /// Peeks that are answered at once must not nest.
-    private var isAdvancing = false
+    private var isWaiting = false
 
     init(_ convoy: Convoy, of convoys: Convoys, _ service: CacheService) {
         self.convoy = convoy
         self.convoys = convoys
         self.service = service
-        overlay = TransactionOverlay(encryption: service.encryption)
+        runner = TransactionRunner(port: service.port, encryption: service.encryption)
     }
 
     private var now: Instant { Instant(service.loop.now) }
@@ -64,11 +60,9 @@ final class ConvoyRun {
         guard !convoy.isLate else { return disband() }
         // Nobody has to wait for a key that the members may only read.
         claim(convoy.keys.filter(convoys.table.isCrowded))
-        guard !convoy.held.keys.isEmpty else { return open(with: []) }
-        service.port.hold(convoy.held.keys, isClusterWide: convoy.isClusterWide, timeout: convoy.holdTime(now: now)) {
-            guard case .found(let values, let hold) = $0 else { return self.disband() }
-            self.hold = hold
-            self.open(with: values)
+        guard !convoy.held.keys.isEmpty else { return runner.resume(with: [], open) }
+        runner.hold(convoy.held.keys, isClusterWide: convoy.isClusterWide, timeout: convoy.holdTime(now: now)) {
+            if case .found(let values, _) = $0 { self.open(with: values) } else { self.disband() }
         }
     }
 
@@ -89,16 +83,14 @@ final class ConvoyRun {
     private func open(with values: [LineData]) {
         closesAt = now + convoy.patience / 2
         convoys.table.held(&convoy, values, now: now)
-        overlay.learn(convoy.held.keys, values)
         advance()
     }
 
     // MARK: Members
 
     private func advance() {
-        guard !exchange(&isAdvancing, with: true) else { return }
-        defer { isAdvancing = false }
-        while !isPeeking {
+        isWaiting = false
+        while !isWaiting {
             guard current < parties.count else {
                 if takeNewcomers() { continue }
                 return commit()
@@ -116,37 +108,36 @@ final class ConvoyRun {
         if now < closesAt { convoys.table.refill(&convoy, now: now) }
         guard parties.count < convoy.tickets.count else { return false }
         parties += convoy.tickets[parties.count...].compactMap(convoys.take).map(Party.init)
-        if convoy.needsValues { peek(convoy.keys.filter { !overlay.knows($0) && unpeeked[$0] == nil }) }
+        if convoy.needsValues { peek(convoy.keys.filter { !runner.overlay.knows($0) && unpeeked[$0] == nil }) }
         return true
     }
 
     /// Performs the requests behind those of the earlier members, until they end or need a peek.
     private func perform(_ body: TransactionBody) {
-        var failed: CacheResult?
         if !exchange(&isWithinMember, with: true) {
             body.restart()
             body.work = 0
-            overlay.beginMember()
-            failed = body.failedCheck(on: &overlay)
+            runner.overlay.beginMember()
+            if let failed = body.failedCheck(on: &runner.overlay) { return conclude(body, failed: failed) }
         }
         // One copy serves all steps.
         let convoy = convoy
-        while failed == nil, !body.isDone {
-            if let fate = convoy.dismissal(for: load(of: body)) { return dismiss(body, fate) }
-            let running = body.runner
-            let wait = body.step(on: &overlay, knowsKeys: false)
-            body.work += running?.takeUsedSteps() ?? 0
-            if case .needs(let keys) = wait { return supply(keys, to: body) }
-            if case .consults(let question) = wait { return consult(question, for: body) }
-            guard wait == nil else { return dismiss(body, .alone) }
+        switch runner.perform(body, knowsKeys: false, while: { convoy.dismissal(for: load(of: body)) == nil }) {
+        case .done: conclude(body)
+        case .interrupted, .asks: dismiss(body, convoy.dismissal(for: load(of: body)) ?? .alone)
+        case .needs(let keys): supply(keys, to: body)
+        case .consults(let question): consult(question, for: body)
         }
-        if let fate = conclude(body, failed: failed, on: &overlay) { dismiss(body, fate) }
+    }
+
+    private func conclude(_ body: TransactionBody, failed: CacheResult? = nil) {
+        if let fate = keep(body, failed: failed, on: &runner.overlay) { dismiss(body, fate) }
     }
 
     /// Keeps a member that has run to its end, or returns why it has to leave. Each look at the property would copy the
     /// overlay.
     @inline(never)
-    private func conclude(_ body: TransactionBody, failed: CacheResult?, on overlay: inout TransactionOverlay)
+    private func keep(_ body: TransactionBody, failed: CacheResult?, on overlay: inout TransactionOverlay)
         -> ConvoyFate?
     {
         if let fate = convoy.dismissal(for: load(of: body, needing: overlay.needed)) { return fate }
@@ -161,12 +152,12 @@ final class ConvoyRun {
 
     /// Puts the operations behind those of the earlier members.
     private func forward(_ body: TransactionBody) {
-        var own = TransactionOverlay(encryption: service.encryption)
-        own.forward(body.plan.forwarded)
+        let own = TransactionRunner(port: service.port, encryption: service.encryption)
+        own.overlay.forward(body.plan.forwarded)
         body.restart()
         body.work = 0
-        while !body.isDone { _ = body.step(on: &own) }
-        let steps = own.steps
+        _ = own.perform(body) { true }
+        let steps = own.overlay.steps
         let needed = (keys: convoy.keys.count, bytes: steps.reduce(forwarded.bytes) { $0 + $1.bytes })
         if let fate = convoy.dismissal(for: load(of: body, needing: needed)) { return dismiss(body, fate) }
         guard !forwarded.mayUndoCreation(steps) else { return dismiss(body, .later) }
@@ -176,11 +167,11 @@ final class ConvoyRun {
             #if PLANTED_BUGS
                 let share = PlantedServiceBug.firstAnswersForAll.isPlanted ? share.movedToFront : share
             #endif
-            own.take(share.outcomes(of: outcomes), of: steps)
-            body.replay(body.results.indices, on: &own)
-            return body.summary(of: &own)
+            own.overlay.take(share.outcomes(of: outcomes), of: steps)
+            body.replay(body.results.indices, on: &own.overlay)
+            return body.summary(of: &own.overlay)
         }
-        keep(member, using: own.usedKeys)
+        keep(member, using: own.overlay.usedKeys)
     }
 
     private func delaysOthers(_ written: CacheKey) -> Bool {
@@ -205,7 +196,7 @@ final class ConvoyRun {
         let party = parties[current]
         convoy.count(load(of: body), hasLeft: true)
         body.restart()
-        overlay.undoMember()
+        runner.overlay.undoMember()
         isWithinMember = false
         if party.members.isEmpty { leavers.append((party.run, fate)) }
         let overtakes = !party.members.isEmpty && convoys.table.leavesOut(.ridersOvertake)
@@ -222,52 +213,45 @@ final class ConvoyRun {
             return dismiss(body, .again)
         }
         // The lines of those who have left count too, since each was work.
-        let hasRoom = overlay.lines.count + keys.count <= 2 * ConvoyLimits.keys
+        let hasRoom = runner.overlay.lines.count + keys.count <= 2 * ConvoyLimits.keys
         if hasRoom, now < closesAt { peek(keys) } else { dismiss(body, convoy.overflow) }
     }
 
     private func consult(_ question: Consultation, for body: TransactionBody) {
         guard unpeeked[question.key] == nil else { return supply([question.key], to: body) }
         guard now < closesAt else { return dismiss(body, convoy.overflow) }
-        let end = now + convoy.patience
-        isPeeking = true
-        service.port.consult(question, timeout: convoy.patience) { [self] found in
-            if let found {
-                overlay.consultations.findings.append(found)
-            } else {
-                unpeeked[question.key] = now < end ? .again : .alone
-            }
-            isPeeking = false
+        runner.consult(question, timeout: convoy.patience) { [self, end = wait()] isAnswered in
+            if !isAnswered { noteUnpeeked([question.key], due: end) }
             advance()
         }
     }
 
     private func peek(_ keys: [CacheKey]) {
         guard !keys.isEmpty else { return }
-        let end = now + convoy.patience
-        isPeeking = true
-        service.port.peek(keys, maxBytes: peekRoom, timeout: convoy.patience) { [self] found in
-            for (key, data) in zip(keys, found) {
-                guard let data else {
-                    // A shard that does not answer would hold up the next convoy too.
-                    unpeeked[key] = now < end ? .again : .alone
-                    continue
-                }
-                overlay.learn(key, data)
-                peekRoom = max(0, peekRoom - data.bytes)
-                convoy.needsConfirmation = true
-            }
-            if (try? reservation.grow(to: overlay.bytes, from: service.budget)) == nil { closesAt = .zero }
-            isPeeking = false
+        let room = max(0, ConvoyLimits.bytes - runner.peekedBytes)
+        runner.peek(keys, maxBytes: room, timeout: convoy.patience) { [self, end = wait()] missing in
+            noteUnpeeked(missing, due: end)
+            if (try? reservation.grow(to: runner.overlay.bytes, from: service.budget)) == nil { closesAt = .zero }
             advance()
         }
+    }
+
+    /// Stops the members, and returns the end of their patience.
+    private func wait() -> Instant {
+        isWaiting = true
+        return now + convoy.patience
+    }
+
+    /// A shard that has not answered in time would hold up the next convoy too.
+    private func noteUnpeeked(_ keys: [CacheKey], due: Instant) {
+        for key in keys { unpeeked[key] = now < due ? .again : .alone }
     }
 
     // MARK: The commit
 
     private func commit() {
         parties.removeAll { $0.members.isEmpty }
-        var transaction = CacheTransaction(convoy.needsValues ? overlay.steps : forwarded.steps)
+        var transaction = CacheTransaction(convoy.needsValues ? runner.overlay.steps : forwarded.steps)
         let steps = transaction.steps
         let written = steps.compactMap { $0.isWrite ? $0.key : nil }
         claim(written)
@@ -275,8 +259,9 @@ final class ConvoyRun {
         for (run, fate) in leavers {
             if fate == .alone { run.goAlone() } else { run.tryAgain(after: convoy.key, counts: fate == .again) }
         }
-        guard !steps.isEmpty, !written.isEmpty || convoy.needsConfirmation || !convoy.needsValues else {
-            if let hold { service.port.release(hold) }
+        let needsConfirmation = convoy.needsConfirmation || runner.hasPeeked
+        guard !steps.isEmpty, !written.isEmpty || needsConfirmation || !convoy.needsValues else {
+            runner.release()
             return end(.committed([], []))
         }
         if !convoy.isCommon(steps.map { $0.key }) { transaction.patience = convoy.patience }
@@ -287,8 +272,7 @@ final class ConvoyRun {
                 transaction.steps[place].condition = .always
             }
         #endif
-        service.port.commit(transaction, through: hold, CacheWriteOptions(timeout: convoy.commitTime(now: now))) {
-            [self] in
+        runner.commit(transaction, timeout: convoy.commitTime(now: now)) { [self] in
             switch $0 {
             case .committed(let outcomes): end(.committed(steps, outcomes), outcomes: outcomes)
             case .conflict(let key): end(.conflict(key, isLogged: service.port.isLogged(key)))
@@ -306,11 +290,11 @@ final class ConvoyRun {
                 for member in party.members where member.keys.contains(key) {
                     convoys.noteLoss(of: member.body, at: key, service)
                 }
-                party.run.usedInConvoy = party.members.flatMap(\.keys)
+                party.run.usedKeys = party.members.flatMap(\.keys)
                 party.run.tryAgain(after: convoy.key)
             }
         }
-        convoys.depart(convoy.key, service, isBehindMessages: overlay.hasPublished)
+        convoys.depart(convoy.key, service, isBehindMessages: runner.overlay.hasPublished)
         switch fate {
         case .answered: answer { $0.answer(outcomes) }
         case .unknown: answer { _ in .failed(.unknownTransaction(reason)) }
@@ -321,7 +305,7 @@ final class ConvoyRun {
 
     private func answer(_ result: (Member) -> CacheResult) {
         for party in exchange(&parties, with: []) {
-            party.run.end(party.members.count == 1 ? result(party.members[0]) : .convoyed(party.members.map(result)))
+            party.run.answer(party.members.count == 1 ? result(party.members[0]) : .convoyed(party.members.map(result)))
         }
     }
 }

@@ -17,7 +17,7 @@ final class TransactionBody {
     /// The work done since the last pause.
     var work = 0
 
-    private(set) var runner: (any ScriptRun)?
+    private(set) var runningScript: (any ScriptRun)?
     private(set) var results: [CacheResult] = []
     private(set) var resultBytes = 0
     private var calls = 0
@@ -85,14 +85,16 @@ final class TransactionBody {
     }
 
     /// Takes the next step of the requests. Returns what it waits for, if anything.
-    /// - Parameter knowsKeys: Whether the overlay is prepared for all keys that the requests name.
-    func step(on overlay: inout TransactionOverlay, knowsKeys: Bool = true) -> ScriptProgress? {
+    func step(on overlay: inout TransactionOverlay, knowsKeys: Bool) -> TransactionRunner.Stop? {
         defer { work += overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep }
-        if let runner {
-            switch runner.advance(on: &overlay) {
+        if let script = runningScript {
+            defer { work += script.takeUsedSteps() }
+            switch script.advance(on: &overlay) {
             case .ended(let reply): add(.scripted(reply))
             case .worked(let steps): work += steps
-            case let wait: return wait
+            case .needs(let keys): return .needs(keys)
+            case .asks(let request): return .asks(request)
+            case .consults(let question): return .consults(question)
             }
             return nil
         }
@@ -102,7 +104,7 @@ final class TransactionBody {
             case .failure(let mistake): add(.scripted(.error(mistake.line)))
             case .success(let program):
                 overlay.save()
-                runner = host.start(program, call, host)
+                runningScript = host.start(program, call, host)
             }
             return nil
         }
@@ -140,20 +142,20 @@ final class TransactionBody {
     func pause() {
         hasPaused = true
         work = 0
-        guard runner != nil, kills == nil else { return }
+        guard runningScript != nil, kills == nil else { return }
         kills = host?.store.kills.load(ordering: .relaxed)
         host?.store.longRuns.wrappingAdd(1, ordering: .relaxed)
     }
 
     /// Returns false if the script was not killed during its pause.
     func endIfKilled(on overlay: inout TransactionOverlay) -> Bool {
-        guard let runner, kills != host?.store.kills.load(ordering: .relaxed) else { return false }
-        add(.scripted(runner.abort("ERR Script killed by user with SCRIPT KILL...", on: &overlay)))
+        guard let runningScript, kills != host?.store.kills.load(ordering: .relaxed) else { return false }
+        add(.scripted(runningScript.abort("ERR Script killed by user with SCRIPT KILL...", on: &overlay)))
         return true
     }
 
     func endScript() {
-        guard let ended = runner.take() else { return }
+        guard let ended = runningScript.take() else { return }
         calls += ended.calls
         if kills.take() != nil { host?.store.longRuns.wrappingSubtract(1, ordering: .relaxed) }
     }

@@ -438,6 +438,10 @@ package struct TransactionOverlay {
         }
     }
 
+    var conditionsOnAllReads: [TransactionStep] {
+        lines.compactMap { line in line.base.map { TransactionStep(line.key, if: $0.condition) } }
+    }
+
     /// From now on the requests get the homes' answers for the forwarded keys.
     mutating func take(_ outcomes: [StepOutcome], of steps: [TransactionStep]) {
         for (step, outcome) in zip(steps, outcomes) where !step.operations.isEmpty {

@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclineAccessCore
+import SynclineCacheCore
+import SynclineLoopSupport
+import SynclinePorts
+import SynclinePrimitives
+import SynclineScriptCore
+
+/// One attempt of a transaction that shares its commit with no other. Only such a one may pause, list keys or sweep.
+final class LoneAttempt {
+    /// The pages that a script gets as short as it asks for them.
+    private static let shortListings = 32
+
+    private let run: TransactionRun
+    private let body: TransactionBody
+    private let service: CacheService
+    private let runner: TransactionRunner
+    /// All that was read is known to have been so at one moment.
+    private var isOneMoment = true
+
+    init(of run: TransactionRun) {
+        self.run = run
+        body = run.body
+        service = run.service
+        runner = TransactionRunner(port: service.port, encryption: service.encryption)
+        if run.isSweeping { runner.overlay.sweep = KeySweep(coversAll: run.listings == 0) }
+        runner.overlay.forward(body.plan.forwarded)
+    }
+
+    func begin() {
+        guard !body.plan.read.isEmpty else { return check() }
+        runner.read(body.plan.read, timeout: run.stepTime) { if self.hasRead($0) { self.check() } }
+    }
+
+    /// - Parameter isClusterWide: Whether the homes hold the keys, which they may stop doing unnoticed.
+    func begin(holding keys: [CacheKey], isClusterWide: Bool) {
+        isOneMoment = !isClusterWide
+        runner.hold(keys, isClusterWide: isClusterWide, timeout: run.stepTime) { if self.hasRead($0) { self.check() } }
+    }
+
+    /// Ends the attempt if the read has failed.
+    private func hasRead(_ result: ConsistentReadResult) -> Bool {
+        switch result {
+        case .found: return true
+        case .refused(.needsUpgrade): beginAgain()
+        // The keys were counted before, so it is their values that are too large.
+        case .refused(.tooLarge): end(.failed(.tooManyReadValues(service.budget)))
+        case .refused(let refusal): end(.failed(Problem(refusal)))
+        case .failed(let failure): end(.failed(Problem(failure)))
+        }
+        return false
+    }
+
+    private func check() { if let failed = body.failedCheck(on: &runner.overlay) { end(failed) } else { perform() } }
+
+    // MARK: Performing
+
+    private var heldBytes: Int { runner.overlay.bytes + body.resultBytes + (runner.overlay.sweep?.bytes ?? 0) }
+
+    private var excess: Problem? {
+        guard runner.overlay.lines.count <= TransactionLimits.keys else { return .tooLargeTransaction }
+        return heldBytes > TransactionRun.maxBytes ? .tooManyValues : nil
+    }
+
+    private func perform() {
+        let mayPause = body.host != nil
+        let stop = runner.perform(body) { excess == nil && (body.work < ScriptLimits.stepsPerSlice || !mayPause) }
+        if let excess { return end(.failed(excess)) }
+        if case .done = stop { return commit() }
+        do { try run.prepareToWait(keeping: heldBytes) } catch { return end(.failed(error)) }
+        switch stop {
+        case .done, .interrupted: pause()
+        case .needs(let keys): fetch(keys)
+        case .asks(let request): ask(request)
+        case .consults(let question): consult(question)
+        }
+    }
+
+    private func consult(_ question: Consultation) {
+        runner.consult(question, timeout: run.stepTime) { [self] isAnswered in
+            guard isAnswered else { return beginAgain(lostAt: question.key) }
+            body.work += ScriptProgress.stepsPerCall * runner.overlay.consultations.findings.count
+            perform()
+        }
+    }
+
+    private func fetch(_ keys: [CacheKey]) {
+        guard runner.overlay.lines.count + keys.count <= TransactionLimits.keys else {
+            return end(.failed(.tooLargeTransaction))
+        }
+        // A script that only reads is better off with lines, which make its next calls hits.
+        guard runner.isHolding || runner.overlay.hasBeenWritten, keys.count <= ConvoyLimits.keys,
+            keys.allSatisfy(service.port.suitsPeek)
+        else { return readFurther(keys) }
+        runner.peek(keys, maxBytes: ConvoyLimits.bytes, timeout: run.stepTime) { [self] missing in
+            isOneMoment = false
+            if missing.isEmpty { perform() } else { readFurther(missing) }
+        }
+    }
+
+    private func readFurther(_ keys: [CacheKey]) {
+        // Whoever holds these keys may be waiting for ours. The next attempt holds them all, in their order.
+        runner.release()
+        isOneMoment = runner.overlay.lines.isEmpty
+        runner.read(keys, timeout: run.stepTime) { if self.hasRead($0) { self.perform() } }
+    }
+
+    private func ask(_ request: CacheRequest) {
+        guard let host = body.host, let script = body.runningScript else { invariantFailure("only scripts ask") }
+        let mayRead = { (key: CacheKey) in host.accessContext.login.may(.cache(.read, key)) }
+        let isShown = { mayRead($0) && !self.runner.overlay.hasRemoved($0) }
+        if case .subscriptions = request {} else { run.listings += 1 }
+        var request = request
+        // COUNT is only a hint, and each page is a round trip within the script's time.
+        if run.listings > Self.shortListings, case .scan(var scan) = request {
+            scan.count = max(scan.count, LoopTurns.items)
+            request = .scan(scan)
+        }
+        service.perform(request, showing: isShown, scripts: host) { [self] result in
+            body.work += ScriptLimits.stepsPerSlice
+            script.answer(runner.overlay.amend(result, to: request, showing: mayRead))
+            runner.resume(with: (), perform)
+        }
+    }
+
+    private func pause() {
+        run.convoys = nil
+        body.pause()
+        service.turns.take { [self] in
+            if body.endIfKilled(on: &runner.overlay) { return perform() }
+            // A script that has seen keys of different moments may be in a loop that it would never enter otherwise.
+            guard !isOneMoment, !runner.isHolding || runner.hasPeeked else { return perform() }
+            // It may yet look at a key that was only read ahead, so those must be of the same moment.
+            commit(runner.overlay.conditionsOnAllReads) { [self] _ in
+                isOneMoment = true
+                perform()
+            }
+        }
+    }
+
+    // MARK: Committing
+
+    private func commit() {
+        guard let steps = runner.overlay.steps(evenWithoutWrites: !isOneMoment) else { return succeed() }
+        guard !run.isSweeping || steps.allSatisfy({ !$0.isWrite || $0.operations.allSatisfy(\.onlyRemoves) }) else {
+            return end(.failed(.tooLargeTransaction))
+        }
+        if let sweep = runner.overlay.sweep, !run.hasSwept, runner.overlay.hasListedMembers, runner.overlay.hasWrites,
+            !sweep.removed.isEmpty, !PlantedServiceBug.sweepRemovesNamesFirst.isPlanted
+        {
+            return sweepFirst(sweep, on: isOneMoment ? [] : steps.map { TransactionStep($0.key, if: $0.condition) })
+        }
+        var written =
+            run.convoys != nil && steps.count <= ConvoyLimits.memberKeys
+            ? steps.compactMap { $0.isWrite ? $0.key : nil } : []
+        // Only those who would wait for Redis themselves may wait behind a commit that does.
+        if written.contains(where: service.port.waitsForRedis) { written = written.filter(service.port.waitsForRedis) }
+        if let busy = run.convoys?.table.occupy(written, until: Instant(run.deadline)) {
+            return beginAgain(lostAt: busy)
+        }
+        commit(steps, occupying: written.first) { [self] outcomes in
+            runner.overlay.take(outcomes, of: steps)
+            if body.plan.forwarded.isEmpty { succeed() } else { replay(from: 0) }
+        }
+    }
+
+    /// Removes the keys before the collection that names them, so that a repetition finds what is left. They are
+    /// removed once more after the commit, because one that is written in between loses its place in that collection.
+    private func sweepFirst(_ sweep: KeySweep, on conditions: [TransactionStep]) {
+        commit(conditions) { [self] _ in
+            runner.release()
+            SweepRemoval(of: sweep, by: service, isBegun: false) { [self] problem in
+                if let problem { return end(.failed(problem)) }
+                run.noteSwept()
+                commit()
+            }.begin()
+        }
+    }
+
+    private func replay(from first: Int) {
+        let end = min(first + LoopTurns.items, body.results.count)
+        body.replay(first..<end, on: &runner.overlay)
+        if end == body.results.count {
+            service.finish(end, succeed)
+        } else {
+            service.turns.take { self.replay(from: end) }
+        }
+    }
+
+    private func commit(
+        _ steps: [TransactionStep],
+        occupying key: CacheKey? = nil,
+        then next: @escaping ([StepOutcome]) -> Void
+    ) {
+        guard !steps.isEmpty else { return next([]) }
+        runner.commit(CacheTransaction(steps), timeout: run.stepTime) { [self] result in
+            if let key { run.convoys?.depart(key, service, isBehindMessages: runner.overlay.hasPublished) }
+            switch result {
+            case .committed(let outcomes): next(outcomes)
+            case .conflict(let key): beginAgain(lostAt: key)
+            case .refused(.needsUpgrade) where !steps.contains(where: \.isWrite): beginAgain()
+            // A home copies the whole value for each APPEND, and bounds that work.
+            case .refused(.tooLarge)
+            where !body.plan.forwarded.isEmpty && CacheTransaction(steps).validate(shardCount: 1) != .tooLarge:
+                body.plan.stopForwarding()
+                beginAgain()
+            case .refused(let refusal): end(.failed(Problem(refusal)))
+            case .failed(.unknown(let reason)): end(.failed(.unknownTransaction(reason)))
+            case .failed(let failure): end(.failed(Problem(failure)))
+            }
+        }
+    }
+
+    // MARK: Ending
+
+    private func beginAgain(lostAt key: CacheKey? = nil) {
+        runner.release()
+        run.usedKeys = runner.overlay.keys
+        guard let key else { return run.attempt() }
+        run.convoys?.noteLoss(of: body, at: key, service)
+        run.tryAgain(after: key)
+    }
+
+    private func succeed() {
+        let done = body.summary(of: &runner.overlay)
+        run.convoys?.noteEnd(of: body, on: &runner.overlay)
+        if !runner.overlay.hasBeenWritten, !body.hasPaused, heldBytes <= RequestBudget.unit,
+            runner.overlay.lines.count <= ConvoyLimits.memberKeys, let script = body.script
+        {
+            body.host?.store.note(script, onlyReads: true)
+        }
+        guard let sweep = runner.overlay.sweep else { return end(done) }
+        runner.release()
+        SweepRemoval(of: sweep, by: service, isBegun: runner.overlay.hasWrites) { problem in
+            self.end(problem.map(CacheResult.failed) ?? done)
+        }.begin()
+    }
+
+    private func end(_ result: CacheResult) {
+        if body.isUse { service.port.noteUses(of: runner.overlay.usedKeys) }
+        body.endScript()
+        runner.release()
+        guard run.listings > 0 || runner.overlay.hasListedMembers && body.script != nil, !run.isSweeping,
+            case .failed(let problem) = result, problem.kind == .tooLarge,
+            body.transaction.requests.count == 1, body.transaction.checks.isEmpty
+        else { return run.answer(result) }
+        run.beginSweep()
+    }
+}
