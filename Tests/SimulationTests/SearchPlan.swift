@@ -40,7 +40,7 @@ struct SearchPlan: CustomTestStringConvertible {
             reaches: [
                 .servedInTrouble, .workRefused, .workTakenAgain, .snapshotFailed, .endedByDiskError, .diedInFileCall,
                 .diedInRecovery, .writeJournalled, .journalReplayed, .outageUncounted, .historyContradicted, .lockTaken,
-                .orderReceived, .copyInvalidated, .eventWatched, .redisFetched,
+                .orderReceived, .copyInvalidated, .eventWatched, .redisFetched, .tagRemoved,
             ]
         ),
         Self("calm"),

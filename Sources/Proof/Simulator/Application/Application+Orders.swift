@@ -29,7 +29,7 @@ struct OrderLedger {
 
 /// A confirmed order is delivered, after the earlier ones of its key, and never after its ack.
 extension Application {
-    private func perform(_ operation: QueueOperation, in job: Job, then: @escaping (QueueResult) -> Void) {
+    func perform(_ operation: QueueOperation, in job: Job, then: @escaping (QueueResult) -> Void) {
         job.caller.perform(operation, as: "QUEUE", completion: job.process.whileAlive(then))
     }
 
@@ -96,7 +96,7 @@ extension Application {
         }
     }
 
-    private func checkDelivery(of number: Int, askedAt asked: WorldTime) {
+    func checkDelivery(of number: Int, askedAt asked: WorldTime) {
         let order = orders.all[number]
         world.probes.hit(.orderReceived)
         world.violations.expect(

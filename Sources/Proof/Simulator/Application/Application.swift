@@ -53,6 +53,14 @@ final class Application {
         guard let process = world.nodes[Int(random.below(UInt64(world.nodes.count)))].process else { return }
         if isCalm { world.checkLogLength(of: process) }
         request(at: process) { _ in }
+        guard world.phase == .chaos, orders.isDeclared, !world.swarm.isApplicationStrict, jobs.isMultiple(of: 16) else {
+            return
+        }
+        process.accept(client: 0, timeout: Self.timeout) { [unowned self] connection in
+            let job = Job(process: process, caller: connection.caller) { _ in }
+            inspectOrders(job)
+            borrowOrders(job)
+        }
     }
 
     /// - Parameter completion: What is told why the cluster did not serve the request, or nil if it did.

@@ -58,11 +58,17 @@ final class ListWorkers {
             if world.phase == .chaos { produce() }
         }
         connect(within: 1, again: {}) { [unowned self] process, connection in
-            lastJob += 1
+            // A slow producer would leave the lists empty, so that no pop could take anything too late.
+            let jobs = Array(lastJob + 1...lastJob + (slowness > 1 && random.chance(1, in: 3) ? 12 : 1))
+            lastJob += jobs.count
             let list = lists[Int(random.below(2))]
-            let push = CollectionOperation(.list, .push([SerialOrder.value([lastJob])], atHead: false, creates: true))
-            let answered = process.whileAlive { [unowned self, job = lastJob] (result: CacheResult) in
-                if case .written = result, delivered[job] == nil { open[job] = (list, world.now) }
+            let push = CollectionOperation(
+                .list,
+                .push(jobs.map { SerialOrder.value([$0]) }, atHead: false, creates: true)
+            )
+            let answered = process.whileAlive { [unowned self] (result: CacheResult) in
+                guard case .written = result else { return }
+                for job in jobs where delivered[job] == nil { open[job] = (list, world.now) }
             }
             connection.caller.cache.perform(
                 .write(list, .collection(push), CacheWriteOptions()),

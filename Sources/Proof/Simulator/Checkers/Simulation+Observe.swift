@@ -228,6 +228,9 @@ extension Simulation {
     private func committed(_ outcome: Witness.Outcome, _ shard: Int) {
         countProbes(outcome)
         noteWorld(Self.summary(outcome, shard))
+        if case .cache(.removeAll(let databases)) = outcome.envelope.command, !outcome.isDuplicate {
+            redisUsers?.flushes.noteEntry(clearing: databases, in: shard, &violations)
+        }
         if swarm.hasSQSUsers {
             checkers.sqs.apply(outcome, checkers.witnesses[shard].state.queues, &violations)
         } else {

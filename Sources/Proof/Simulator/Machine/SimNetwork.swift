@@ -16,6 +16,7 @@ struct SimNetwork {
         var holds = false
         var held: [[PeerMessage]] = []
         var lastArrival = WorldTime.zero
+        var generationWithHole: UInt32?
         /// World time the receiver last got something.
         var lastHeard = WorldTime.zero
         /// What waits for a narrow link, in the lanes of a real one, and whether a frame is on it.
@@ -115,7 +116,11 @@ struct SimNetwork {
     mutating func pass(_ frame: [PeerMessage], from: Int, to: Int, now: WorldTime) -> Passage {
         let index = position(from, to)
         if links[index].cuts > 0 {
-            if links[index].holds && links[index].held.count < 4096 { links[index].held.append(frame) }
+            if links[index].holds && links[index].held.count < 4096 {
+                links[index].held.append(frame)
+            } else {
+                links[index].generationWithHole = connections[pair(from, to)].generation
+            }
             return .none
         }
         if weather.loss > 0 && random.chance(weather.loss, in: 10_000) { return .none }
@@ -129,5 +134,10 @@ struct SimNetwork {
             return .twice(ordered, ordered + random.interval(from: .zero, to: .milliseconds(50)))
         }
         return .arrives(ordered)
+    }
+
+    /// Whether a cut has swallowed frames of a connection that still stands, which TCP would not allow.
+    func hasHole(from: Int, to: Int) -> Bool {
+        links[position(from, to)].generationWithHole == connections[pair(from, to)].generation
     }
 }

@@ -65,7 +65,9 @@ struct BatchDrawer {
     private mutating func chooseFavourites() {
         let creator = commands.pick(Self.rows.filter { $0.flags.contains(.needsRoom) })
         let general = Command.groups.filter { $0.key == "Keys" }.flatMap(\.value)
-        favourites = [creator]
+        // What takes a value from one key to another has the most ways to go wrong.
+        let movers = general.filter { $0.syntax.contains("newkey") || $0.syntax.contains("destination") }
+        favourites = [creator, commands.pick(movers)]
         for rows in [Self.rows.filter { $0.type == creator.type }, general, Self.rows] {
             for _ in 0..<4 { favourites.append(commands.pick(rows)) }
         }
@@ -75,10 +77,18 @@ struct BatchDrawer {
         -> RedisBatch?
     {
         let origin: CommandOrigin = commands.pick([.multi, .multi, .script, .script, .script, .readOnlyScript])
-        let steps = (0...commands.random.below(8)).compactMap { _ in
+        var steps = (0...commands.random.below(8)).compactMap { _ in
             step(in: scope, from: origin, context: context) { !$0.isAboutCluster }
         }
         guard !steps.isEmpty else { return nil }
+        // Programs remove what they have stored only for a moment, and the removal then meets each kind of change.
+        if origin != .readOnlyScript, chance(in: 3),
+            let name = commands.pick(steps).words.last(where: scope.names.contains),
+            let removal = context.step(["DEL", name], in: scope.database, from: origin)
+        {
+            _ = draft.perform(removal.command.request)
+            steps.append(removal)
+        }
         let keys = chance(in: 2) ? [] : scope.names.filter { _ in chance(in: 2) }
         guard origin != .multi else {
             let watch = mayWatch ? context.step(["WATCH"] + keys, in: scope.database) : nil

@@ -13,6 +13,7 @@ final class ChannelUsers {
         /// The first message that was sent after it had subscribed.
         var first = Int.max
         var received = LookupTable<Int, Bool>()
+        var highest = 0
 
         init(at process: SimProcess) { self.process = process }
     }
@@ -24,11 +25,15 @@ final class ChannelUsers {
     }
 
     private static let channel = "news"
+    /// The hub's patience on the fastest clock.
+    private static let shortestPatience = Interval.milliseconds(100)
     private static let topic = Topic(Array(channel.utf8))
 
     private unowned let users: RedisUsers
     private var listeners: [Listener] = []
     private var messages: [Message] = []
+    /// The processes that may have given up waiting for another node, and may then answer before it has a message.
+    private var impatient: [SimProcess] = []
 
     init(among users: RedisUsers) { self.users = users }
 
@@ -59,6 +64,12 @@ final class ChannelUsers {
                 publish()
             }
         }
+    }
+
+    func noteEnd(of call: RedisCall) {
+        let usesHub = call.batches.contains { $0.steps.contains { $0.words[0].hasPrefix("PUB") } }
+        guard usesHub, world.now.since(call.began) > Self.shortestPatience else { return }
+        if !impatient.contains(where: { $0 === call.process }) { impatient.append(call.process) }
     }
 
     private func subscribe(at process: SimProcess) {
@@ -94,6 +105,13 @@ final class ChannelUsers {
         let isNew = exchange(&listener.received[number], with: true) == nil
         guard hasStreams else { return }
         world.violations.expect(isNew, .channels, "message \(number) comes twice")
+        listener.highest = max(listener.highest, number)
+        let mayBeLate = messages[number].outcome != .done || impatient.contains { $0 === messages[number].sender }
+        world.violations.expect(
+            number == listener.highest || mayBeLate,
+            .channels,
+            "node \(listener.process.node.index) has message \(listener.highest) before \(number)"
+        )
         for earlier in missed(by: listener, before: number) {
             let isOrdered =
                 messages[earlier].sender === messages[number].sender || users.isCalm(since: messages[earlier].began)
@@ -114,7 +132,14 @@ final class ChannelUsers {
     }
 
     private func missed(by listener: Listener, before end: Int) -> [Int] {
-        (min(listener.first, end)..<end).filter { messages[$0].outcome == .done && listener.received[$0] == nil }
+        (min(listener.first, end)..<end).filter {
+            messages[$0].outcome == .done && listener.received[$0] == nil
+                && !hasHole(from: messages[$0].sender.node, to: listener.process.node)
+        }
+    }
+
+    private func hasHole(from sender: SimNode, to receiver: SimNode) -> Bool {
+        sender !== receiver && world.network.hasHole(from: sender.index, to: receiver.index)
     }
 
     var whatIsMissing: String? {

@@ -2,6 +2,7 @@
 import SynclineCacheCore
 import SynclinePrimitives
 import SynclineRedisCommands
+import SynclineScriptCore
 import SynclineServices
 
 /// What a client can tell from an answer, or from the lack of one.
@@ -9,6 +10,13 @@ enum CallOutcome {
     case done, notDone, unknown
 
     init(of result: CacheResult?) {
+        // A script that lists keys ends with the error of that call, which undoes it.
+        if case .transacted(let done) = result, case .scripted(.error(let line)) = done.results.first,
+            line.hasPrefix("UNAVAILABLE") || line.hasPrefix("BUSY")
+        {
+            self = .notDone
+            return
+        }
         let problem = result.flatMap { ServiceResult.cache($0).problem }
         switch problem?.kind {
         // A script's time includes its waits for the cluster.
@@ -29,6 +37,8 @@ final class RedisUsers {
     var random: SeededRandom
     private var clients: [ModelClient] = []
     private(set) lazy var channels = ChannelUsers(among: self)
+    private lazy var tags = TagUser(among: self)
+    var flushes = FlushRule()
     /// The commands that have not succeeded yet.
     private var unserved = FixedContext.dataCommands.map(\.name)
     private var lastTrouble = WorldTime.zero
@@ -44,10 +54,12 @@ final class RedisUsers {
         watchForTrouble()
         for client in clients { client.act() }
         channels.publish()
+        if world.swarm.hasSweeps { tags.begin() }
     }
 
     var whatIsMissing: String? {
-        clients.allSatisfy(\.hasFinished) ? channels.whatIsMissing : "a Redis client cannot read its keys"
+        guard clients.allSatisfy(\.hasFinished) else { return "a Redis client cannot read its keys" }
+        return channels.whatIsMissing ?? tags.whatIsMissing
     }
 
     var mayFlushAll: Bool {
@@ -76,7 +88,7 @@ final class RedisUsers {
         }
     }
 
-    private var servingNode: SimNode? { world.phase == .chaos ? world.serviceCheck?.node : nil }
+    var servingNode: SimNode? { world.phase == .chaos ? world.serviceCheck?.node : nil }
 
     func anyProcess() -> SimProcess? { world.nodes[Int(random.below(UInt64(world.nodes.count)))].process }
 
@@ -85,8 +97,11 @@ final class RedisUsers {
         let isHasty =
             world.nemesis.activeCount > 0 && servingNode == nil
             && !call.batches[0].isFlush && random.chance(1, in: 3)
+        flushes.noteBegin(of: call)
         call.send(client: Int(random.below(6)), timeout: .milliseconds(isHasty ? 100 : 5_000)) { [unowned self] call in
             guard world.isWitnessed else { return }
+            flushes.noteEnd(of: call)
+            channels.noteEnd(of: call)
             if let place = call.results.firstIndex(where: { CallOutcome(of: $0) != .done }) {
                 let problem = call.results[place].flatMap { ServiceResult.cache($0).problem }
                 requireReason(for: "\(call.batches[place]) gets \(problem?.line ?? "no answer")", of: call)

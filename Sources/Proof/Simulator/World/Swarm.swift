@@ -52,6 +52,8 @@ package struct Swarm: Sendable {
     /// The number of `ModelClient`s, which is two at most. With any, channels are used too.
     var modelClients = 0
     var modelThinkMax = Interval.milliseconds(100)
+    /// Whether a `TagUser` runs beside them.
+    var hasSweeps = false
     /// The faults that stay during that check, and the time that they get to show before it counts.
     var lastingFaults = FaultKind.lasting + [.slowDisks, .slowLinks, .slowLinks, .narrowLinks]
     var settling = Interval.zero
@@ -194,6 +196,8 @@ extension Swarm {
         guard !hasRedis, !staysAtFirstLevel else { return }
         modelClients = 1 + Int(random.below(2))
         hasListWorkers = hasWideWindows
+        if hasWideWindows, random.chance(1, in: 2) { modelThinkMax = .milliseconds(10) }
+        hasSweeps = hasWideWindows && maxUncommittedBytes == Swarm().maxUncommittedBytes && random.chance(1, in: 3)
     }
 
     /// With wide windows, nodes on slow disks must serve. Each segment costs the simulated log's thread seven syncs,
