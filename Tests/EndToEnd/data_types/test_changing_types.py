@@ -12,6 +12,7 @@ from harness import Cluster, Refusal
 from support.certificates import settled
 from support.data_types import READS, SCRIPT
 from support.machine_faults import faults, faults_for_a_while
+from support.peer_tap import SlowNode, tap_peers
 
 GENERAL = ("DEL k, RENAME k k, RENAME k k, RENAMENX k k, COPY k k REPLACE, COPY k k, EXPIRE k t, EXPIRE k 0, "
            "PERSIST k, TTL k, EXISTS k k, SET k m XX KEEPTTL").split(", ")
@@ -113,7 +114,8 @@ def test_a_search_with_faults_finds_no_difference(real):
         assert served > 25
 
     chance = random.Random(os.environ.get("SYNCLINE_FIRST_SEED", "1"))
-    with Cluster(4, flags=["--shards", 4]) as cluster:
+    slow = SlowNode(delay_seconds=0.01)
+    with Cluster(4, flags=["--shards", 4]) as cluster, tap_peers(cluster, slow=slow) as recorded:
         for node in cluster:
             node.env = faults(cluster, node.name)
         cluster.start()
@@ -122,6 +124,12 @@ def test_a_search_with_faults_finds_no_difference(real):
             victim, *others = chance.sample(list(cluster), 4)
             with faults_for_a_while(cluster, victim.name, sync_ms=10):
                 search(list(cluster))
+            slow.name = victim.name
+            search(list(cluster))
+            slow.name = ""
+            # The records of a long run would fill the memory.
+            for stream in recorded:
+                del stream[1:]
             for harm, heal in (victim.pause, victim.resume), (victim.kill, victim.start):
                 harm()
                 search(others)
