@@ -28,6 +28,8 @@ final class TestCluster {
     /// A node whose link takes this long for each entry or chunk. Heartbeats overtake them, as on a real link.
     var narrow: (to: NodeID, pace: Interval)?
     private(set) var narrowPieces = 0
+    /// The node whose entries never get through, although its other messages do.
+    var clogged: NodeID?
     private var narrowFree = Instant.zero
     /// Directed links that lose everything.
     var cut: [(from: NodeID, to: NodeID)] = []
@@ -223,6 +225,7 @@ final class TestCluster {
     }
 
     private func send(_ envelope: Envelope, from: NodeID) {
+        if case .append = envelope.message, from == clogged { return }
         guard !cut.contains(where: { $0.from == from && $0.to == envelope.to }) else { return }
         guard !random.chance(faults.drop, in: 1000) else { return }
         if let narrow, envelope.to == narrow.to, let pieces = envelope.message.pieces {

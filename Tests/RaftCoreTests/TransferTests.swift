@@ -161,4 +161,21 @@ struct TransferTests {
         #expect(cluster.readyLeader.map { $0 !== old } == leaves && (old.raft!.term > Term(1)) == leaves)
         #expect(cluster.committed < LogIndex(1_000) && cluster.violations.isEmpty)
     }
+
+    @Test(
+        "A leader whose entries reach nobody leaves all the same, unless it is only drained or its vote is needed",
+        arguments: [(Reluctance.slow, 3, true), (.asked, 3, false), (.slow, 2, false)]
+    )
+    func clogged(cause: Reluctance, living: Int, leaves: Bool) {
+        let cluster = TestCluster()
+        #expect(cluster.run { cluster.converged })
+        let old = cluster.leader!
+        if living == 2 { cluster.crash(cluster.nodes.first { $0 !== old }!) }
+        cluster.clogged = old.id
+        cluster.propose(old)
+        cluster.step(old, .reluctance(cause))
+        cluster.run(milliseconds: 10_000)
+        #expect(cluster.readyLeader.map { $0 !== old } == leaves && (old.raft!.term > Term(1)) == leaves)
+        #expect(cluster.violations.isEmpty)
+    }
 }

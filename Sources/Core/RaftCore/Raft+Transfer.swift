@@ -113,19 +113,24 @@ extension Raft {
     }
 
     /// A target that keeps up with the commits of a backlog gets more time, or an overloaded leader could never leave.
-    /// New proposals would only wait behind that backlog.
+    /// So does the target of a leader that has to leave. New proposals would only wait behind that backlog.
     private mutating func expireTransfer(_ now: Instant, _ effects: inout RaftEffects) {
         guard let transfer = handover.transfer, now >= transfer.deadline else { return }
         handover.ended()
-        guard !transfer.asked, transfer.commit < commitIndex, commitIndex < log.lastIndex,
-            let position = followerPosition(transfer.target), followers[position].match > transfer.commit
-        else { return }
-        startTransfer(to: followers[position], began: transfer.began, now, &effects)
-        guard reluctance > .asked, now.since(transfer.began) >= RaftConfiguration.longestAllowance,
-            areQuorum(where: { now.since($0.lastHeard) < configuration.electionMax })
-        else { return }
+        guard !transfer.asked, commitIndex < log.lastIndex, let position = followerPosition(transfer.target) else {
+            return
+        }
+        let target = followers[position]
+        let keepsUp = transfer.commit < commitIndex && target.match > transfer.commit
+        let mustLeave =
+            reluctance > .asked && mayTakeOver(target)
+            && areQuorum(where: { now.since($0.lastHeard) < configuration.electionMax })
+        guard keepsUp || mustLeave else { return }
+        startTransfer(to: target, began: transfer.began, now, &effects)
+        guard mustLeave, now.since(transfer.began) >= RaftConfiguration.longestAllowance else { return }
         // A slow link may need minutes for the backlog. Those who still want their entries send them to the successor.
-        handover.leaveBacklog()
+        // If nothing commits any more, even an election that the target loses is better, since another can then win.
+        if keepsUp { handover.leaveBacklog() } else { askToTakeOver(target, &effects) }
     }
 
     /// Whether such followers can elect a leader without this one's vote.
@@ -163,8 +168,12 @@ extension Raft {
             match == log.lastIndex
                 || transfer.leavesBacklog && areQuorum(where: { $0.id == transfer.target || $0.next.previous <= match })
         else { return }
+        askToTakeOver(followers[position], &effects)
+    }
+
+    private mutating func askToTakeOver(_ target: Progress, _ effects: inout RaftEffects) {
         handover.asked()
-        effects.sendNow.append(Envelope(to: followers[position].replica, message: .timeoutNow(term: term)))
+        effects.sendNow.append(Envelope(to: target.replica, message: .timeoutNow(term: term)))
     }
 
     /// Stands for election without waiting for the timeout and without PreVote: the leader itself wants it.
