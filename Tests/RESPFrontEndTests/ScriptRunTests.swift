@@ -95,6 +95,14 @@ struct ScriptRunTests {
         #expect(talk.world.services.scripts.metrics.conflicts.value == 1)
     }
 
+    @Test("a script that walks many keys is not confirmed on its way, which would end its hold")
+    func longWalk() throws {
+        let talk = try CacheTalk()
+        try talk.say(words: "EVAL", "for i = 1, 500 do redis.call('incr', i) end return 'done'", "0")
+        #expect(try talk.heardLater() == "$4/done/")
+        #expect(talk.cache.commits.map(\.steps.count) == [500])
+    }
+
     @Test("a script that fails in a transaction changes nothing, while the other commands are carried out")
     func rollBack() throws {
         let talk = try CacheTalk()

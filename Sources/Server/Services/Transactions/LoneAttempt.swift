@@ -10,6 +10,8 @@ import SynclineScriptCore
 final class LoneAttempt {
     /// The pages that a script gets as short as it asks for them.
     private static let shortListings = 32
+    /// Each pause of a script pays for the confirmation of so many keys.
+    private static let confirmedKeysPerPause = 8
 
     private let run: TransactionRun
     private let body: TransactionBody
@@ -17,6 +19,7 @@ final class LoneAttempt {
     private let runner: TransactionRunner
     /// All that was read is known to have been so at one moment.
     private var isOneMoment = true
+    private var pausesSinceConfirmation = 0
 
     init(of run: TransactionRun) {
         self.run = run
@@ -130,6 +133,12 @@ final class LoneAttempt {
             if body.endIfKilled(on: &runner.overlay) { return perform() }
             // A script that has seen keys of different moments may be in a loop that it would never enter otherwise.
             guard !isOneMoment, !runner.isHolding || runner.hasPeeked else { return perform() }
+            // A confirmation ends the hold, so one in the middle of a walk over many keys would let writers win again.
+            pausesSinceConfirmation += 1
+            guard pausesSinceConfirmation * Self.confirmedKeysPerPause >= runner.overlay.lines.count else {
+                return perform()
+            }
+            pausesSinceConfirmation = 0
             // It may yet look at a key that was only read ahead, so those must be of the same moment.
             commit(runner.overlay.conditionsOnAllReads) { [self] _ in
                 isOneMoment = true
