@@ -20,6 +20,18 @@ private struct SilentPeer: RelayPeers {
 struct LossTests {
     let world = CacheWorld()
 
+    @Test("XREAD counts as blocked only when it knows the last id, so that it gets whatever is added after that")
+    func blockedReader() throws {
+        let other = try CacheTalk(world)
+        let reader = try CacheTalk(world)
+        world.cache.holds = true
+        try reader.say("XREAD BLOCK 0 STREAMS x $")
+        #expect(try other.say("INFO clients").contains("blocked_clients:0/"))
+        world.cache.holds = false
+        world.cache.completeAll()
+        #expect(try other.say("INFO clients").contains("blocked_clients:1/"))
+    }
+
     // MARK: Pops
 
     @Test(

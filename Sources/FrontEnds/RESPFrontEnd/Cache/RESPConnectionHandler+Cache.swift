@@ -49,7 +49,7 @@ extension RESPConnectionHandler {
         }
         guard let wait, replies.isInFlight(slot) else { return }
         replies.setCancellable(slot, .pop(wait))
-        entry?.description.withLock { $0.isBlocked = true }
+        wait.whenWatching { [entry] in entry?.description.withLock { $0.isBlocked = true } }
         if mustNotWait { wait.cancel() }
     }
 

@@ -26,6 +26,7 @@ package final class CollectionWait {
     /// Its answer if the attempt that is under way finds nothing, once it may wait no longer.
     private var ending: CacheResult?
     private var hasLostClient = false
+    private var onFirstSleep: (() -> Void)?
     /// The work that is next. Answers that come at once must not nest.
     private var next: (() -> Void)?
     private var isDriving = false
@@ -59,6 +60,11 @@ package final class CollectionWait {
             timer = service.loop.assumeIsolated().scheduleTask(in: .milliseconds(Int64(timeout))) { self.cancel() }
         }
         attempt(from: 0)
+    }
+
+    /// Calls `body` once it can miss nothing that is added later. For XREAD that is when it knows what `$` stands for.
+    package func whenWatching(_ body: @escaping () -> Void) {
+        if type == .stream, place == nil { onFirstSleep = body } else { body() }
     }
 
     /// Ends the wait as a timeout or with the problem. A pop that is under way is delivered instead.
@@ -154,6 +160,7 @@ package final class CollectionWait {
     private func sleep() {
         if let ending { return end(ending) }
         isAsleep = true
+        onFirstSleep.take()?()
         room.admit(self)
     }
 }
