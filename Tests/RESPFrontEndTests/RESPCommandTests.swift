@@ -202,6 +202,7 @@ struct RESPCommandTests {
             ("CLIENT KILL SKIPME no user ada", "UNSUPPORTED Syncline cannot filter clients by USER"),
             ("CLIENT KILL COLOUR red", "ERR syntax error"),
             ("CLIENT SETNAME \"a b\"", "ERR Client names cannot contain spaces"), ("PING a b", "ERR wrong number"),
+            ("CLIENT SETNAME " + String(repeating: "a", count: 513), "LIMIT Client names may have 512 bytes"),
         ]
         for (line, expected) in cases {
             let talk = try Conversation()

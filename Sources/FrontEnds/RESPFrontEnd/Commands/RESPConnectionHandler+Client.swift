@@ -26,7 +26,7 @@ extension RESPConnectionHandler {
             if name.isEmpty { writer.null() } else { writer.bulk(name) }
         case ("SETNAME", 3):
             let name = command.text(2)
-            guard Self.isPlainName(name) else { return writeError(Self.badName) }
+            if let line = Self.refusal(ofName: name) { return writeError(line) }
             entry.description.withLock { $0.name = name }
             writer.simple("OK")
         case ("SETINFO", 4): setInfo(entry, attribute: command.text(2).lowercased(), value: command.text(3))
@@ -83,9 +83,7 @@ extension RESPConnectionHandler {
     private var loopNow: NIODeadline { context?.eventLoop.now ?? .now() }
 
     private func setInfo(_ entry: ClientEntry, attribute: String, value: String) {
-        guard Self.isPlainName(value) else {
-            return writeError("ERR \(attribute) cannot contain spaces, newlines or special characters.")
-        }
+        if let line = Self.refusal(ofName: value, as: attribute) { return writeError(line) }
         switch attribute {
         case "lib-name": entry.description.withLock { $0.library = value }
         case "lib-ver": entry.description.withLock { $0.libraryVersion = value }

@@ -145,7 +145,7 @@ extension RESPConnectionHandler {
                 return writeError("ERR Syntax error in HELLO option '\(command.text(index).unlessToken)'")
             }
             let text = command.text(index + 1)
-            guard Self.isPlainName(text) else { return writeError(Self.badName) }
+            if let line = Self.refusal(ofName: text) { return writeError(line) }
             name = text
             index += 2
         }
@@ -178,11 +178,13 @@ extension RESPConnectionHandler {
         }
     }
 
-    static let badName = "ERR Client names cannot contain spaces, newlines or special characters."
-
-    /// Redis allows printable ASCII without blanks.
-    static func isPlainName(_ text: String) -> Bool {
-        text.utf8.count <= RequestLimits.nameBytes && text.utf8.allSatisfy { (0x21...0x7e).contains($0) }
+    /// Returns the error for a name that is too long, or that is not printable ASCII without blanks, as Redis demands.
+    static func refusal(ofName text: String, as what: String = "Client names") -> String? {
+        guard text.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) else {
+            return "ERR \(what) cannot contain spaces, newlines or special characters."
+        }
+        return text.utf8.count > RequestLimits.nameBytes
+            ? "LIMIT \(what) may have \(RequestLimits.nameBytes) bytes" : nil
     }
 
     /// Returns what `redis-benchmark` and client libraries ask before they begin.
