@@ -91,6 +91,8 @@ extension Words {
         }
         guard isAppend || isEmpty else { throw .syntax }
         guard let limit else { return (trim, creates) }
+        // Redis tells of a bad id before it judges the options together.
+        if case var ahead = self, !isEmpty { _ = try ahead.newID() }
         guard trim != nil || limit == 0 else {
             throw RedisError("syntax error, LIMIT cannot be used without specifying a trimming strategy")
         }
@@ -116,14 +118,16 @@ extension Words {
     fileprivate mutating func entry() throws(RedisError) -> CollectionOperation.Action {
         let (trim, creates) = try trimOptions(isAppend: true)
         guard !isEmpty else { throw wrongNumber }
-        let text = Self.text(try borrow())
-        let id: NewStreamID =
-            if text == "*" { .next(now: UInt64(clamping: now)) } else if text.hasSuffix("-*") {
-                .within(time: try Self.id(text.dropLast() + "0").time)
-            } else { .exactly(try Self.id(text)) }
+        let id = try newID()
         guard !isEmpty, rest.count.isMultiple(of: 2) else { throw wrongNumber }
         guard id != .exactly(.zero) else { throw RedisError("The ID specified in XADD must be greater than 0-0") }
         return .append(fields: StreamFields.pack(try all()), id: id, trims: trim, creates: creates)
+    }
+
+    private mutating func newID() throws(RedisError) -> NewStreamID {
+        let text = Self.text(try borrow())
+        if text == "*" { return .next(now: UInt64(clamping: now)) }
+        return try text.hasSuffix("-*") ? .within(time: Self.id(text.dropLast() + "0").time) : .exactly(Self.id(text))
     }
 
     // MARK: Reading
