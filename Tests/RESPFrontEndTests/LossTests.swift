@@ -26,10 +26,10 @@ struct LossTests {
         let reader = try CacheTalk(world)
         world.cache.holds = true
         try reader.say("XREAD BLOCK 0 STREAMS x $")
-        #expect(try other.say("INFO clients").contains("blocked_clients:0/"))
+        #expect(try !other.say("CLIENT LIST").contains("flags=b"))
         world.cache.holds = false
         world.cache.completeAll()
-        #expect(try other.say("INFO clients").contains("blocked_clients:1/"))
+        #expect(try other.say("CLIENT LIST").contains("flags=b"))
     }
 
     // MARK: Pops
