@@ -27,7 +27,7 @@ extension Command {
             does: "Shows and manages connections."
         ),
         Command(
-            "COMMAND [COUNT|DOCS name|INFO name|LIST]",
+            "COMMAND [COUNT|DOCS name|GETKEYS command|INFO name|LIST]",
             flags: [.loading, .report],
             lacks: "GETKEYSANDFLAGS HELP",
             does: "Describes the server's commands."
