@@ -68,7 +68,7 @@ struct CollectionTests {
 
     @Test("operations, answers and edits keep the bytes and the meaning that they have in released logs")
     func released() throws {
-        var maker = CommandMaker(seed: 3)
+        var maker = CommandMaker(seed: 3, onlyReleased: true)
         var keys = Keyspace()
         keys.encodings = []
         for _ in 0..<1_500 { keys.run(maker.next()) }

@@ -3,7 +3,8 @@ import SynclinePrimitives
 
 /// Random commands. In a form, `a|b` is a choice, `a,b` a sequence, `?` marks an option and `+` a repetition.
 struct CommandMaker {
-    private static let forms = """
+    /// A test holds the digest of what these do, so they stay as they are.
+    private static let releasedForms = """
         HSET|HMSET h name,value+; HSET h name,value+; HSETNX h name value; HGET|HEXISTS|HSTRLEN h name
         HMGET|HDEL h name+; HGETALL|HKEYS|HVALS|HLEN h; HINCRBY h name integer; HINCRBYFLOAT h name score
         HSCAN h 0 MATCH,pattern? COUNT,1000; HRANDFIELD h 0|1000 WITHVALUES?
@@ -27,6 +28,10 @@ struct CommandMaker {
         XRANGE|XREVRANGE x span span COUNT,count?; XREAD COUNT,count? BLOCK,5? STREAMS x,x,id,id|x,id|x,$
         """.split { $0 == ";" || $0 == "\n" }
 
+    private static let laterForms: [Substring] = [
+        "ZUNION 2 z z|s WEIGHTS,weight,weight? AGGREGATE,SUM|AGGREGATE,MIN|AGGREGATE,MAX? WITHSCORES?"
+    ]
+
     private static let words = [
         "value": "1|-7|2.5|name", "integer": "1|-3|0|40", "count": "0|1|2|3|7|-1", "weight": "1|2|-1|0",
         "end": "LEFT|right",
@@ -39,12 +44,16 @@ struct CommandMaker {
     static let keys = ["h", "s", "z", "l", "x"].flatMap { type in (0..<3).map { "\(type)\($0)" } } + ["flat"]
 
     var random: SeededRandom
+    private let forms: [Substring]
     private var time: UInt64 = 9
 
-    init(seed: UInt64) { random = SeededRandom(seed: seed) }
+    init(seed: UInt64, onlyReleased: Bool = false) {
+        random = SeededRandom(seed: seed)
+        forms = Self.releasedForms + (onlyReleased ? [] : Self.laterForms)
+    }
 
     mutating func next() -> [String] {
-        Self.forms.randomElement(using: &random)!.split(separator: " ").flatMap { expand($0) }
+        forms.randomElement(using: &random)!.split(separator: " ").flatMap { expand($0) }
     }
 
     /// Returns the command with one word dropped, added or replaced, unless that would leave the reply to chance.

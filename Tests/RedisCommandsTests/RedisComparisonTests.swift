@@ -13,7 +13,7 @@ struct RedisComparisonTests {
     ]
     /// Redis looks at the keys of these before it has read all arguments, or has fewer options before version 7.2.
     private static let parsedEarlier = [
-        "LINDEX", "LSET", "XDEL", "XREAD", "ZINTERSTORE", "ZUNIONSTORE", "ZRANK", "ZREVRANK",
+        "LINDEX", "LSET", "XDEL", "XREAD", "ZINTERSTORE", "ZUNIONSTORE", "ZUNION", "ZRANK", "ZREVRANK",
     ]
     private static let seeds = 1...(ProcessInfo.processInfo.environment["SYNCLINE_SEEDS"].flatMap(UInt64.init) ?? 2)
 

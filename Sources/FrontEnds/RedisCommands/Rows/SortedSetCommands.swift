@@ -167,19 +167,26 @@ extension Command {
             does: "Returns random members."
         ) { try $0.sample(option: ("WITHSCORES", .nameAndScore)) },
         Command(
+            "ZUNION numkeys key [key …] [WEIGHTS weight …] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]",
+            on: .sortedSet,
+            flags: .readOnly,
+            keys: .counted(at: 1),
+            does: "Returns the union."
+        ) { try $0.combineScored(.union, goal: .members) },
+        Command(
             "ZUNIONSTORE destination numkeys key [key …] [WEIGHTS weight …] [AGGREGATE SUM|MIN|MAX]",
             on: .sortedSet,
             flags: [.write, .needsRoom],
             keys: .firstAndCounted,
             does: "Stores the union and returns its size."
-        ) { try $0.storeScored(.union) },
+        ) { try $0.combineScored(.union, goal: .store) },
         Command(
             "ZINTERSTORE destination numkeys key [key …] [WEIGHTS weight …] [AGGREGATE SUM|MIN|MAX]",
             on: .sortedSet,
             flags: [.write, .needsRoom],
             keys: .firstAndCounted,
             does: "Stores the intersection and returns its size."
-        ) { try $0.storeScored(.intersection) },
+        ) { try $0.combineScored(.intersection, goal: .store) },
     ]
 }
 
@@ -232,25 +239,30 @@ extension Words {
         )
     }
 
-    fileprivate mutating func storeScored(_ kind: Combination.Kind) throws(RedisError) -> ParsedCommand {
-        let destination = try key()
+    fileprivate mutating func combineScored(_ kind: Combination.Kind, goal: Combination.Goal) throws(RedisError)
+        -> ParsedCommand
+    {
+        let destination = try keys(goal == .store ? 1 : 0)
         let count = try integer()
         guard count > 0 else {
             throw RedisError("at least 1 input key is needed for '\(command.name.lowercased())' command")
         }
         let keys = try keys(count)
-        var combination = Combination(kind, type: .sortedSet, goal: .store)
+        var combination = Combination(kind, type: .sortedSet, goal: goal)
+        var part = MemberShape.Part.name
         while !isEmpty {
             if take("WEIGHTS", followedBy: count) {
                 combination.weights = try keys.map { _ throws(RedisError) in
                     try score(else: RedisError("weight value is not a float")).number
                 }
+            } else if goal == .members, take("WITHSCORES") {
+                part = .nameAndScore
             } else {
                 guard take("AGGREGATE") else { throw .syntax }
                 combination.aggregate = try take("SUM") ? .sum : choose("MIN", or: "MAX") ? .min : .max
             }
         }
-        return try call(keys: keys + [destination], program: .combine(combination), as: .set)
+        return try call(keys: keys + destination, program: .combine(combination), as: .pairs(part))
     }
 
     // MARK: Ranges
