@@ -20,8 +20,8 @@ FOLDER = pathlib.Path(__file__).resolve().parent / "compatibility"
 UNITS = ["multi", "scripting", "type/hash", "type/set", "type/zset", "type/list", "type/stream", "pubsub", "scan",
          "keyspace", "bitfield"]
 # The Redis of `--redis` lacks these as Syncline does, so it shows a test that the list should name.
-MISSING = """BITCOUNT BITOP BITPOS CONFIG DUMP FUNCTION GETBIT RESTORE SETBIT SORT SPUBLISH SSUBSCRIBE SUNSUBSCRIBE
-    SWAPDB XGROUP XINFO XREADGROUP XSETID ZDIFF ZDIFFSTORE ZINTER ZINTERCARD ZRANGESTORE ZUNION""".split()
+MISSING = """BITCOUNT BITOP BITPOS CONFIG DUMP FUNCTION RESTORE SETBIT SORT SPUBLISH SSUBSCRIBE SUNSUBSCRIBE
+    SWAPDB XGROUP XINFO XREADGROUP XSETID ZDIFF ZDIFFSTORE ZINTER ZINTERCARD ZRANGESTORE""".split()
 # Syncline must pass these, although Redis 7.0 does not.
 BEYOND_REDIS = ["~ ZRANK/ZREVRANK basics - *", "~ ZRANK - after deletion - *", "Nested MULTI are not allowed",
                 "~ EVAL - Scripts do not block on b*", "~ EVAL - Scripts do not block on XREAD * non empty stream"]

@@ -24,6 +24,7 @@ BRPOPLPUSH l l 0.001; LMPOP 2 l l LEFT; XADD x 2-* name name; XLEN x; XRANGE x -
 XREAD COUNT 2 STREAMS x x 0 1-5; TYPE|EXISTS|PERSIST|GET|STRLEN|GETDEL k; MGET k k; EXPIRE k 1000 NX; SETNX k 1
 DEL|INCR k; SET b name; COPY l|s|h spare REPLACE; RENAME|RENAMENX spare k; BITFIELD_RO b GET width count
 BITFIELD b OVERFLOW WRAP|SAT|FAIL INCRBY width count amount SET width #1 amount GET width 3
+GETBIT b|h count; ZUNION 2 z s WITHSCORES
 """.strip().replace("\n", ";").split(";")]
 WORDS = {"count": range(5), "index": [0, 1, 7, -1, -3, 250], "name": [f"m{number}" for number in range(0, 400, 21)],
          "width": ["u1", "i5", "u8", "i16", "u31"], "amount": [1, -1, 100, -100, 70_000],

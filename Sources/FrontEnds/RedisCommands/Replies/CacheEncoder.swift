@@ -74,6 +74,7 @@ package struct CacheEncoder: Sendable {
         switch shape {
         case .length: writer.integer(read.value?.count ?? 0)
         case .type: writer.simple(read.value == nil ? "none" : KeyType(read.collection?.type).name)
+        case .bit(let field): writer.integer(Int(field.read(from: read.value ?? [])))
         case .bitFields(let fields):
             written(.numbers(fields.map { $0.read(from: read.value ?? []) }), shape, into: &writer)
         case .usage(let keyBytes) where read.value != nil:

@@ -16,6 +16,7 @@ package enum ReplyShape: Equatable {
     case range(Int64, Int64)
     case type
     case encoding, references
+    case bit(BitField)
     case bitFields([BitField])
     case usage(keyBytes: Int)
     /// The answer is the time that is left, -1 for a key that never expires, or -2 for no key.
@@ -36,7 +37,7 @@ package enum ReplyShape: Equatable {
 
     var needsString: Bool {
         switch self {
-        case .value, .length, .range, .bitFields: true
+        case .value, .length, .range, .bit, .bitFields: true
         default: false
         }
     }

@@ -12,6 +12,9 @@ extension Command {
         Command("BITFIELD_RO key [GET type offset …]", flags: [.readOnly, .fast], does: "Reads such integers.") {
             try $0.bitFields()
         },
+        Command("GETBIT key offset", flags: [.readOnly, .fast], does: "Returns one bit of a string.") {
+            try .read($0.key(), as: .bit($0.field(isSigned: false, width: 1, mayCountFields: false)))
+        },
     ]
 }
 
@@ -54,8 +57,13 @@ extension Words {
                 "Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is."
             )
         }
+        return try field(isSigned: isSigned, width: width, mayCountFields: true)
+    }
+
+    /// Reads the offset of a field.
+    fileprivate mutating func field(isSigned: Bool, width: Int, mayCountFields: Bool) throws(RedisError) -> BitField {
         let place = try borrow()
-        let isInFields = place.first == UInt8(ascii: "#")
+        let isInFields = mayCountFields && place.first == UInt8(ascii: "#")
         guard let number = StrictInteger.parse(Array(place.dropFirst(isInFields ? 1 : 0))),
             let offset = UInt32(exactly: number),
             let field = BitField(isSigned: isSigned, width: width, offset: Int(offset) * (isInFields ? width : 1))
