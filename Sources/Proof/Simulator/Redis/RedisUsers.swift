@@ -33,6 +33,9 @@ final class RedisUsers {
     /// The time after a fault in which leaders, leases and connections come back.
     private static let recovery = Interval.milliseconds(8_000)
 
+    /// A new leader goes on from its predecessor's last reading of the time, and its clock has drifted since.
+    private static let clockReadings = Interval.milliseconds(5_000)
+
     unowned let world: Simulation
     var random: SeededRandom
     private var clients: [ModelClient] = []
@@ -42,6 +45,8 @@ final class RedisUsers {
     /// The commands that have not succeeded yet.
     private var unserved = FixedContext.dataCommands.map(\.name)
     private var lastTrouble = WorldTime.zero
+    private var lastElection = WorldTime.zero
+    private var knownElections: UInt64 = 0
     private var knownFaults = Tally.faults
 
     init(in world: Simulation, seed: UInt64) {
@@ -71,7 +76,9 @@ final class RedisUsers {
     /// Returns the most milliseconds by which the cluster's time may have gained on the world's.
     func clockGain(since start: WorldTime) -> UInt64 {
         let isWild = world.swarm.faults.contains { [.wrongWallClock, .clocksBehind, .clockDrift].contains($0) }
-        return isWild ? 600_000 : 150 + world.now.since(start).milliseconds * 2 * world.swarm.clockSpread / 1_000
+        noteTrouble()
+        let drifting = world.now.since(start) + (lastElection >= start ? Self.clockReadings : .zero)
+        return isWild ? 600_000 : 150 + drifting.milliseconds * 2 * world.swarm.clockSpread / 1_000
     }
 
     // MARK: Calls
@@ -149,6 +156,8 @@ final class RedisUsers {
     }
 
     private func noteTrouble() {
+        let elections = world.probes[.leaderElected]
+        if exchange(&knownElections, with: elections) != elections { lastElection = world.now }
         let hasStruck = exchange(&knownFaults, with: world.nemesis.tally) != world.nemesis.tally
         let isHurt = world.nodes.contains {
             $0.condition != .running || $0.isDamaged || ($0.process?.began ?? world.now) > lastTrouble
