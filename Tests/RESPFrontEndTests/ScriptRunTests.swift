@@ -64,6 +64,16 @@ struct ScriptRunTests {
         #expect(talk.cache.commits.count == TransactionRun.maxAttempts && talk.cache.openHolds.isEmpty)
     }
 
+    @Test("a script that gives up in a pause no longer counts as running")
+    func givesUpInPause() throws {
+        let talk = try CacheTalk()
+        talk.cache.beforeCommit = { [a, unowned cache = talk.cache] in cache.store(a, [0x35]) }
+        let script = "redis.call('get', 'a') redis.call('get', 'b' .. math.random()) while true do end"
+        try talk.say(words: "EVAL", script, "0")
+        #expect(try talk.heardLater().hasPrefix("-BUSY other writes"))
+        #expect(try talk.say("SCRIPT KILL").hasPrefix("-NOTBUSY"))
+    }
+
     @Test(
         "no answer, error or endless loop comes from keys of different moments",
         arguments: ["return 'torn'", "error('torn')", "while true do end"]

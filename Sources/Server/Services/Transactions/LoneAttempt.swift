@@ -223,6 +223,7 @@ final class LoneAttempt {
     // MARK: Ending
 
     private func beginAgain(lostAt key: CacheKey? = nil) {
+        body.endScript()
         runner.release()
         run.usedKeys = runner.overlay.keys
         guard let key else { return run.attempt() }
