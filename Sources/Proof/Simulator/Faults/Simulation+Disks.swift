@@ -111,8 +111,11 @@ extension Simulation {
     private func othersHaveEverything(but node: SimNode) -> Bool {
         for (shard, witness) in checkers.witnesses.enumerated() {
             guard !node.leads(shard), let term = witness.term(at: witness.last) else { return false }
+            // A confirmation that is still on its way will count towards a commit.
+            let confirmed = node.confirmed[shard]?.index ?? .zero
             for other in nodes where other !== node {
-                guard other.disk.durable[shard].contains(witness.last, term) else { return false }
+                let log = other.disk.durable[shard]
+                guard log.contains(witness.last, term), log.last >= confirmed else { return false }
             }
         }
         return true
