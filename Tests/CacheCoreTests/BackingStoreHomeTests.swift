@@ -251,6 +251,19 @@ struct BackingStoreHomeTests {
         #expect(effects.fills.count == 1 && effects.proposals.isEmpty)
     }
 
+    @Test("increments of a key share a commit while the store has to keep its value", arguments: [true, false])
+    func pipelined(isDirty: Bool) {
+        var lone = LoneHome(isWrittenBack: true)
+        lone.apply(.write(Self.key, set("1"), data: nil, token: 0))
+        if !isDirty { lone.apply(.flushed([CacheKeyVersion(Self.key, CacheVersion(index: lone.index))])) }
+        for origin in 1...3 as ClosedRange<UInt64> {
+            let id = RequestID(origin: origin, number: 1)
+            let write = CacheWrite(id: id, floor: 0, WritePayload(.add(1)), .replicated, held: .nothing)
+            lone.step { $0.receive(LoneHome.member, .write(Self.key, write), $1, into: &$2) }
+        }
+        #expect(lone.unapplied.count == (isDirty ? 3 : 1))
+    }
+
     @Test("what is flushed is held until it is released, and written again when Redis has lost it")
     func flushed() {
         var state = CacheState(isWrittenBack: true)

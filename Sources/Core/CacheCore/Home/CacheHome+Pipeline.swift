@@ -143,8 +143,9 @@ extension CacheHome {
         let payload = write.payload
         guard payload.data == nil, payload.token == 0 else { return false }
         guard payload.needsCurrent else { return refusal(payload, key, context.store.absent, context) == nil }
-        guard !context.store.isWrittenBack, let current = context.store.current(key), !current.isExpired(context.stamp)
-        else { return false }
+        guard let current = context.store.current(key), !current.isExpired(context.stamp) else { return false }
+        // A value that Redis has may leave the store before the entry is applied.
+        guard !context.store.isWrittenBack || context.base(key, current) == nil else { return false }
         return refusal(payload, key, current, context) == nil
             && write.answersWithoutChange(current, context.stamp) == nil
     }
