@@ -133,7 +133,7 @@ struct LostKeyTests {
     @Test("a former owner does not bring it back, even if it wrote on the version that absent keys have")
     mutating func formerOwnerSaves() {
         world.release(Self.old.version)
-        let data = LineData(value: [7], version: CacheVersion(index: world.state.store.floor, minor: 1))
+        let data = LineData(value: [7], version: CacheVersion(index: world.state.store.floor.index, minor: 1))
         send(.put(key, gid: 0, .restore, data))
         #expect(world.state.current(key) == nil)
     }

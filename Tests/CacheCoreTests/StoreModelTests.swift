@@ -58,7 +58,7 @@ struct StoreModelTests {
         #expect(store.count == model.live)
         #expect(store.entryCount == model.entries.count)
         #expect(store.tombstoneCount == model.entries.count - model.live)
-        #expect(store.floor == model.floor)
+        #expect(store.floor == CacheVersion(index: model.floor))
         #expect(store.dirtyCount == model.dirty)
         #expect(store.bytes - store.entryCount * CacheEntry.overhead == model.payload())
         #expect(store.dirtyBytes - store.dirtyCount * CacheEntry.overhead == model.payload { $0.isDirty })

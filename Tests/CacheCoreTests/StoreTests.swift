@@ -22,14 +22,14 @@ struct StoreTests {
         store.put(Self.key, [1], 4)
         store.remove(Self.key, 7)
         #expect(store.absent.version == CacheVersion(index: 7))
-        // Removed after unlogged writes: the next index is the first that is above.
+        // Before rule set 10, a version between two indexes is rounded up.
         store.put(Self.key, [1], 8)
         store.apply(.remove, to: Self.key, hash: Self.key.hash, at: CacheVersion(index: 9, minor: 2))
         #expect(store.absent.version == CacheVersion(index: 10))
         store.removeAll(at: CacheVersion(index: 3))
-        #expect(store.floor == 10)
+        #expect(store.floor == CacheVersion(index: 10))
         store.apply(.remove, to: Self.key, hash: Self.key.hash, at: CacheVersion(index: .max, minor: 1))
-        #expect(store.floor == .max)
+        #expect(store.floor == CacheVersion(index: .max))
     }
 
     @Test("a change that is not newer than what is held does nothing")
@@ -41,7 +41,7 @@ struct StoreTests {
         #expect(store.put(Self.key, [2], 4) == false)
         #expect(store.remove(Self.key, 5) == false)
         #expect(store.digest == digest)
-        #expect(store.floor == 0)
+        #expect(store.floor == .zero)
         #expect(store.get(Self.key, hash: Self.key.hash)?.value == [1])
     }
 
@@ -124,7 +124,7 @@ struct StoreTests {
         #expect(store.release(Self.key, hash: hash, version: CacheVersion(index: 2)) == true)
         #expect(store.get(Self.key, hash: hash) == nil)
         #expect((store.entryCount, store.bytes) == (0, 0))
-        #expect(store.floor == 0)
+        #expect(store.floor == .zero)
     }
 
     @Test("a removed key reads as absent with its own version until its tombstone is released")

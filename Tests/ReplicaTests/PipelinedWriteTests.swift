@@ -93,6 +93,20 @@ struct PipelinedWriteTests {
         #expect(shard.turn([(0, first)]).map(\.words) == ["1: done at \(index)", "2: done at \(index + 1)"])
     }
 
+    @Test("from rule set 10 on, a key that is gone has not the version of its next value", arguments: RuleSet.allCases)
+    func versionOfAbsence(rules: RuleSet) throws {
+        var shard = try Shard { $0.newestRules = rules }
+        let payload = WritePayload(earlier: [set("1")], .remove(condition: .always, wantsOld: false))
+        let removal = CacheWrite(id: RequestID(origin: 2, number: 1), floor: 1, payload, .replicated, held: .nothing)
+        shard.turn([(1, .write(CacheKey("a"), removal))])
+        let loaded = try ShardState(decoding: shard.solo.replica.state.encoded(), shard: .system, limits: ShardLimits())
+        #expect(loaded.digest == shard.solo.replica.state.digest)
+        let absent = try #require(loaded.cache.current(CacheKey("a"))).version
+        shard.turn([(0, write("a", set("2"), 1))])
+        let stored = try #require(shard.solo.replica.state.cache.current(CacheKey("a"))).version
+        #expect(rules >= .tenth ? absent < stored : absent == stored)
+    }
+
     @Test("a node that has come back as an older program is not sent the short answer")
     func olderNode() throws {
         var shard = try Shard()

@@ -8,7 +8,7 @@ package enum PeerFeature: Sendable {
     case zones, sharedSets, databases, changeFeeds, pulses, reluctanceReasons, storeTerms, memoryReluctance
     case peeks, sharedHolds, collections
 
-    package static let newestVersion: UInt16 = 17
+    package static let newestVersion: UInt16 = 18
 
     /// The first version that has the feature.
     package var version: UInt16 {
@@ -30,6 +30,7 @@ package enum PeerFeature: Sendable {
         case .rules(.ninth): 15
         case .peeks, .sharedHolds: 16
         case .collections: 17
+        case .rules(.tenth): 18
         }
     }
 }

@@ -26,8 +26,10 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable, CaseIterable {
     case eighth = 8
     /// The system shard names the node for Sentinel clients, and a resume ends the waiting receives of its consumer.
     case ninth = 9
+    /// An absent key never has the version of a later entry.
+    case tenth = 10
 
-    package static let newest: RuleSet = .ninth
+    package static let newest: RuleSet = .tenth
 
     package static func < (one: RuleSet, other: RuleSet) -> Bool { one.rawValue < other.rawValue }
 }

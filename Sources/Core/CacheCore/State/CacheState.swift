@@ -44,9 +44,12 @@ package struct CacheState: Sendable {
             hash = StableHash.combine(hash, clearings.digest)
             hash = StableHash.combine(hash, StableHash.combine(backingStoreChanges, backingStore.hash))
         }
+        if store.floor.minor > 0 { hash = StableHash.combine(hash, UInt64(store.floor.minor)) }
         if !transactions.isUnused { hash = StableHash.combine(hash, transactions.digest) }
         return StableHash.combine(hash, UInt64(fences.count))
     }
+
+    package mutating func follow(_ rules: RuleSet) { store.hasExactFloor = rules >= .tenth }
 
     // MARK: Reading
 
@@ -368,6 +371,13 @@ extension CacheState {
         backingStoreChanges = try reader.varint()
         clearings = try reader.read()
         firstRelease = 0
+    }
+
+    /// The whole floor follows the rule set in a snapshot, so that an older program stops at that and reports no damage.
+    package mutating func decodeFloor(_ reader: inout ByteReader) throws(DecodingError) {
+        let floor = try CacheVersion(decoding: &reader)
+        guard floor.index == store.floor.index else { throw .invalidValue(what: "version of absent keys") }
+        store.floor = floor
     }
 }
 

@@ -2,7 +2,7 @@
 import SynclineCollectionCore
 package import SynclinePrimitives
 
-// How a snapshot holds a store: what kind it is, its floor, then the entries by database and hash.
+// How a snapshot holds a store: what kind it is, its floor's index, then the entries by database and hash.
 
 extension CacheStore {
     private static let dirtyMark: UInt8 = 1
@@ -11,7 +11,7 @@ extension CacheStore {
 
     package func encode(into writer: inout ByteWriter) {
         writer.bool(isWrittenBack)
-        writer.varint(floor)
+        writer.varint(floor.index)
         writer.varint(UInt64(entryCount))
         forEach { entry in
             let marks = (entry.isDirty ? Self.dirtyMark : 0) | (entry.value == nil ? Self.tombstoneMark : 0)
@@ -48,7 +48,7 @@ extension CacheStore {
             last = entry
             _ = put(entry)
         }
-        self.floor = floor
+        self.floor = CacheVersion(index: floor)
         guard try reader.u64() == digest else { throw .invalidValue(what: "digest of cache entries") }
     }
 

@@ -19,7 +19,10 @@ package struct CacheStore: Sendable {
     private var total = StoreFigures()
     private var collectionCount = 0
     /// Not below the version of any removed key, so the version of every absent one.
-    package internal(set) var floor: UInt64 = 0
+    package internal(set) var floor = CacheVersion.zero
+    /// Whether the floor can lie between two log indexes, as it can from rule set 10 on. Rounded up, it is the version
+    /// that the next entry gives to its value.
+    var hasExactFloor = false
 
     package init(isWrittenBack: Bool = false, policies: StorePolicies = .none) {
         (self.isWrittenBack, self.policies) = (isWrittenBack, isWrittenBack ? .none : policies)
@@ -37,8 +40,8 @@ package struct CacheStore: Sendable {
     /// What waits to be written back, tombstones included.
     package var dirtyCount: Int { total.dirtyCount }
     package var dirtyBytes: Int { total.dirtyBytes }
-    /// The same for equal contents and floors, in whatever order they came about.
-    package var digest: UInt64 { total.digest &+ StableHash.mix(floor) }
+    /// The same for equal contents and indexes of the floor, in whatever order they came about.
+    package var digest: UInt64 { total.digest &+ StableHash.mix(floor.index) }
 
     package func figures(of database: CacheDatabase) -> StoreFigures {
         database.number < tables.count ? tables[database.number].figures : StoreFigures()
@@ -110,7 +113,7 @@ package struct CacheStore: Sendable {
     package func holds(_ key: CacheKey) -> Bool { find(key, key.hash) != nil }
 
     /// What stands under a key of which nothing is held here or in Redis.
-    package var absent: CacheCurrent { CacheCurrent(value: nil, version: CacheVersion(index: floor)) }
+    package var absent: CacheCurrent { CacheCurrent(value: nil, version: floor) }
 
     // MARK: Changes
 
@@ -226,10 +229,8 @@ package struct CacheStore: Sendable {
         raiseFloor(to: version)
     }
 
-    /// A removal with unlogged writes before it has a version between two log indexes; the floor has only indexes.
     private mutating func raiseFloor(to version: CacheVersion) {
-        let isBetween = version.minor > 0 && version.index < .max
-        floor = max(floor, isBetween ? version.index + 1 : version.index)
+        floor = max(floor, hasExactFloor ? version : version.roundedUp)
     }
 
     // MARK: Writing back
@@ -250,7 +251,7 @@ package struct CacheStore: Sendable {
         else { return false }
         // The backing store expires it by itself, and then the key is absent with a version that must not be an older
         // one.
-        if look(at: found, { $0.expiresAt != 0 }) { raiseFloor(to: version) }
+        if look(at: found, { $0.expiresAt != 0 }) { raiseFloor(to: version.roundedUp) }
         drop(found)
         return true
     }
@@ -294,6 +295,11 @@ package struct CacheStore: Sendable {
     @inline(never) private func savedBytes(at found: Found) -> Int {
         tables[found.table][found.place].collection(at: found.place.offset)?.savedBytes ?? 0
     }
+}
+
+extension CacheVersion {
+    /// The first version of a log entry that is not below this one.
+    fileprivate var roundedUp: CacheVersion { CacheVersion(index: minor > 0 && index < .max ? index + 1 : index) }
 }
 
 extension CacheCollection {

@@ -47,6 +47,7 @@ package struct ShardState: Sendable {
 
     private mutating func followRules() {
         queues.rules = rules
+        cache.follow(rules)
         if rules >= .seventh { locks.reuseLowestSlotsFirst() }
     }
 
@@ -301,6 +302,7 @@ extension ShardState {
         if !cache.transactions.isUnused { writer.put(cache.transactions) }
         if version == Self.version { cache.encodeHistory(into: &writer) }
         if rules >= .ninth { writer.put(cache.naming) }
+        if rules >= .tenth { writer.put(cache.store.floor) }
     }
 
     package init(
@@ -345,6 +347,7 @@ extension ShardState {
         }
         if version == Self.version { try cache.decodeHistory(&reader) }
         if rules >= .ninth { cache.naming = try reader.read() }
+        if rules >= .tenth { try cache.decodeFloor(&reader) }
         followRules()
         #if PLANTED_BUGS
             plantedBug = limits.plantedBug
