@@ -228,12 +228,30 @@ package struct PlantedBug: Sendable {
             knownSeed: 47
         ),
         PlantedBug(name: "members-are-no-condition", scenario: "collections", checker: .commitOrder, seeds: 20),
-        PlantedBug(name: "flush-runs-again", scenario: "mix", checker: .exactlyOnce, seeds: 200),
-        PlantedBug(name: "unread-key-is-absent", scenario: "trouble", checker: .commandReplies, seeds: 400),
-        PlantedBug(name: "copy-life-is-time-to-live", scenario: "trouble", checker: .commandReplies, seeds: 200),
-        PlantedBug(name: "late-pop-dropped", scenario: "trouble", checker: .cacheDurability, seeds: 200),
-        PlantedBug(name: "answered-before-messages", scenario: "trouble", checker: .channels, seeds: 200),
-        PlantedBug(name: "sweep-removes-names-first", scenario: "trouble", checker: .commandReplies, seeds: 200),
+        PlantedBug(name: "flush-runs-again", scenario: "mix", checker: .exactlyOnce, seeds: 200, knownSeed: 2),
+        PlantedBug(
+            name: "unread-key-is-absent",
+            scenario: "trouble",
+            checker: .commandReplies,
+            seeds: 400,
+            knownSeed: 9011
+        ),
+        PlantedBug(
+            name: "copy-life-is-time-to-live",
+            scenario: "trouble",
+            checker: .commandReplies,
+            seeds: 400,
+            knownSeed: 9129
+        ),
+        PlantedBug(name: "late-pop-dropped", scenario: "trouble", checker: .cacheDurability, seeds: 200, knownSeed: 5),
+        PlantedBug(name: "answered-before-messages", scenario: "trouble", checker: .channels, seeds: 200, knownSeed: 2),
+        PlantedBug(
+            name: "sweep-removes-names-first",
+            scenario: "trouble",
+            checker: .commandReplies,
+            seeds: 200,
+            knownSeed: 5
+        ),
         PlantedBug(name: "sent-before-sync", scenario: "mix", checker: .durableVote, seeds: 200),
         PlantedBug(name: "snapshot-removed-early", scenario: "mix", checker: .durability, seeds: 200, knownSeed: 56),
         PlantedBug(name: "folder-not-synced", scenario: "mix", checker: .durableVote, seeds: 200),
