@@ -373,7 +373,7 @@ extension CacheState {
         firstRelease = 0
     }
 
-    /// The whole floor follows the rule set in a snapshot, so that an older program stops at that and reports no damage.
+    /// The whole floor follows the rule set in a snapshot, so an older program stops at that and reports no damage.
     package mutating func decodeFloor(_ reader: inout ByteReader) throws(DecodingError) {
         let floor = try CacheVersion(decoding: &reader)
         guard floor.index == store.floor.index else { throw .invalidValue(what: "version of absent keys") }
