@@ -22,7 +22,7 @@ struct SentinelTests {
         )
         #expect(try talk.say("SENTINEL MASTER other") == "-ERR No such master with that name/")
         #expect(try talk.say("SENTINEL MASTER").hasPrefix("-ERR wrong number"))
-        #expect(try talk.say("SENTINEL FAILOVER syncline").hasPrefix("-ERR unknown subcommand"))
+        #expect(try talk.say("SENTINEL FAILOVER syncline").hasPrefix("-UNSUPPORTED unknown subcommand"))
         #expect(try CacheTalk(world, protocol: 3).say("SENTINEL MASTERS").hasPrefix("*1/%8/$4/name/$8/syncline/"))
     }
 

@@ -7,8 +7,10 @@ from harness import ROOT, Refusal, same
 from support.bank import transaction
 from support.cache import refused
 
-# Redis describes these by their subcommands.
-CONTAINERS = {"client", "cluster", "command", "config", "latency", "memory", "object", "pubsub", "script", "slowlog"}
+# Redis describes these by their subcommands, of which each has an example here.
+CONTAINERS = {"client": "id", "cluster": "info", "command": "count", "config": "get save", "latency": "latest",
+              "memory": "usage a", "object": "encoding a", "pubsub": "numpat", "script": "kill", "sentinel": "masters",
+              "slowlog": "len"}
 NOT_IN_MULTI = {"auth", "flushall", "flushdb", "hello", "psubscribe", "punsubscribe", "subscribe", "unsubscribe"}
 NOT_IN_SCRIPTS = {"cluster", "command", "flushall", "flushdb", "slowlog"}
 # A Redis without cluster mode answers ERR to these too.
@@ -25,7 +27,7 @@ def table(client):
 
 def shortest(row):
     """Returns as few words as the command takes."""
-    return [row[0], *["1"] * (abs(row[1]) - 1)]
+    return [row[0], *CONTAINERS.get(row[0], "1 " * (abs(row[1]) - 1)).split()]
 
 
 def test_the_reference_lists_exactly_the_commands_of_a_node(node):
@@ -40,7 +42,7 @@ def test_each_command_has_the_arity_flags_and_keys_of_redis(node, real):
         return [row[0] in NEWER_ARITY or row[1], FLAGS & set(row[2]), row[3:6]]
 
     ours, theirs = table(node.resp()), table(real)
-    shared = (ours.keys() & theirs.keys()) - CONTAINERS
+    shared = (ours.keys() & theirs.keys()) - CONTAINERS.keys()
     assert {name: facts(ours[name]) for name in shared} == {name: facts(theirs[name]) for name in shared}
     for line in ("ZUNIONSTORE to 2 a b WEIGHTS 1 2", "BLMPOP 0 2 a b LEFT", "SINTERCARD 1 a", "EVAL x 1 a b",
                  "EVAL x 0 a", "XREAD COUNT 1 STREAMS a b 0 0", "LMPOP 9 a LEFT", "MSET a 1 b 2", "ECHO a"):
@@ -78,6 +80,24 @@ def test_multi_and_scripts_take_what_they_take_in_redis(node, real):
             refused(queued, "UNSUPPORTED")
             in_multi.add(name)
     assert (in_multi, in_scripts) == (NOT_IN_MULTI, NOT_IN_SCRIPTS)
+
+
+def test_a_wrong_subcommand_aborts_a_transaction_as_in_redis(node, real):
+    client, theirs = node.resp(), table(real)
+    for name in CONTAINERS.keys() - {"cluster", "sentinel"}:
+        mistakes = [[name, "nonsense"]]
+        for subcommand, arity, *_ in theirs[name][9]:
+            counts = [count for count in (abs(arity) - 3, arity - 1) if count >= 0]
+            mistakes += [[*subcommand.split("|"), *["1"] * count] for count in counts]
+        for words in mistakes:
+            for server in real, client:
+                server.must("MULTI")
+                server.must("SET", "a", 1)
+                assert isinstance(server(*words), Refusal), words
+                refused(server("EXEC"), "EXECABORT")
+    same(client("EXISTS", "a"), 0)
+    for line in "OBJECT nonsense a", "OBJECT ENCODING":
+        same(client("EVAL", CALL, 0, *line.split()), real("EVAL", CALL, 0, *line.split()))
 
 
 def test_multi_and_scripts_ask_about_the_node_and_its_channels(node):

@@ -11,21 +11,7 @@ import SynclineRedisCommands
 // `CLIENT TRACKING` and its kin, with Redis' replies.
 
 extension RESPConnectionHandler {
-    /// Returns false for other subcommands. The texts on wrong arity are Redis', unlike those of our own commands.
-    func clientTracking(_ subcommand: String, _ command: RESPCommand) -> Bool {
-        switch (subcommand, command.count) {
-        case ("TRACKING", 3...): changeTracking(command)
-        case ("CACHING", 3): changeCaching(command.text(2).uppercased())
-        case ("TRACKINGINFO", 2): describeTracking()
-        case ("GETREDIR", 2): writer.integer(tracker.map { Int($0.terms.redirect) } ?? -1)
-        case ("TRACKING", _), ("CACHING", _), ("TRACKINGINFO", _), ("GETREDIR", _):
-            writeError("ERR wrong number of arguments for 'client|\(subcommand.lowercased())' command")
-        default: return false
-        }
-        return true
-    }
-
-    private func changeTracking(_ command: RESPCommand) {
+    func changeTracking(_ command: RESPCommand) {
         do throws(RedisError) {
             let terms = try trackingTerms(command)
             switch command.text(2).uppercased() {
@@ -146,7 +132,7 @@ extension RESPConnectionHandler {
         }
     }
 
-    private func changeCaching(_ word: String) {
+    func changeCaching(_ word: String) {
         guard let terms = tracker?.terms, terms.isOptIn || terms.isOptOut else {
             return writeError(
                 "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode "
@@ -168,7 +154,7 @@ extension RESPConnectionHandler {
         writer.simple("OK")
     }
 
-    private func describeTracking() {
+    func describeTracking() {
         var flags = [tracker == nil ? "off" : "on"]
         if let tracker {
             let (terms, isCaching) = (tracker.terms, tracker.isCaching)

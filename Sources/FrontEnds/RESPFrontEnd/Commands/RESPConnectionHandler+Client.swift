@@ -8,39 +8,36 @@ import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
-    private static let clientSubcommands = [
-        "ID", "SETNAME", "GETNAME", "SETINFO", "INFO", "LIST", "KILL", "UNBLOCK", "NO-EVICT", "NO-TOUCH", "TRACKING",
-        "CACHING", "TRACKINGINFO", "GETREDIR", "REPLY",
-    ]
-
     func client(_ command: RESPCommand) {
         guard let entry else { return writeError("ERR the connection is closing") }
         let subcommand = command.text(1).uppercased()
         // It runs in the slot before the head, and does not use up what CLIENT CACHING said of the next command.
         tracker?.keepCaching()
-        if clientTracking(subcommand, command) { return }
-        switch (subcommand, command.count) {
-        case ("ID", 2): writer.integer(entry.id)
-        case ("GETNAME", 2):
+        switch subcommand {
+        case "ID": writer.integer(entry.id)
+        case "GETNAME":
             let name = entry.description.withLock { $0.name }
             if name.isEmpty { writer.null() } else { writer.bulk(name) }
-        case ("SETNAME", 3):
+        case "SETNAME":
             let name = command.text(2)
             if let line = Self.refusal(ofName: name) { return writeError(line) }
             entry.description.withLock { $0.name = name }
             writer.simple("OK")
-        case ("SETINFO", 4): setInfo(entry, attribute: command.text(2).lowercased(), value: command.text(3))
-        case ("INFO", 2): writer.verbatim(entry.line(now: loopNow) + "\n")
-        case ("LIST", _): list(command)
-        case ("REPLY", 3): changeReplies(command.text(2).uppercased())
-        case ("KILL", 3...): kill(command, own: entry)
-        case ("UNBLOCK", 3), ("UNBLOCK", 4): unblock(command)
-        case ("NO-EVICT", 3), ("NO-TOUCH", 3):
+        case "SETINFO": setInfo(entry, attribute: command.text(2).lowercased(), value: command.text(3))
+        case "INFO": writer.verbatim(entry.line(now: loopNow) + "\n")
+        case "LIST": list(command)
+        case "REPLY": changeReplies(command.text(2).uppercased())
+        case "KILL": kill(command, own: entry)
+        case "UNBLOCK": unblock(command)
+        case "NO-EVICT", "NO-TOUCH":
             guard ["ON", "OFF"].contains(command.text(2).uppercased()) else { return writeError("ERR syntax error") }
-            if command.text(1).uppercased() == "NO-TOUCH" { isNoTouch = command.text(2).uppercased() == "ON" }
+            if subcommand == "NO-TOUCH" { isNoTouch = command.text(2).uppercased() == "ON" }
             writer.simple("OK")
-        case (let known, _) where Self.clientSubcommands.contains(known): arityError(.client)
-        default: unknownSubcommand(command, Self.clientSubcommands)
+        case "TRACKING": changeTracking(command)
+        case "CACHING": changeCaching(command.text(2).uppercased())
+        case "TRACKINGINFO": describeTracking()
+        case "GETREDIR": writer.integer(tracker.map { Int($0.terms.redirect) } ?? -1)
+        default: writeError(RedisError.syntax.line)
         }
     }
 

@@ -22,7 +22,7 @@ extension RESPConnectionHandler {
         switch id {
         case .ping:
             if command.count > 2 {
-                arityError(.ping)
+                writeError(table[id].arityError)
             } else if isConfined {
                 writer.array(2)
                 writer.bulk("pong")
@@ -66,7 +66,7 @@ extension RESPConnectionHandler {
         case .unsubscribe, .punsubscribe: leaveChannels(command, as: id)
         case .sentinel: sentinel(command)
         case .role: role()
-        case .latency: latency(command)
+        case .latency: if command.text(1).uppercased() == "LATEST" { writer.array(0) } else { writer.map(0) }
         case .lockWatch: run(command, watch)
         case .lockUnwatch: run(command, unwatch)
         case .queueUnsubscribe: run(command, unsubscribe)
@@ -75,22 +75,8 @@ extension RESPConnectionHandler {
         return nil
     }
 
-    func arityError(_ id: CommandID) { writeError(table[id].arityError) }
-
-    func unknownSubcommand(_ command: RESPCommand, _ known: [String]) {
-        writeError(RedisError.unknownSubcommand(command.text(1), of: command.text(0).uppercased(), among: known).line)
-    }
-
     private func run(_ command: RESPCommand, _ body: (RESPCommand) throws -> Void) {
         do { try body(command) } catch { writeError(error.respLine) }
-    }
-
-    private func latency(_ command: RESPCommand) {
-        switch command.text(1).uppercased() {
-        case "LATEST": writer.array(0)
-        case "HISTOGRAM": writer.map(0)
-        default: unknownSubcommand(command, ["LATEST", "HISTOGRAM"])
-        }
     }
 
     private func select(_ command: RESPCommand) {
@@ -189,7 +175,7 @@ extension RESPConnectionHandler {
 
     /// Returns what `redis-benchmark` and client libraries ask before they begin.
     private func config(_ command: RESPCommand) {
-        guard command.text(1).uppercased() == "GET", command.count > 2 else {
+        guard command.text(1).uppercased() == "GET" else {
             return writeError("ERR CONFIG supports only GET; settings are given at start-up (syncline config docs)")
         }
         let configuration = services.configuration

@@ -61,7 +61,7 @@ extension RESPConnectionHandler {
         command.buffer.withUnsafeReadableBytes { bytes in
             let arguments = RESPArguments(bytes: bytes, slots: command.slots)
             guard arguments.count > 0, let id = table.find(arguments[0]) else { return (nil, false) }
-            guard gate.meter != nil, table[id].accepts(count: arguments.count) else { return (id, false) }
+            guard gate.meter != nil, id.accepts(count: arguments.count) else { return (id, false) }
             switch id {
             case .auth, .hello, .quit, .select, .nodes, .sentinel, .role: return (id, true)
             case .ping: return (id, arguments.count == 1)

@@ -2,6 +2,7 @@
 import SynclineAccessCore
 import SynclineCatalogue
 import SynclineRESP
+import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
@@ -9,21 +10,19 @@ extension RESPConnectionHandler {
     func slowLog(_ command: RESPCommand) {
         let (log, word) = (services.configuration.slowLog, command.text(1).uppercased())
         guard isAllowed("SLOWLOG", [.node(word == "RESET" ? .admin : .read)]) else { return }
-        switch (word, command.count) {
-        case ("GET", 2...3):
+        switch word {
+        case "GET":
             guard let count = command.count == 2 ? 10 : Int(command.text(2)), count >= -1 else {
                 return writeError("ERR count should be greater than or equal to -1")
             }
             let entries = log.entries(for: caller.login, limit: count < 0 ? log.capacity : min(count, log.capacity))
             writer.array(entries.count)
             for entry in entries { write(entry) }
-        case ("LEN", 2): writer.integer(log.count)
-        case ("RESET", 2):
+        case "LEN": writer.integer(log.count)
+        case "RESET":
             log.reset(as: "SLOWLOG RESET", by: caller.accessContext)
             writer.simple("OK")
-        case ("GET", _), ("LEN", _), ("RESET", _):
-            writeError("ERR wrong number of arguments for 'slowlog|\(word.lowercased())' command")
-        default: unknownSubcommand(command, ["GET", "LEN", "RESET"])
+        default: writeError(RedisError.syntax.line)
         }
     }
 

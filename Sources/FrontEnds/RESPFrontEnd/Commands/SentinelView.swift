@@ -7,10 +7,6 @@ import SynclineRedisCommands
 
 /// The cluster as a Redis Sentinel would describe it.
 struct SentinelView {
-    private static let subcommands = [
-        "GET-MASTER-ADDR-BY-NAME", "MASTER", "SENTINELS", "REPLICAS", "SLAVES", "MASTERS",
-    ]
-
     private let name: String
     private let master: HostPort
     private let sentinels: [(member: MemberStatus, address: HostPort)]
@@ -23,10 +19,6 @@ struct SentinelView {
 
     func answer(_ command: RESPCommand, into writer: inout RESPWriter) throws(RedisError) {
         let word = command.text(1).uppercased()
-        guard Self.subcommands.contains(word) else {
-            throw .unknownSubcommand(command.text(1), of: "SENTINEL", among: Self.subcommands)
-        }
-        guard command.count == (word == "MASTERS" ? 2 : 3) else { throw .arity("sentinel|\(word)") }
         let others = sentinels.filter { !$0.member.isSelf }
         switch (word, command.count == 2 || command.text(2) == name) {
         case ("GET-MASTER-ADDR-BY-NAME", false): writer.nullArray()

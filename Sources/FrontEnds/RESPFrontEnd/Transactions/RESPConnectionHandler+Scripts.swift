@@ -8,7 +8,6 @@ import SynclineScriptCore
 import SynclineServices
 
 extension RESPConnectionHandler {
-    private static let scriptSubcommands = ["EXISTS", "FLUSH", "HELP", "KILL", "LOAD"]
     private static let scriptHelp = [
         "SCRIPT <subcommand> [<arg> ...]. Subcommands are:",
         "EXISTS <sha1> [<sha1> ...]", "    Tells for each script whether this node has it.",
@@ -36,31 +35,30 @@ extension RESPConnectionHandler {
     /// Answers `SCRIPT` and its subcommands, at once or by `pending`.
     func script(_ command: RESPCommand, pending: inout EventLoopFuture<String>?) {
         let word = command.text(1).uppercased()
-        guard Self.scriptSubcommands.contains(word) else { return unknownSubcommand(command, Self.scriptSubcommands) }
         let (name, permissions, store) = ("SCRIPT \(word)", permissions(ofScript: command), services.scripts)
         guard isAllowed(name, permissions) else { return }
-        switch (word, command.count) {
-        case ("LOAD", 3):
+        switch word {
+        case "LOAD":
             do { writer.bulk(try load(command)) } catch { writeError(error.message) }
-        case ("EXISTS", 3...):
+        case "EXISTS":
             writer.array(command.count - 2)
             for index in 2..<command.count {
                 writer.integer(store.source(of: command.text(index).lowercased()) == nil ? 0 : 1)
             }
-        case ("FLUSH", _):
+        case "FLUSH":
             guard command.count == 2 || command.count == 3 && ["ASYNC", "SYNC"].contains(command.text(2).uppercased())
             else { return writeError("ERR SCRIPT FLUSH only support SYNC|ASYNC option") }
             pending = eventLoop.flatMap(store.flush)?.map { "OK" }
             caller.accessContext.record(name, permissions, nil)
             if pending == nil { writer.simple("OK") }
-        case ("KILL", 2):
+        case "KILL":
             guard store.kill() else { return writeError("NOTBUSY No scripts in execution right now.") }
             caller.accessContext.record(name, permissions, nil)
             writer.simple("OK")
-        case ("HELP", 2):
+        case "HELP":
             writer.array(Self.scriptHelp.count)
             for line in Self.scriptHelp { writer.simple(line) }
-        default: writeError(RedisError.arity("script|\(word.lowercased())").line)
+        default: writeError(RedisError.syntax.line)
         }
     }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
 package import SynclineCollectionCore
-import SynclineFormats
 package import SynclineServices
 
 /// The refusal of a command. One that Redis makes too has Redis' own words, because its clients look for them.
@@ -17,6 +16,7 @@ package struct RedisError: Error, Equatable {
     package static let syntax = RedisError("syntax error")
     package static let notInteger = RedisError(CacheRefusal.notInteger)
     static let notFloat = RedisError(CacheRefusal.notFloat)
+    static let arityInScript = RedisError("Wrong number of args calling Redis command from script")
     static let notPositive = RedisError("value is out of range, must be positive")
 
     package static func limit(_ text: String) -> Self { Self(text, code: "LIMIT") }
@@ -24,12 +24,6 @@ package struct RedisError: Error, Equatable {
 
     package static func arity(_ command: String) -> Self {
         Self("wrong number of arguments for '\(command.lowercased())' command")
-    }
-
-    package static func unknownSubcommand(_ word: String, of command: String, among known: [String]) -> Self {
-        let word = String(word.prefix(64))
-        let hint = Suggestion.nearest(to: word, among: known).map { "; did you mean '\(command) \($0)'?" } ?? ""
-        return Self("unknown subcommand '\(word)' of \(command); it has \(known.joined(separator: ", "))\(hint)")
     }
 }
 

@@ -91,16 +91,6 @@ package struct Words {
         return false
     }
 
-    /// Returns the subcommand in upper case, if it has a number of arguments that suits it.
-    mutating func subcommand(among known: KeyValuePairs<String, ClosedRange<Int>>) throws(RedisError) -> String {
-        let word = quoted()
-        guard let (name, counts) = known.first(where: { $0.key == word.uppercased() }) else {
-            throw .unknownSubcommand(word, of: command.name, among: known.map(\.key))
-        }
-        guard counts.contains(rest.count) else { throw .arity("\(command.name)|\(name)") }
-        return name
-    }
-
     // MARK: Numbers
 
     mutating func integer(from least: Int = .min, else mistake: @autoclosure () -> RedisError = .notInteger)

@@ -16,6 +16,7 @@ extension Command {
             "PUBSUB CHANNELS|NUMSUB|NUMPAT [name …]",
             flags: .pubsub,
             keys: .keyless,
+            has: ["CHANNELS": 0...1, "NUMSUB": 0 ... .max, "NUMPAT": 0...0],
             lacks: "HELP SHARDCHANNELS SHARDNUMSUB",
             does: "Lists or counts the subscriptions at all nodes."
         ) { try ParsedCommand(.subscriptions($0.channelQuestion())) },
@@ -60,7 +61,7 @@ extension Words {
     }
 
     fileprivate mutating func channelQuestion() throws(RedisError) -> ChannelQuestion {
-        switch try subcommand(among: ["CHANNELS": 0...1, "NUMSUB": 0 ... .max, "NUMPAT": 0...0]) {
+        switch quoted().uppercased() {
         case "CHANNELS": return .channels(KeyPattern(isEmpty ? Array("*".utf8) : try channel()))
         case "NUMPAT": return .patterns
         default:

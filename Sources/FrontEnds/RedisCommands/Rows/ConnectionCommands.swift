@@ -23,12 +23,18 @@ extension Command {
             "CLIENT \(clientSubcommands)",
             flags: [.noScript, .report],
             arity: -2,
+            has: [
+                "ID": 0...0, "SETNAME": 1...1, "GETNAME": 0...0, "SETINFO": 2...2, "INFO": 0...0, "LIST": 0 ... .max,
+                "KILL": 1 ... .max, "UNBLOCK": 1...2, "NO-EVICT": 1...1, "NO-TOUCH": 1...1, "TRACKING": 1 ... .max,
+                "CACHING": 1...1, "TRACKINGINFO": 0...0, "GETREDIR": 0...0, "REPLY": 1...1,
+            ],
             lacks: "HELP PAUSE UNPAUSE",
             does: "Shows and manages connections."
         ),
         Command(
             "COMMAND [COUNT|DOCS name|GETKEYS command|INFO name|LIST]",
             flags: [.loading, .report],
+            has: ["COUNT": 0...0, "DOCS": 0 ... .max, "GETKEYS": 2 ... .max, "INFO": 0 ... .max, "LIST": 0 ... .max],
             lacks: "GETKEYSANDFLAGS HELP",
             does: "Describes the server's commands."
         ),
@@ -36,6 +42,8 @@ extension Command {
             "CONFIG GET parameter",
             flags: [.admin, .noScript, .report],
             arity: -2,
+            // Clients probe with SET, so its refusal must not abort their transaction.
+            has: ["GET": 1 ... .max, "SET": 2 ... .max],
             lacks: "HELP RESETSTAT REWRITE",
             does: "Returns the settings that Redis clients ask for."
         ),
@@ -51,6 +59,12 @@ extension Command {
             flags: [.noScript, .loading, .noMulti, .own],
             arity: -2,
             family: .cluster,
+            has: [
+                "GET-MASTER-ADDR-BY-NAME": 1...1, "MASTER": 1...1, "SENTINELS": 1...1, "REPLICAS": 1...1,
+                "SLAVES": 1...1, "MASTERS": 0...0,
+            ],
+            lacks: "CKQUORUM CONFIG DEBUG FAILOVER FLUSHCONFIG HELP INFO-CACHE IS-MASTER-DOWN-BY-ADDR MONITOR MYID "
+                + "PENDING-SCRIPTS REMOVE RESET SET SIMULATE-FAILURE",
             does: "Answers as a Redis Sentinel does. All nodes name the same node, and no replicas."
         ),
         Command("ROLE", flags: [.noScript, .loading, .fast], does: "Returns master, because every node takes writes."),
@@ -58,6 +72,7 @@ extension Command {
             "LATENCY LATEST|HISTOGRAM",
             flags: [.noScript, .loading],
             arity: -2,
+            has: ["LATEST": 0...0, "HISTOGRAM": 0 ... .max],
             lacks: "DOCTOR GRAPH HELP HISTORY RESET",
             does: "Returns nothing, as Redis does without its latency monitor."
         ),
@@ -67,6 +82,7 @@ extension Command {
             flags: [.admin, .loading, .report],
             arity: -2,
             family: .cluster,
+            has: ["GET": 0...1, "LEN": 0...0, "RESET": 0...0],
             lacks: "HELP",
             does: "Lists, counts or removes this node's slow operations."
         ),

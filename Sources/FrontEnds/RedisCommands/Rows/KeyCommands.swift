@@ -55,6 +55,7 @@ extension Command {
             flags: [.readOnly, .look],
             keys: .second,
             arity: -2,
+            has: ["USAGE": 1 ... .max],
             lacks: "DOCTOR HELP MALLOC-STATS PURGE STATS",
             does: "Returns the bytes that a key counts for in the store, or null."
         ) { try $0.memoryUsage() },
@@ -63,6 +64,7 @@ extension Command {
             flags: [.readOnly, .look],
             keys: .second,
             arity: -2,
+            has: ["ENCODING": 1...1, "REFCOUNT": 1...1],
             lacks: "FREQ HELP IDLETIME",
             does: "Returns what Redis says of a value that was just set, or null."
         ) { try $0.object() },
@@ -107,14 +109,14 @@ extension Words {
     }
 
     fileprivate mutating func memoryUsage() throws(RedisError) -> ParsedCommand {
-        _ = try subcommand(among: ["USAGE": 1 ... .max])
+        _ = take("USAGE")
         let key = try key()
         if take("SAMPLES"), try integer() < 0 { throw .syntax }
         return .read(key, as: .usage(keyBytes: key.bytes.count))
     }
 
     fileprivate mutating func object() throws(RedisError) -> ParsedCommand {
-        let word = try subcommand(among: ["ENCODING": 1...1, "REFCOUNT": 1...1])
-        return .read(try key(), as: word == "ENCODING" ? .encoding : .references)
+        let isEncoding = try choose("ENCODING", or: "REFCOUNT")
+        return .read(try key(), as: isEncoding ? .encoding : .references)
     }
 }

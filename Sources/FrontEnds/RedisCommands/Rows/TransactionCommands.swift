@@ -55,6 +55,7 @@ extension Command {
             flags: [.noScript, .ofLibraries],
             arity: -2,
             family: .cache,
+            has: ["EXISTS": 1 ... .max, "FLUSH": 0 ... .max, "HELP": 0...0, "KILL": 0...0, "LOAD": 1...1],
             lacks: "DEBUG",
             does: "Keeps, finds or removes scripts, or ends those that run at this node."
         ),

@@ -25,6 +25,8 @@ package final class Command: Sendable {
     /// The type of collection that it is for, if any.
     package let type: CollectionType?
     package let summary: String
+    /// The subcommands, with the numbers of arguments that each takes.
+    let subcommands: KeyValuePairs<String, ClosedRange<Int>>
     let missingSubcommands: [Substring]
     /// The parser, or nil for a command that the connection answers or passes to the catalogue.
     let parser: Parser?
@@ -38,6 +40,7 @@ package final class Command: Sendable {
         keys: CommandKeys? = nil,
         arity: Int? = nil,
         family: CommandFamily? = nil,
+        has subcommands: KeyValuePairs<String, ClosedRange<Int>> = [:],
         lacks: String = "",
         does summary: String,
         parser: Parser? = nil
@@ -46,6 +49,7 @@ package final class Command: Sendable {
         self.type = type
         self.summary = summary
         self.parser = parser
+        self.subcommands = subcommands
         self.arity = arity ?? Self.arity(of: usage)
         self.keys = keys ?? (parser == nil ? .keyless : .first)
         self.family = family ?? (parser == nil ? .connection : .cache)
@@ -55,7 +59,10 @@ package final class Command: Sendable {
         if self.family == .cache { flags.insert(.cache) }
         if parser != nil { flags.formUnion([.data, .needsLease]) }
         if type != nil { flags.formUnion([.collection, .ofLibraries]) }
-        if !lacks.isEmpty { flags.insert(.lacksSubcommands) }
+        if !subcommands.isEmpty { flags.insert(.hasSubcommands) }
+        if flags.isDisjoint(with: [.noScript, .noMulti]), parser != nil || ScriptRunner.Local(rawValue: name) != nil {
+            flags.insert(.suitsScripts)
+        }
         self.flags = flags
     }
 
@@ -73,16 +80,10 @@ package final class Command: Sendable {
 
     /// The flags as `COMMAND INFO` shows them.
     package var flagWords: [String] {
-        flags.union(suitsScripts ? [] : .noScript).words + (keys.areMovable ? ["movablekeys"] : [])
-    }
-
-    var suitsScripts: Bool {
-        flags.isDisjoint(with: [.noScript, .noMulti]) && (parser != nil || ScriptRunner.Local(rawValue: name) != nil)
+        flags.union(flags.contains(.suitsScripts) ? [] : .noScript).words + (keys.areMovable ? ["movablekeys"] : [])
     }
 
     package var arityError: String {
         RedisError.arity(name).line + (flags.contains(.own) && family != .cache ? "; usage: \(usage)" : "")
     }
-
-    package func accepts(count: Int) -> Bool { arity >= 0 ? count == arity : count >= -arity }
 }

@@ -43,7 +43,8 @@ package struct CommandFlags: OptionSet, Sendable {
     /// Its row has a parser.
     @inlinable package static var data: Self { Self(rawValue: 1 << 19) }
     @inlinable package static var collection: Self { Self(rawValue: 1 << 20) }
-    @inlinable package static var lacksSubcommands: Self { Self(rawValue: 1 << 21) }
+    @inlinable package static var hasSubcommands: Self { Self(rawValue: 1 << 21) }
+    @inlinable package static var suitsScripts: Self { Self(rawValue: 1 << 22) }
 
     private static let named: KeyValuePairs<String, CommandFlags> = [
         "write": .write, "readonly": .readOnly, "denyoom": .needsRoom, "admin": .admin, "pubsub": .pubsub,

@@ -4,12 +4,10 @@ package import SynclineRESP
 import SynclineServices
 
 extension RESPWriter {
-    private static let commandSubcommands = ["COUNT", "DOCS", "GETKEYS", "INFO", "LIST"]
-
     /// Answers `COMMAND` and its subcommands from the command table.
     package mutating func describe(_ table: CommandTable, askedBy command: RESPCommand) throws(RedisError) {
         switch (command.count > 1 ? command.text(1).uppercased() : "INFO", command.count) {
-        case ("COUNT", 2): integer(table.commands.count)
+        case ("COUNT", _): integer(table.commands.count)
         case ("LIST", 2):
             array(table.commands.count)
             for description in table.commands { bulk(description.name.lowercased()) }
@@ -30,16 +28,15 @@ extension RESPWriter {
                 command.count == 2 ? table.commands : named.filter { seen.insert($0.number).inserted }.map { table[$0] }
             map(wanted.count)
             for description in wanted { writeDocs(description) }
-        case ("GETKEYS", 4...): try keys(of: command, by: table)
-        case ("GETKEYS", _): throw .arity("command|getkeys")
-        default: throw .unknownSubcommand(command.text(1), of: "COMMAND", among: Self.commandSubcommands)
+        case ("GETKEYS", _): try keys(of: command, by: table)
+        default: throw .syntax
         }
     }
 
     /// Answers `COMMAND GETKEYS command argument …`.
     private mutating func keys(of command: RESPCommand, by table: CommandTable) throws(RedisError) {
         guard let id = table.find(command.text(2)) else { throw RedisError("Invalid command specified") }
-        guard table[id].accepts(count: command.count - 2) else {
+        guard id.accepts(count: command.count - 2) else {
             throw RedisError("Invalid number of arguments specified for command")
         }
         let places = table[id].keys.places(among: command.count - 2) { command.text(2 + $0) } ?? []

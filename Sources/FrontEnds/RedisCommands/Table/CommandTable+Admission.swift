@@ -4,6 +4,8 @@ import SynclinePorts
 package import SynclineRESP
 import SynclineServices
 
+private let unknownInScript = "Unknown Redis command called from script"
+
 /// Where a command stands.
 package enum CommandOrigin: Sendable {
     case connection, multi, script, readOnlyScript
@@ -24,21 +26,15 @@ extension CommandTable {
     /// mistakes only with the answers.
     package func admit(_ arguments: RESPArguments, from origin: CommandOrigin) throws(RedisError) -> CommandID {
         guard let id = find(arguments[0]) else { throw unknown(arguments, from: origin) }
-        guard self[id].accepts(count: arguments.count) else {
-            throw origin.isScript
-                ? RedisError("Wrong number of args calling Redis command from script")
-                : RedisError(line: self[id].arityError)
+        guard id.accepts(count: arguments.count) else {
+            throw origin.isScript ? .arityInScript : RedisError(line: self[id].arityError)
         }
-        if id.has(.lacksSubcommands), arguments.count > 1, case let word = arguments.quoted(1),
-            self[id].missingSubcommands.contains(word.uppercased()[...])
-        {
-            throw .unsupported("unknown subcommand '\(word)' of \(self[id].name); Syncline does not have it")
-        }
+        if id.has(.hasSubcommands), arguments.count > 1 { try self[id].admitSubcommand(in: arguments, from: origin) }
         switch origin {
         case .connection: break
         case .multi: if id.has(.noMulti) { throw origin.refusal(isRedisRule: id.has(.own)) }
         case .script, .readOnlyScript:
-            guard self[id].suitsScripts else { throw origin.refusal(isRedisRule: id.has([.noScript, .own])) }
+            guard id.has(.suitsScripts) else { throw origin.refusal(isRedisRule: id.has([.noScript, .own])) }
             if origin == .readOnlyScript, id.has(.write) || self[id] === Command.publish {
                 throw RedisError("Write commands are not allowed from read-only scripts.")
             }
@@ -51,12 +47,29 @@ extension CommandTable {
         let first = (1..<min(arguments.count, 5)).map { "'\(arguments.quoted($0).unlessToken)' " }.joined()
         let text =
             origin.isScript
-            ? "Unknown Redis command called from script"
+            ? unknownInScript
             : "unknown command '\(name.unlessToken)', with args beginning with: \(first)"
         if let feature = Command.missingFeatures[name.uppercased()[...]] {
             return .unsupported("\(text); Syncline has no \(feature)")
         }
         let near = origin.isScript ? nil : Suggestion.nearest(to: name.unlessToken, among: commands.lazy.map(\.name))
         return RedisError(text + (near.map { "; did you mean '\($0)'?" } ?? ""))
+    }
+}
+
+extension Command {
+    fileprivate func admitSubcommand(in arguments: RESPArguments, from origin: CommandOrigin) throws(RedisError) {
+        let word = String(arguments.quoted(1).prefix(64))
+        let wanted = word.uppercased()
+        if let counts = subcommands.first(where: { $0.key == wanted })?.value {
+            if counts.contains(arguments.count - 2) { return }
+            throw origin.isScript ? .arityInScript : .arity("\(name)|\(wanted)")
+        }
+        let text = "unknown subcommand '\(word)' of \(name)"
+        if missingSubcommands.contains(wanted[...]) { throw .unsupported("\(text); Syncline does not have it") }
+        if origin.isScript { throw RedisError(unknownInScript) }
+        let known = subcommands.map(\.key)
+        let hint = Suggestion.nearest(to: word, among: known).map { "; did you mean '\(name) \($0)'?" } ?? ""
+        throw RedisError("\(text); it has \(known.joined(separator: ", "))\(hint)")
     }
 }

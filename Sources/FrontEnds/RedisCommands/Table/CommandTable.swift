@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
 
-/// A row of a table by its number. It has the flags too, so that a connection seldom needs the row.
+/// A row of a table by its number. It has the arity and flags too, so that a connection seldom needs the row.
 @usableFromInline
 package struct CommandID: Sendable, Equatable {
     @usableFromInline package let number: UInt16
+    @usableFromInline let arity: Int16
     @usableFromInline let flags: CommandFlags
 
     @inlinable package func has(_ flag: CommandFlags) -> Bool { flags.rawValue & flag.rawValue != 0 }
+
+    package func accepts(count: Int) -> Bool { arity >= 0 ? count == Int(arity) : count >= -Int(arity) }
 
     @inlinable package static func == (one: Self, other: Self) -> Bool { one.number == other.number }
 }
@@ -22,7 +25,7 @@ package final class CommandTable: Sendable {
     /// Makes a table of Redis' commands and these.
     package init(adding own: [Command] = []) {
         commands = Command.groups.flatMap(\.value) + own
-        ids = commands.enumerated().map { CommandID(number: UInt16($0), flags: $1.flags) }
+        ids = commands.enumerated().map { CommandID(number: UInt16($0), arity: Int16($1.arity), flags: $1.flags) }
         index = CommandIndex(commands.map(\.name))
     }
 
