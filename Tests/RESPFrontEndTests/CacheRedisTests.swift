@@ -33,9 +33,8 @@ struct CacheRedisTests {
         "SET a 1 IFVERSION 5000": Difference(redis: "-ERR syntax error/", ours: null),
         "SET a 1 DURABILITY local": Difference(redis: "-ERR syntax error/", ours: "+OK/"),
         "SET a 1 LOCK l TOKEN 1": Difference(redis: "-ERR syntax error/", ours: "+OK/"),
-        // An empty cursor is a mistake, and cursors have no sign.
-        "SCAN \"\"": Difference(redis: "*2/", ours: "-ERR invalid cursor/"),
-        "SCAN -1": Difference(redis: "*2/", ours: "-ERR invalid cursor/"),
+        // Sums are exact in decimal digits.
+        "INCRBYFLOAT hex 0x10": Difference(redis: "$2/16/", ours: "-UNSUPPORTED"),
         // A value may have 8 MiB, not 512.
         "SETRANGE far 8388608 x": Difference(redis: ":8388609/", ours: "-LIMIT string exceeds maximum allowed size"),
     ]

@@ -38,7 +38,7 @@ extension Words {
 
     mutating func scan(showing part: MemberShape.Part) throws(RedisError) -> ParsedCommand {
         let key = try key()
-        guard let cursor = UInt64(Self.text(try next())) else { throw RedisError("invalid cursor") }
+        let cursor = try cursor()
         var count = 10
         var pattern: KeyPattern?
         while !isEmpty {

@@ -127,6 +127,24 @@ package struct Words {
         return score
     }
 
+    /// Takes the addend of a decimal sum, which is checked where it is added.
+    mutating func decimal() throws(RedisError) -> [UInt8] {
+        let word = try next()
+        if word.prefix(3).contains(where: { $0 | 0x20 == UInt8(ascii: "x") }), Self.score(word) != nil {
+            throw .unsupported("Syncline does not add hexadecimal numbers, so send a decimal one")
+        }
+        return word
+    }
+
+    /// Redis takes a sign, and an empty word for 0, which is what a client sends whose cursor begins as null.
+    mutating func cursor() throws(RedisError) -> UInt64 {
+        let text = quoted()
+        guard let cursor = text.isEmpty ? 0 : UInt64(text) ?? Int64(text).map(UInt64.init(bitPattern:)) else {
+            throw RedisError("invalid cursor")
+        }
+        return cursor
+    }
+
     mutating func ranks() throws(RedisError) -> Selection.Bounds { try .ranks(first: integer(), last: integer()) }
 
     mutating func milliseconds() throws(RedisError) -> UInt64 {

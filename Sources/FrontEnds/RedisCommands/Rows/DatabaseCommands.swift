@@ -48,10 +48,7 @@ extension Command {
 
 extension Words {
     fileprivate mutating func scanKeys() throws(RedisError) -> ParsedCommand {
-        guard case let text = quoted(), text.first?.isNumber == true, let cursor = UInt64(text) else {
-            throw RedisError("invalid cursor")
-        }
-        var scan = CacheScan(cursor: cursor, in: database)
+        var scan = CacheScan(cursor: try cursor(), in: database)
         while !isEmpty {
             if take("TYPE", followedBy: 1) {
                 let word = quoted().lowercased()

@@ -97,7 +97,7 @@ extension Words {
 
     fileprivate mutating func decimalIncrement() throws(RedisError) -> CollectionOperation.Action {
         let name = try next()
-        let addend = try next()
+        let addend = try decimal()
         do { _ = try DecimalNumber.add(addend, to: nil) } catch {
             throw error == .notNumber ? .notFloat : RedisError("value is NaN or Infinity")
         }

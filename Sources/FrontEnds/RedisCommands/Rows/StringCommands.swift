@@ -86,7 +86,7 @@ extension Command {
             "INCRBYFLOAT key x",
             flags: [.write, .needsRoom, .fast],
             does: "Adds to a decimal number exactly and returns the result."
-        ) { try .write($0.key(), .addDecimal($0.next())) },
+        ) { try .write($0.key(), .addDecimal($0.decimal())) },
         Command(
             "APPEND key value",
             flags: [.write, .needsRoom, .fast],
