@@ -137,6 +137,28 @@ struct ScriptRunTests {
         #expect(try other.say("GET a|SCRIPT KILL") == "$-1/-NOTBUSY No scripts in execution right now./")
     }
 
+    @Test(
+        "a script that is killed while it waits changes nothing, in this attempt or the next",
+        arguments: ["work() redis.call('get', 'b')", "redis.call('get', 'b') work()"]
+    )
+    func killedWhileWaiting(middle: String) throws {
+        let world = CacheWorld()
+        let talk = try CacheTalk(world)
+        let script =
+            "local a = redis.call('get', 'a') local function work() for i = 1, a and 0 or 3 * ARGV[1] do end end "
+            + "\(middle) return redis.call('set', 'c', 1)"
+        try talk.say(words: "EVAL", script, "0", "\(ScriptLimits.stepsPerSlice)")
+        talk.cache.holds = true
+        talk.cache.store(a, [0x35])
+        for _ in 0..<100 where talk.cache.held.isEmpty { world.loop.advanceTime(by: LoopTurns.rest) }
+        try #require(!talk.cache.held.isEmpty)
+        #expect(try CacheTalk(world).say("SCRIPT KILL") == "+OK/")
+        talk.cache.holds = false
+        talk.cache.completeAll()
+        #expect(try talk.heardLater().hasPrefix("-ERR Script killed"))
+        #expect(try talk.say("GET c") == "$-1/")
+    }
+
     @Test("the time stands still")
     func time() throws {
         let script = "local t = redis.call('time') for i = 1, 500 do end return t[2] == redis.call('time')[2]"

@@ -130,7 +130,7 @@ final class LoneAttempt {
         run.convoys = nil
         body.pause()
         service.turns.take { [self] in
-            if body.endIfKilled(on: &runner.overlay) { return perform() }
+            if body.isKilled { return perform() }
             // A script that has seen keys of different moments may be in a loop that it would never enter otherwise.
             guard !isOneMoment, !runner.isHolding || runner.hasPeeked else { return perform() }
             // A confirmation ends the hold, so one in the middle of a walk over many keys would let writers win again.

@@ -8,6 +8,8 @@ import SynclineTelemetry
 
 /// The requests of one transaction, and how far an attempt has performed them. It waits for nothing by itself.
 final class TransactionBody {
+    private static let killError = "ERR Script killed by user with SCRIPT KILL..."
+
     let transaction: RequestTransaction
     let host: ScriptHost?
     let isUse: Bool
@@ -24,6 +26,8 @@ final class TransactionBody {
     private var hasMetChecks = false
     /// The number of times that the node's scripts had been killed when the running one first paused.
     private var kills: Int?
+    /// The places of the scripts that were killed, which no later attempt runs either.
+    private var killed: [Int] = []
     private(set) var hasPaused = false
 
     init(_ transaction: RequestTransaction, host: ScriptHost?, isUse: Bool) {
@@ -89,7 +93,7 @@ final class TransactionBody {
         defer { work += overlay.takeTouchedBytes() / ScriptProgress.bytesPerStep }
         if let script = runningScript {
             defer { work += script.takeUsedSteps() }
-            switch script.advance(on: &overlay) {
+            switch isKilled ? .ended(script.abort(Self.killError, on: &overlay)) : script.advance(on: &overlay) {
             case .ended(let reply): add(.scripted(reply))
             case .worked(let steps): work += steps
             case .needs(let keys): return .needs(keys)
@@ -102,6 +106,7 @@ final class TransactionBody {
         if case .script(let call) = request, let host, let program = programs[results.count] {
             switch program {
             case .failure(let mistake): add(.scripted(.error(mistake.line)))
+            case .success where killed.contains(results.count): add(.scripted(.error(Self.killError)))
             case .success(let program):
                 overlay.save()
                 runningScript = host.start(program, call, host)
@@ -147,16 +152,12 @@ final class TransactionBody {
         host?.store.longRuns.wrappingAdd(1, ordering: .relaxed)
     }
 
-    /// Returns false if the script was not killed during its pause.
-    func endIfKilled(on overlay: inout TransactionOverlay) -> Bool {
-        guard let runningScript, kills != host?.store.kills.load(ordering: .relaxed) else { return false }
-        add(.scripted(runningScript.abort("ERR Script killed by user with SCRIPT KILL...", on: &overlay)))
-        return true
-    }
+    var isKilled: Bool { kills != nil && kills != host?.store.kills.load(ordering: .relaxed) }
 
     func endScript() {
         guard let ended = runningScript.take() else { return }
         calls += ended.calls
+        if isKilled { killed.append(results.count) }
         if kills.take() != nil { host?.store.longRuns.wrappingSubtract(1, ordering: .relaxed) }
     }
 }
