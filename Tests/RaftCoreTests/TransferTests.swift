@@ -47,6 +47,28 @@ struct TransferTests {
         #expect(solo.raft.role == .leader && !solo.raft.isTransferring)
     }
 
+    @Test("A leader that has to leave waits 10 s for a backlog that it has sent", arguments: [Reluctance.slow, .asked])
+    func sentBacklog(cause: Reluctance) {
+        var solo = Solo()
+        solo.lead()
+        for peer in [NodeID(2), NodeID(3)] { _ = solo.step(.peerConnected(peer)) }
+        for index in UInt64(2)...200 {
+            _ = solo.propose()
+            if index == 2 { for peer in UInt64(2)...3 { _ = solo.acknowledge(peer, index) } }
+        }
+        _ = solo.persist()
+        _ = solo.step(.reluctance(cause))
+        _ = solo.step(.transferLeadership(to: NodeID(2)))
+        let began = solo.now
+        let isAsked = (UInt64(3)..<190).contains { index in
+            solo.advance(100)
+            for peer in UInt64(2)...3 { _ = solo.acknowledge(peer, index) }
+            return solo.step(.tick).messages(to: 2).contains(.timeoutNow(term: Term(1)))
+        }
+        #expect(isAsked == (cause == .slow))
+        #expect(solo.now.since(began) >= .milliseconds(10_000))
+    }
+
     @Test("The target starts an election at once, without PreVote, and its votes say that the leader wants it")
     func timeoutNow() {
         var solo = Solo()

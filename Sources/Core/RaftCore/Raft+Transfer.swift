@@ -129,8 +129,10 @@ extension Raft {
         startTransfer(to: target, began: transfer.began, now, &effects)
         guard mustLeave, now.since(transfer.began) >= RaftConfiguration.longestAllowance else { return }
         // A slow link may need minutes for the backlog. Those who still want their entries send them to the successor.
-        // If nothing commits any more, even an election that the target loses is better, since another can then win.
-        if keepsUp { handover.leaveBacklog() } else { askToTakeOver(target, &effects) }
+        // If nothing commits any more, or the backlog already waits in the links, even an election that the target
+        // loses is better, since another can then win.
+        let isPatient = keepsUp && now.since(transfer.began) < RaftConfiguration.longestAllowance * 2
+        if isPatient { handover.leaveBacklog() } else { askToTakeOver(target, &effects) }
     }
 
     /// Whether such followers can elect a leader without this one's vote.
