@@ -14,6 +14,8 @@ SERVICES = ["locks", "queues", "cache"]
 GROUPS = {"locks": ["@session", "@lock", "@semaphore", "@election"], "queues": ["@queue"], "cache": ["@cache"]}
 TAGS = {"locks": ["sessions", "locks", "semaphores", "elections"], "queues": ["queues", "messages", "consumers"],
         "cache": ["cache"]}
+# A wrong subcommand is refused at any node, as a wrong number of arguments is.
+SUBCOMMANDS = {"memory": ["usage", "x"], "object": ["encoding", "x"], "pubsub": ["numpat"], "script": ["kill"]}
 EVERYWHERE = {"listLocks", "breakLock", "listQueues", "purgeQueue", "redriveQueue", "peek", "cancelMessage", "getLine"}
 
 
@@ -57,7 +59,7 @@ def test_every_request_of_another_service_is_refused_with_the_node_to_ask(cluste
     commands = [row for row in client("COMMAND") if row[6][0] in GROUPS[service]]
     assert len(commands) > 15, commands
     for name, arity, *_ in commands:
-        answer = client(name, *["x"] * (abs(arity) - 1))
+        answer = client(name, *SUBCOMMANDS.get(name, ["x"] * (abs(arity) - 1)))
         assert re.fullmatch(rf"NOTSERVED .*{service}; ask {owner.name} \({owner.endpoint}\)", answer), (name, answer)
     routes = [(method, path, route) for path, methods in node.http("GET", "/openapi.json").json["paths"].items()
               for method, route in methods.items() if route["tags"][0] in TAGS[service]]
