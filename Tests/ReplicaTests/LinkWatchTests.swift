@@ -155,6 +155,23 @@ struct LinkWatchTests {
         #expect(watch.lagsBehindLeader == (slowLinks == 1) && watch.hasWorseLinks(NodeID(1)) == (slowLinks == 2))
     }
 
+    @Test("a node whose own links are congested gives up its lease once it leads nothing", arguments: [0, 1])
+    func congestedMember(slowLinksOfLeader: Int) {
+        var watch = LinkWatch()
+        var leader = Pulse()
+        leader.state.served = [.system]
+        leader.slowLinks = slowLinksOfLeader
+        watch.connected(NodeID(1), version: PeerFeature.pulses.version)
+        _ = watch.heard(leader, from: NodeID(1), now: .zero)
+        let now = Instant.zero + .milliseconds(1_500)
+        for _ in 0..<3 { watch.echoEnded(from: NodeID(1), asked: .zero, now: now) }
+        _ = watch.tick(PulseState(), now: now)
+        #expect(watch.staysOutOfCache(hasLease: false))
+        #expect(watch.staysOutOfCache(hasLease: true) == (slowLinksOfLeader == 0))
+        watch.isLeading = true
+        #expect(!watch.staysOutOfCache(hasLease: true))
+    }
+
     @Test("a distant node is hindered, and so are both ends of one slow link")
     func distant() {
         #expect(hindrances { ends, step in ends.contains(2) && step > 30 ? 3 : 0 } == [nil, nil, .distant])

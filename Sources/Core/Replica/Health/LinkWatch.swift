@@ -123,6 +123,12 @@ package struct LinkWatch: Sendable {
         links.contains { $0.value.lateEchoes >= Self.samples && isLeader($0.key) && !hasWorseLinks($0.key) }
     }
 
+    /// Whether this node has to stay out of the cache, because leaders would wait for it over a congested link. One
+    /// that has a lease gives it up only if its own links are the worse ones and its shards are gone.
+    package func staysOutOfCache(hasLease: Bool) -> Bool {
+        lagsBehindLeader && (!hasLease || hindrance == .distant && !isLeading)
+    }
+
     /// Whether a peer has more slow links than this node, and so is to blame for the one between them. Nobody may stay
     /// out of the cache for such a leader, because it can hand its shards only to a node that has a lease.
     package func hasWorseLinks(_ peer: NodeID) -> Bool { links[peer]?.heard?.slowLinks ?? 0 > own.slowLinks }

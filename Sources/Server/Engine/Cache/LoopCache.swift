@@ -224,8 +224,7 @@ package final class LoopCache {
         guard var keeper else { return }
         let before = (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses)
         let roundTrip = loop.router.leader(of: .system).flatMap { loop.upkeep?.links.roundTrip(to: $0) }
-        // A node that rejoined over a congested link would make that leader wait for it again.
-        let staysOut = before.0 == nil && loop.upkeep?.links.lagsBehindLeader == true
+        let staysOut = loop.upkeep?.links.staysOutOfCache(hasLease: before.0 != nil) == true
         let request = keeper.tick(now: now, roundTrip: staysOut ? keeper.duration : roundTrip ?? .zero)
         self.keeper = keeper
         if before != (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses) { announceLease(now) }
