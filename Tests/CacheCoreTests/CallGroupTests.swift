@@ -175,4 +175,20 @@ struct CallGroupTests {
             }
         }
     }
+
+    @Test("a rate limiter's EXPIRE shares the entry of its INCR, and is not refused for it")
+    func expiries() {
+        func expire(after milliseconds: Int64) -> CacheCall.Kind {
+            Self.write(.expire(.after(milliseconds), condition: .always, wantsValue: false))
+        }
+        let count = Self.write(.add(1))
+        let renewal = expire(after: 60_000)
+        #expect(group([count, renewal, count, renewal, expire(after: 0), count]).joined == [0, 1, 2, 3])
+        #expect(group([renewal, renewal, count]).joined == [0, 1])
+        #expect(group([Self.write(Self.set("a", .absent)), renewal]).joined == [0])
+        for refusal in [CacheRefusal.outOfMemory, .tooDirty] {
+            #expect(CacheCall(token: 0, kind: renewal, deadline: .distantFuture).owesToGroup(refusal))
+            #expect(!CacheCall(token: 0, kind: count, deadline: .distantFuture).owesToGroup(refusal))
+        }
+    }
 }

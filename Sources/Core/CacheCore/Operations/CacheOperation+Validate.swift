@@ -71,6 +71,7 @@ extension CacheOperation {
         if case .collection(let operation) = self {
             return operation.isWrite ? argumentBytes + 16 * furtherMembers : nil
         }
+        if case .expire(.after(1...), _, wantsValue: false) = self { return 16 }
         let bytes = storedBytes
         guard bytes > 0 else { return nil }
         switch self {

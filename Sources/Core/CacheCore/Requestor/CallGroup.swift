@@ -30,7 +30,9 @@ struct CallGroup {
         var operations = [payload.operation]
         var left: [CacheCall] = []
         // A full store refuses a group as a whole, so a pop that comes again must not meet further pushes.
-        let needsRoom = payload.operation.needsRoom
+        let needsRoom = payload.operation.storedBytes > 0
+        // A node that is short of memory still renews a lock, but not beside the SETs of those who want it.
+        let beginsWithSet = if case .set = payload.operation { true } else { false }
         for (place, call) in queue.enumerated() {
             guard case .write(let next, let durability) = call.kind else {
                 left.append(call)
@@ -38,7 +40,9 @@ struct CallGroup {
             }
             // A plain SET need not wait for a value that only the backing store has, so it does not go behind what
             // must.
-            let mayFollow = (next.needsCurrent || !payload.needsCurrent) && (needsRoom || !next.operation.needsRoom)
+            let mayFollow =
+                (next.needsCurrent || !payload.needsCurrent) && (needsRoom || next.operation.storedBytes == 0)
+                && !(beginsWithSet && next.operation.setsExpiry)
             // Members that are put back are sent for far longer than a client waits, and need no room.
             let isAlike = durability == self.durability && next.operation.isMove == payload.operation.isMove
             guard next.token == 0, next.earlier.isEmpty, isAlike, mayFollow, calls.count < max,
@@ -61,6 +65,7 @@ extension CacheCall {
     /// Returns whether the call would not have met this refusal without the others of its group.
     func owesToGroup(_ refusal: CacheRefusal) -> Bool {
         guard case .write(let payload, _) = kind else { return false }
-        return refusal == .answerTooLong || refusal == .outOfMemory && !payload.operation.needsRoom
+        return refusal == .answerTooLong
+            || [.outOfMemory, .tooDirty].contains(refusal) && payload.operation.storedBytes == 0
     }
 }

@@ -39,7 +39,7 @@ package struct TransactionPart: Sendable, Equatable {
 }
 
 extension CacheOperation {
-    fileprivate var setsExpiry: Bool { if case .expire = self { true } else { false } }
+    var setsExpiry: Bool { if case .expire = self { true } else { false } }
 
     var needsRoom: Bool {
         switch self {
