@@ -10,7 +10,7 @@ import Testing
 @testable import SynclineRESPFrontEnd
 @testable import SynclineServices
 
-@Suite("A connection's pipelined scripts and transactions")
+@Suite("The commits that a connection's pipelined commands share")
 struct RiderTests {
     /// The script uses a key that it does not declare, so only the connection can keep the order.
     private static func append(_ text: String, then rest: String = "") -> String {
@@ -84,7 +84,7 @@ struct RiderTests {
     func drain() throws {
         let talk = try CacheTalk()
         talk.cache.holds = true
-        try talk.say("MULTI|INCR a|EXEC|MULTI|INCR a|EXEC|INCR a")
+        try talk.say("MULTI|INCR a|EXEC|MULTI|INCR a|EXEC|GET a")
         talk.channel.pipeline.fireUserInboundEventTriggered(ConnectionEvent.drain)
         talk.cache.completeAll()
         #expect(try talk.heard() == "*1/:1/+OK/+QUEUED/*1/:2/" && !talk.isOpen)
@@ -105,5 +105,97 @@ struct RiderTests {
         let talk = try CacheTalk()
         _ = try pipeline(Array(repeating: "MULTI|INCR a|GET a|EXEC", count: count), on: talk)
         #expect(talk.cache.calls == (count == 2 ? ["commit a"] : ["turn a", "commit a"]))
+    }
+
+    // MARK: Plain commands
+
+    /// Returns the number of times that the commands wait for a commit, and their answers.
+    private func rounds(of commands: String, on talk: CacheTalk) throws -> (count: Int, heard: String) {
+        talk.cache.holds = true
+        var heard = try talk.say(commands)
+        var count = 0
+        while case let held = talk.cache.held.map(\.text), !held.isEmpty {
+            if held.contains(where: { $0.hasPrefix("write") || $0.hasPrefix("commit") }) { count += 1 }
+            for _ in held { talk.cache.complete() }
+            talk.world.loop.advanceTime(by: .milliseconds(1))
+            heard += try talk.heard()
+        }
+        return (count, heard)
+    }
+
+    @Test(
+        "plain commands share commits, and answer as they do one by one",
+        arguments: [
+            "RPUSH list% a", "HSET user% name %|SADD users %", "SET key% %|GET key%", "SET result% 1|PUBLISH done %",
+            "LPUSH from % %|LMOVE from to LEFT RIGHT", "SET text% a|INCR text%|RPUSH text% b|RPUSH list %|LLEN list",
+            "ZADD set% 1 a|EXPIRE set% 60|TTL set%", "MSET a % b %|MGET a b", "RPUSH list% a|MULTI|INCR n|EXEC",
+        ],
+        [false, true]
+    )
+    func plain(pattern: String, isStrict: Bool) throws {
+        let commands = Self.repeated(pattern, times: 40)
+        var configuration = RESPServerConfiguration()
+        configuration.isPipelineStrict = isStrict
+        let talk = try CacheTalk(CacheWorld(configuration))
+        let (count, heard) = try rounds(of: commands, on: talk)
+        let alone = try CacheTalk()
+        #expect(try heard == commands.split(separator: "|").map { try alone.say(String($0)) }.joined())
+        #expect(talk.cache.entries.mapValues(\.value) == alone.cache.entries.mapValues(\.value))
+        #expect(isStrict && pattern.contains("PUBLISH") ? count == 40 : count <= 4)
+    }
+
+    @Test(
+        "what would save few commits, or lose a guarantee, goes its own way",
+        arguments: [
+            ("RPUSH a% 1", 8), ("RPUSH a% 1|SET b% 1|SET c% 1|SET d% 1", 7), ("RPUSH a% 1|LPOP b%", 20),
+            ("RPUSH a% 1|PUBLISH news 1", 20), ("RPUSH a% 1|SET b% 1 LOCK l TOKEN 1", 20),
+            ("RPUSH a% 1|SET b% 1 DURABILITY local", 20),
+        ]
+    )
+    func ownWay(pattern: String, times: Int) throws {
+        let talk = try CacheTalk()
+        let heard = try rounds(of: Self.repeated(pattern, times: times), on: talk).heard
+        #expect(heard.split(separator: "/").count { $0 == ":1" } == times && talk.cache.commits.isEmpty)
+    }
+
+    private static func repeated(_ pattern: String, times: Int) -> String {
+        (0..<times).map { pattern.replacing("%", with: "\($0)") }.joined(separator: "|")
+    }
+
+    private static let pushes = repeated("RPUSH list% a", times: 20)
+
+    @Test("keys whose writes need no log stay out of convoys")
+    func unlogged() throws {
+        let talk = try CacheTalk()
+        talk.cache.isOwner = true
+        #expect(try rounds(of: Self.pushes, on: talk).heard == String(repeating: ":1/", count: 20))
+        #expect(talk.cache.commits.isEmpty)
+    }
+
+    @Test("after a refused commit each plain command gets its own answer, without another convoy")
+    func refused() throws {
+        let talk = try CacheTalk()
+        talk.cache.commitRefusal = .outOfMemory
+        talk.cache.refusals[CacheKey("list5")] = .outOfMemory
+        let answers = try rounds(of: Self.pushes, on: talk).heard.split(separator: "/").map { $0.prefix(4) }
+        #expect(answers == (0..<20).map { $0 == 5 ? "-OOM" : ":1" } && talk.cache.commits.count == 1)
+    }
+
+    @Test("a plain command that lacks a grant is refused, and the others are carried out")
+    func plainGrants() throws {
+        let talk = try CacheWorld(principals: Principal("ada", ["read,write cache:list*"])).talk(as: "ada")
+        let heard = try rounds(of: Self.pushes.replacing("list5", with: "other"), on: talk).heard
+        #expect(heard.split(separator: "/").map { $0.prefix(7) } == (0..<20).map { $0 == 5 ? "-NOPERM" : ":1" })
+        #expect(talk.cache.entries.count == 19)
+    }
+
+    @Test("after an unknown commit the writes are unknown and the reads have failed, and none runs again")
+    func plainUnknown() throws {
+        let talk = try CacheTalk()
+        talk.cache.commitFailure = .unknown(reason: "no answer")
+        let heard = try rounds(of: "RPUSH a 1|RPUSH b 1|LLEN b|" + Self.pushes, on: talk).heard
+        let codes = heard.split(separator: "/").map { $0.prefix { $0 != " " } }
+        #expect(codes == [":1", "-UNKNOWN", "-UNAVAILABLE"] + Array(repeating: "-UNKNOWN", count: 20))
+        #expect(talk.cache.entries.count == 1)
     }
 }

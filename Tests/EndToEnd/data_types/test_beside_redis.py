@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Seeded commands get the replies of a real Redis at any of five nodes: alone, in MULTI and in scripts."""
+"""Seeded commands get the replies of a real Redis at any of five nodes: alone, pipelined, in MULTI and in scripts."""
 
 import os
 import random
@@ -8,6 +8,7 @@ import pytest
 
 from harness import Refusal
 from support.bank import transaction
+from support.cache import pipeline
 from support.certificates import metric
 from support.data_types import SCRIPT, contents, fill_collections
 
@@ -42,6 +43,8 @@ def command(chance):
 def answers(client, way, commands):
     if way == "alone":
         found = [client(*each) for each in commands]
+    elif way == "pipeline":
+        found = pipeline(client, commands)
     elif way == "multi":
         found = transaction(client, *commands)
     else:
@@ -61,8 +64,8 @@ def test_random_commands_get_the_replies_of_redis(cluster, real, seed):
         for suffix, count in enumerate([3, 256, 400]):
             fill_collections(client, suffix, count)
     for step in range(400):
-        way = chance.choice(["alone", "multi", "script"])
-        commands = [command(chance) for _ in range(chance.randint(1, 5))]
+        way = chance.choice(["alone", "multi", "script", "pipeline"])
+        commands = [command(chance) for _ in range(chance.randint(1, 20 if way == "pipeline" else 5))]
         # Redis 7.0 has no blocking commands in scripts.
         commands = [each for each in commands if way != "script" or each[-1] != "0.001"]
         assert answers(chance.choice(clients), way, commands) == answers(real, way, commands), (step, way, commands)

@@ -53,6 +53,21 @@ def test_a_crowd_takes_each_member_once_in_every_way(cluster):
         same(ask(clients[0], "EXISTS jobs|LLEN active|DBSIZE"), [0, 200, 201])
 
 
+def test_pipelines_keep_their_order_while_they_compete_for_a_key(cluster):
+    with crowd(cluster, 10) as clients:
+        calls = [[("RPUSH", "all", number), ("RPUSH", f"own:{number}", 1), ("LLEN", f"own:{number}")] * 20
+                 for number in range(10)]
+        for client, own in zip(clients, calls, strict=True):
+            for call in own:
+                client.send(*call)
+        places = []
+        for client, own in zip(clients, calls, strict=True):
+            answers = [client.reply() for _ in own]
+            assert answers[1::3] == answers[2::3] == list(range(1, 21)) and answers[::3] == sorted(answers[::3])
+            places += answers[::3]
+        same(sorted(places), list(range(1, 201)))
+
+
 def test_a_script_deletes_more_tagged_keys_than_a_transaction_may_have(cluster):
     client, keys = cluster[0].resp(), [f"page:{number}" for number in range(5_000)]
     store(client, [*keys, "kept"], 1)

@@ -78,6 +78,7 @@ struct CacheFlights {
     }
 
     var isEmpty: Bool { count == 0 }
+    var hasOnlyMessages: Bool { isEmpty || hasOnlyWrites(of: Self.messages) }
 
     mutating func releaseRoom() { if keys.isEmpty { keys = [:] } }
 

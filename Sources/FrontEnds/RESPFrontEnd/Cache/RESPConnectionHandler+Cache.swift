@@ -20,11 +20,16 @@ extension RESPConnectionHandler {
     func start(_ call: ParsedCommand, _ order: Ordering) {
         let (number, id) = replies.start(order)
         if order.bytes > 0 { replies.promise(number, bytes: order.bytes) }
+        flights.begin(call.request)
+        launch(call, as: id, slot: number, mayWait: order.mayWait)
+    }
+
+    /// Hands a command that counts as in flight to the services.
+    @inline(__always) func launch(_ call: ParsedCommand, as id: CommandID, slot number: UInt64, mayWait: Bool) {
         let request = call.request
         let shape = call.shape
-        flights.begin(request)
         if startUnchecked(request, shape, slot: number) { return }
-        if order.mayWait, !lacksDatabase { return startWait(call, as: id, slot: number) }
+        if mayWait, !lacksDatabase { return startWait(call, as: id, slot: number) }
         perform(request, as: id, slot: number, askedAt: number, keepsValues: shape.showsValues) { result in
             self.flights.end(request)
             let reply =
@@ -82,18 +87,15 @@ extension RESPConnectionHandler {
         tracker?.beginOwnWrites(request, slot: slot)
         let mayRide = id.has(.runsScript) || id == .exec
         let host = mayRide || id.has(.pubsub) || id.has(.collection) && request.isAboutAll ? scriptHost : nil
-        if let host {
-            if let result = riders.takeResult(of: slot) {
-                if case .transacted(let done) = result { gate.meter?.spend(operations: done.calls) }
-                cache?.count(hits: 1)
-                return completion(result)
-            }
-            if mayLead, mayRide, replies.hasWaiting { host.riders = offerRiders() }
+        let leader = mayRide ? host : nil
+        if let leader {
+            if let result = takeRiderResult(of: slot) { return completion(result) }
+            if mayLead, replies.hasWaiting { leader.riders = offerRiders(behind: request, in: slot) }
         }
         cache?.perform(request, as: table[id].name, scripts: host, keepsValues: keepsValues, isUse: isUse(id)) {
             outcome in
-            host?.riders = []
-            let result = host == nil ? outcome : self.riders.settle(outcome)
+            leader?.riders = []
+            let result = leader == nil ? outcome : self.riders.settle(outcome)
             if case .transacted(let done) = result { self.gate.meter?.spend(operations: done.calls) }
             self.tracker?.endOwnWrites(request, result)
             self.tracker?.confirmReads(request, result, slot: slot, askedAt: askedAt)

@@ -132,9 +132,12 @@ extension RESPConnectionHandler {
         case .operation(let operation, let order, let shape):
             guard mayStart(order) else { return false }
             start(operation, order, shape)
+        case .cache(let call, let order) where riders.hasResult(of: replies.firstWaitingNumber):
+            guard mayStart(order) else { return false }
+            answerRider(call, order)
         case .cache(let call, let order):
             guard mayStart(order, call) else { return false }
-            start(call, order)
+            if !lead(call, as: slot.id) { start(call, order) }
         case .take(let take, let form):
             // With nothing ahead of it, its grant is written at once and cannot be left behind in the queue.
             guard !replies.hasStarted else { return false }

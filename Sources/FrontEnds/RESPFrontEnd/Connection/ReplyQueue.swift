@@ -39,6 +39,8 @@ struct ReplyQueue {
     var hasWaiting: Bool { started < slots.count }
     /// The number that the next command gets.
     var endNumber: UInt64 { headNumber + UInt64(slots.count) }
+    var waitingCount: Int { slots.count - started }
+    var firstWaitingNumber: UInt64 { headNumber + UInt64(started) }
     /// The first slot that has not been started.
     var firstWaiting: Slot? { hasWaiting ? slots[offset: started] : nil }
 
@@ -53,8 +55,10 @@ struct ReplyQueue {
     }
 
     /// The slots that have not been started.
-    var waiting: some Sequence<(number: UInt64, state: Slot.State)> {
-        (started..<slots.count).lazy.map { [slots, headNumber] in (headNumber + UInt64($0), slots[offset: $0].state) }
+    var waiting: some Sequence<(number: UInt64, id: CommandID, state: Slot.State)> {
+        (started..<slots.count).lazy.map { [slots, headNumber] in
+            (headNumber + UInt64($0), slots[offset: $0].id, slots[offset: $0].state)
+        }
     }
 
     /// The requests in flight that wait for other clients.

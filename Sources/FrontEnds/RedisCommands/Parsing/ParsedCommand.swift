@@ -27,6 +27,16 @@ extension RequestTransaction {
         readsOnlyValues = true
     }
 
+    /// Returns nil if the command has to go its own way. Syncline's own commands answer with versions, of which the
+    /// members of a convoy get none.
+    package init?(pipelining command: ParsedCommand, as id: CommandID) {
+        if case .catalogued = command.shape { return nil }
+        guard command.request.mayRide else { return nil }
+        self.init(watching: [])
+        isPipelined = true
+        append(command, as: id)
+    }
+
     package mutating func append(_ command: ParsedCommand, as id: CommandID) {
         switch command.shape {
         case .timeToLive, .expiry: readsOnlyValues = false

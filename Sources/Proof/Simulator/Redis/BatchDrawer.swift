@@ -28,7 +28,11 @@ struct BatchDrawer {
         }
         let count = chance(in: 3) ? commands.pick([2, 3, 4]) : 1
         guard chance(in: 2) else {
-            return (0..<count).compactMap { _ in transaction(in: scope, context: context, mayWatch: count == 1) }
+            return (0..<count).compactMap { _ in
+                count > 1 && chance(in: 2)
+                    ? rider(in: scope, context: context)
+                    : transaction(in: scope, context: context, mayWatch: count == 1)
+            }
         }
         return (0..<count).compactMap { _ in
             // A connection lets only such writes overlap.
@@ -71,6 +75,13 @@ struct BatchDrawer {
         for rows in [Self.rows.filter { $0.type == creator.type }, general, Self.rows] {
             for _ in 0..<4 { favourites.append(commands.pick(rows)) }
         }
+    }
+
+    private mutating func rider(in scope: CommandDrawer.Scope, context: FixedContext) -> RedisBatch? {
+        guard let step = step(in: scope, from: .connection, context: context, where: { $0.mayRide }) else { return nil }
+        var batch = RedisBatch([step], from: .connection)
+        batch.isPipelined = RequestTransaction(pipelining: step.command, as: step.id) != nil
+        return batch.isPipelined ? batch : nil
     }
 
     private mutating func transaction(in scope: CommandDrawer.Scope, context: FixedContext, mayWatch: Bool)

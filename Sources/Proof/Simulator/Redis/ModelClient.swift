@@ -92,7 +92,8 @@ final class ModelClient {
 
     private func doubt(_ batches: ArraySlice<RedisBatch>) {
         if batches.contains(where: \.isFlush) { pair += 1 }
-        guard batches.allSatisfy({ $0.isAtomic && ($0.origin != .connection || batches.count == 1) }) else {
+        guard batches.allSatisfy({ $0.isAtomic && ($0.origin != .connection || $0.isPipelined || batches.count == 1) })
+        else {
             return beginAnew()
         }
         // The node may have lacked any of the scripts.

@@ -34,6 +34,8 @@ struct RedisBatch: CustomStringConvertible {
     private(set) var frame: Step?
     /// Whether the script ends with an error, which undoes it.
     private(set) var fails = false
+    /// Whether a single command is offered to a convoy.
+    var isPipelined = false
 
     init(_ steps: [Step], from origin: CommandOrigin, watching watch: Step? = nil) {
         self.steps = steps
@@ -50,9 +52,12 @@ struct RedisBatch: CustomStringConvertible {
         frame = parse(head + [fails ? Self.plannedError : ""] + steps.flatMap { ["\($0.words.count)"] + $0.words })
     }
 
-    var request: CacheRequest { origin == .multi ? .transaction(transaction) : (frame ?? steps[0]).command.request }
+    var request: CacheRequest {
+        origin == .multi || isPipelined ? .transaction(transaction) : (frame ?? steps[0]).command.request
+    }
 
     var transaction: RequestTransaction {
+        if isPipelined, let rider = RequestTransaction(pipelining: steps[0].command, as: steps[0].id) { return rider }
         guard origin == .multi else { return RequestTransaction(requests: [request]) }
         var transaction = RequestTransaction(watching: [])
         for step in steps { transaction.append(step.command, as: step.id) }

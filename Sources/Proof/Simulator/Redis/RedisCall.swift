@@ -33,7 +33,9 @@ final class RedisCall {
         watch(until: began + timeout * 3 + .milliseconds(2_000))
         process.accept(client: client, timeout: timeout) { [self] connection in
             guard let host = process.scriptHost(for: connection, context: context) else { return }
-            guard batches[0].origin == .connection else { return transact(by: connection.caller.cache, host: host) }
+            guard batches[0].origin == .connection, !batches[0].isPipelined else {
+                return transact(by: connection.caller.cache, host: host)
+            }
             for place in batches.indices { perform(place, by: connection.caller.cache, host: host) }
         }
     }
@@ -69,7 +71,13 @@ final class RedisCall {
         }
         guard case let keys = batches[0].watchedKeys, !keys.isEmpty else {
             host.riders = batches.dropFirst().map(\.transaction)
-            return cache.perform(batches[0].request, as: "EXEC", scripts: host, completion: end)
+            return cache.perform(batches[0].request, as: "EXEC", scripts: host) { [self] outcome in
+                guard outcome == .convoyed([]) else { return end(with: outcome) }
+                host.riders = []
+                batches = [RedisBatch(batches[0].steps, from: .connection)]
+                results = [nil]
+                perform(0, by: cache, host: host)
+            }
         }
         cache.perform(.watch(keys), as: "WATCH") { [self] result in
             guard case .reads(let reads) = result else { return end(with: result) }

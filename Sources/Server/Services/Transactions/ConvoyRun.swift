@@ -297,7 +297,7 @@ final class ConvoyRun {
         convoys.depart(convoy.key, service, isBehindMessages: runner.overlay.hasPublished)
         switch fate {
         case .answered: answer { $0.answer(outcomes) }
-        case .unknown: answer { _ in .failed(.unknownTransaction(reason)) }
+        case .unknown: answer { .failed($0.body.problem(ofUnknownCommit: reason)) }
         case .alone: for party in parties { party.run.goAlone() }
         case .again, .later: break
         }

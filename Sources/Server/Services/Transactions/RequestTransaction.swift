@@ -13,10 +13,25 @@ package struct RequestTransaction: Sendable, Equatable {
     package var readsOnlyValues = false
     /// The places of the requests that only look at their keys, which is no use of them.
     package var looks: Set<Int> = []
+    /// Whether it is one command of a pipeline, which is a transaction only to share a commit. If no convoy takes it,
+    /// nothing is done and its result is an empty `convoyed`.
+    package var isPipelined = false
 
     package init(checks: [CacheCheck] = [], requests: [CacheRequest]) {
         self.checks = checks
         self.requests = requests
+    }
+}
+
+extension CacheRequest {
+    /// Whether a transaction can stand in for it. Only a lone pop is put back when its outcome comes too late.
+    package var mayRide: Bool {
+        switch self {
+        case .read, .readMany, .writeMany, .setAll, .move: true
+        case .write: !hasWriteOptions && !isPop
+        case .collections(let request): request.timeout == nil && !isPop
+        default: false
+        }
     }
 }
 

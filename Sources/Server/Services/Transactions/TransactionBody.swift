@@ -56,7 +56,7 @@ final class TransactionBody {
             for request in transaction.requests { survey.add(request, mayUse: host.mayUse) }
             next.plan = TransactionPlan(survey, transaction)
             for key in next.plan.named { keys.insert(key) }
-            guard next.plan.suitsConvoy(transaction.requests, isLogged: service.port.isLogged),
+            guard next.plan.suitsConvoy(transaction, isLogged: service.port.isLogged),
                 next.plan.named == plan.named || takesOtherKeys && next.plan.named.allSatisfy(isOrdinary),
                 keys.keys.count <= ConvoyLimits.keys / 2
             else { break }
@@ -132,6 +132,13 @@ final class TransactionBody {
     /// The overlay is inout only so that it is not copied.
     @inline(never) func summary(of overlay: inout TransactionOverlay) -> CacheResult {
         .transacted(overlay.summary(transaction.requests, results, calls: calls))
+    }
+
+    /// Returns its answer after a commit whose outcome is not known.
+    func problem(ofUnknownCommit reason: String) -> Problem {
+        guard transaction.isPipelined else { return .unknownTransaction(reason) }
+        let isRead = transaction.requests[0].writtenKeys.isEmpty
+        return Problem(isRead ? CacheFailure.unavailable(reason: reason) : .unknown(reason: reason))
     }
 
     private func add(_ result: CacheResult) {

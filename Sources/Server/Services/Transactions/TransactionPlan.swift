@@ -43,10 +43,12 @@ struct TransactionPlan {
 
     /// Whether a convoy may carry the transaction out. What the homes can answer meets no conflict, so it gains only if
     /// its keys have a log entry to share.
-    func suitsConvoy(_ requests: [CacheRequest], isLogged: (CacheKey) -> Bool) -> Bool {
+    func suitsConvoy(_ transaction: RequestTransaction, isLogged: (CacheKey) -> Bool) -> Bool {
+        let requests = transaction.requests
         guard requests.count <= ConvoyLimits.memberRequests, named.count <= ConvoyLimits.memberKeys else {
             return false
         }
+        if transaction.isPipelined { return named.allSatisfy(isLogged) }
         guard !forwarded.isEmpty else {
             return requests.contains {
                 switch $0 {

@@ -77,8 +77,12 @@ final class TransactionRun {
             return service.turns.take { [found = copy found] in self.survey(from: last, found) }
         }
         body.plan = TransactionPlan(found, body.transaction)
-        guard body.plan.named.count <= TransactionLimits.keys else { return answer(.failed(.tooLargeTransaction)) }
-        if let host, !host.needsVersions, body.plan.suitsConvoy(requests, isLogged: { service.port.isLogged($0) }) {
+        guard body.plan.named.count <= TransactionLimits.keys || body.transaction.isPipelined else {
+            return answer(.failed(.tooLargeTransaction))
+        }
+        if let host, !host.needsVersions,
+            body.plan.suitsConvoy(body.transaction, isLogged: { service.port.isLogged($0) })
+        {
             if mayMove, let router = service.router, case let loop = router.loop(for: body.plan.named),
                 loop !== service.loop
             {
@@ -126,6 +130,7 @@ final class TransactionRun {
         attempts += 1
         body.restart()
         guard !joinConvoy() else { return }
+        guard !body.transaction.isPipelined else { return completion(.convoyed([])) }
         guard attempts > 1 else { return LoneAttempt(of: self).begin() }
         let keys = Array((body.plan.named + usedKeys).distinct.prefix(TransactionLimits.keys))
         LoneAttempt(of: self).begin(holding: keys, isClusterWide: attempts >= ConvoyTable.heldAttempt)
