@@ -113,6 +113,15 @@ struct ScriptRunTests {
         #expect(talk.cache.commits.map(\.steps.count) == [500])
     }
 
+    @Test("a script that reads many undeclared keys peeks at them, and its commit confirms them all")
+    func longRead() throws {
+        let talk = try CacheTalk()
+        try talk.say(words: "EVAL", "for i = 1, 100 do redis.call('get', i) end return 'done'", "0")
+        #expect(try talk.heardLater() == "$4/done/")
+        #expect(talk.cache.calls.count { $0.hasPrefix("peek") } == 100 - ConvoyLimits.memberKeys)
+        #expect(talk.cache.commits.map(\.steps.count) == [100])
+    }
+
     @Test("a script that fails in a transaction changes nothing, while the other commands are carried out")
     func rollBack() throws {
         let talk = try CacheTalk()

@@ -91,8 +91,9 @@ final class LoneAttempt {
         guard runner.overlay.lines.count + keys.count <= TransactionLimits.keys else {
             return end(.failed(.tooLargeTransaction))
         }
-        // A script that only reads is better off with lines, which make its next calls hits.
-        guard runner.isHolding || runner.overlay.hasBeenWritten, keys.count <= ConvoyLimits.keys,
+        // A short script that only reads is better off with lines, which make its next calls hits.
+        let isLong = runner.overlay.lines.count >= ConvoyLimits.memberKeys
+        guard runner.isHolding || runner.overlay.hasBeenWritten || isLong, keys.count <= ConvoyLimits.keys,
             keys.allSatisfy(service.port.suitsPeek)
         else { return readFurther(keys) }
         runner.peek(keys, maxBytes: ConvoyLimits.bytes, timeout: run.stepTime) { [self] missing in
