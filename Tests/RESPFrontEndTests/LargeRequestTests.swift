@@ -158,6 +158,36 @@ struct LargeRequestTests {
         #expect(try talk.say("GETRANGE large 0 0") == "$1/x/")
     }
 
+    @Test("commands that wait count in the budget, and at half of it no more are taken", arguments: [false, true])
+    func waitingCommands(isClosed: Bool) throws {
+        var configuration = RESPServerConfiguration()
+        configuration.budget = RequestBudget(bytes: 4 << 20)
+        let talk = try CacheTalk(CacheWorld(configuration))
+        let handler = try talk.channel.pipeline.syncOperations.handler(type: RESPConnectionHandler.self)
+        let value = String(repeating: "v", count: 50_000)
+        try talk.say("BLPOP jobs 1")
+        for number in 0..<50 { try talk.say("SET k\(number) \(value)") }
+        #expect(handler.isPushingBack && (40...45).contains(handler.replies.count))
+        #expect(configuration.budget.used > 2 << 20)
+        if isClosed {
+            try talk.close()
+        } else {
+            #expect(try talk.heardLater() == "*-1/" + String(repeating: "+OK/", count: 50))
+        }
+        #expect(configuration.budget.used == 0)
+    }
+
+    @Test("the keys of a blocking command count in the budget while it waits")
+    func blockedKeys() throws {
+        var configuration = RESPServerConfiguration()
+        configuration.budget = RequestBudget(bytes: 1 << 20)
+        let world = CacheWorld(configuration)
+        let pop = "BLPOP " + names.prefix(200).map { $0 + String(repeating: "k", count: 3_000) + " " }.joined() + "1"
+        let first = try CacheTalk(world)
+        #expect(try first.say(pop) == "" && CacheTalk(world).say(pop).hasPrefix("-BUSY"))
+        #expect(try first.heardLater() == "*-1/" && configuration.budget.used == 0)
+    }
+
     @Test("a request that the whole budget could not hold is not told to try again")
     func neverFits() throws {
         var configuration = RESPServerConfiguration()

@@ -26,6 +26,7 @@ extension RESPConnectionHandler {
                     // What is left of the input belongs to a command that began to arrive later.
                     input.stopClock()
                     if gate.isScreening { screen(command) } else { accept(command) }
+                    if replies.hasWaiting { replies.weighLast(bytes: command.keptBytes, in: budget) }
                 }
             } catch {
                 // What came before the violation is good and starts as far as it may.

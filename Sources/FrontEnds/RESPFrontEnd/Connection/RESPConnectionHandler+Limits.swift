@@ -14,6 +14,8 @@ extension RESPConnectionHandler {
             return true
         }
         if writer.buffer.readableBytes > services.configuration.outboundBytes { return true }
+        // Commands may wait for ever, so they leave half of the budget to those that run.
+        if replies.commandBytes >= RequestBudget.unit, budget.used > budget.limit / 2 { return true }
         return !isWritable
     }
 

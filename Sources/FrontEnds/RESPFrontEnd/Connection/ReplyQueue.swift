@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
 import SynclineCatalogue
+import SynclineLoopSupport
 import SynclinePrimitives
 import SynclineRESP
 import SynclineRedisCommands
@@ -23,6 +24,9 @@ struct ReplyQueue {
     /// The queues to which a publish is in flight that guessed their lanes, each with the number of its slot.
     private var guesses: [Name: UInt64] = [:]
     private var promisedBytes = 0
+    /// The bytes of the commands that have had to wait, and a part of the node's budget for each unit of them.
+    private(set) var commandBytes = 0
+    private var shares: [Budget.Part] = []
     /// How many more commands there are than slots.
     private var surplus = 0
     /// The head's number when the node's commands were last counted.
@@ -77,6 +81,19 @@ struct ReplyQueue {
     mutating func append(_ slot: Slot) {
         surplus += Int(slot.commands) - 1
         slots.append(slot)
+    }
+
+    /// Counts the last command in the budget until it is answered. It has been read, so it cannot be refused.
+    /// - Precondition: A command waits.
+    mutating func weighLast(bytes: Int, in budget: RequestBudget) {
+        slots[offset: slots.count - 1].commandBytes += bytes
+        commandBytes += bytes
+        while shares.count < commandBytes / RequestBudget.unit { shares.append(budget.overdraw(RequestBudget.unit)) }
+    }
+
+    private mutating func release(commandBytes bytes: Int) {
+        commandBytes -= bytes
+        shares.removeLast(shares.count - commandBytes / RequestBudget.unit)
     }
 
     /// Counts commands that needed no slot, because nothing was ahead of them.
@@ -182,6 +199,7 @@ struct ReplyQueue {
     mutating func removeFirst() -> Slot {
         let slot = slots.removeFirst()
         promisedBytes -= slot.promisedBytes
+        if slot.commandBytes > 0 { release(commandBytes: slot.commandBytes) }
         surplus -= Int(slot.commands) - 1
         // The number rises by one, also for a run.
         countedNumber &-= UInt64(slot.commands) - 1
@@ -195,11 +213,14 @@ struct ReplyQueue {
 
     mutating func releaseRoom() { if isEmpty, slots.capacity > 2 { slots = CircularBuffer(initialCapacity: 2) } }
 
-    mutating func removeWaiting(from number: UInt64) { while hasWaiting, endNumber > number { slots.removeLast() } }
+    mutating func removeWaiting(from number: UInt64) {
+        while hasWaiting, endNumber > number { release(commandBytes: slots.removeLast().commandBytes) }
+    }
 
     mutating func removeAll() -> CircularBuffer<Slot> {
         headNumber = endNumber
         (started, inFlight, promisedBytes, surplus, guesses) = (0, 0, 0, 0, [:])
+        release(commandBytes: commandBytes)
         defer { slots.removeAll() }
         return slots
     }

@@ -48,6 +48,8 @@ struct Slot {
     var state: State
     /// The bytes that are set aside for the answer until it is written.
     var promisedBytes = 0
+    /// The bytes of the command, if it has had to wait.
+    var commandBytes = 0
 }
 
 /// What fills a slot's turn.

@@ -39,7 +39,7 @@ final class QueuedTransaction {
 
     func append(_ id: CommandID, _ command: RESPCommand, from budget: RequestBudget) throws(Problem) {
         guard !isAborted else { return }
-        bytes += command.buffer.readableBytes + command.count * Self.argumentBytes
+        bytes += command.keptBytes
         guard commands.count < Self.maxCommands, bytes <= Self.maxBytes else {
             throw Problem(.limit, "a transaction may have \(Self.maxCommands) commands and \(Self.maxBytes) bytes")
         }
@@ -48,6 +48,11 @@ final class QueuedTransaction {
         let buffer = ByteBuffer(bytes: command.buffer.readableBytesView)
         commands.append((id, RESPCommand(buffer: buffer, slots: command.slots)))
     }
+}
+
+extension RESPCommand {
+    /// The memory that it takes to keep the command.
+    var keptBytes: Int { buffer.readableBytes + count * QueuedTransaction.argumentBytes }
 }
 
 /// What a connection watches until its next EXEC.

@@ -2,12 +2,15 @@
 import NIOCore
 import SynclineCacheCore
 import SynclineCollectionCore
+import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives
 
 /// One blocking command. It makes ordinary attempts, and sleeps in the loop's `WaitingRoom` between them.
 package final class CollectionWait {
     package static let maxKeys = 1_024
+    /// What it takes to wait for a key, beyond its name.
+    private static let keyBytes = 128
     private static let longestMilliseconds: UInt64 = 1 << 40
     /// A client that closes its side later than this after its command has given up.
     private static let promptClose = TimeAmount.milliseconds(100)
@@ -26,6 +29,7 @@ package final class CollectionWait {
     /// Its answer if the attempt that is under way finds nothing, once it may wait no longer.
     private var ending: CacheResult?
     private var hasLostClient = false
+    private var reservation = Reservation()
     private var onFirstSleep: (() -> Void)?
     /// The work that is next. Answers that come at once must not nest.
     private var next: (() -> Void)?
@@ -56,6 +60,12 @@ package final class CollectionWait {
     }
 
     func begin() {
+        do {
+            let bytes = request.keys.reduce(0) { $0 + $1.bytes.count + Self.keyBytes }
+            try reservation.grow(to: bytes, from: service.budget)
+        } catch {
+            return end(.failed(Problem(error)))
+        }
         if let timeout = request.timeout.take(), (1...Self.longestMilliseconds).contains(timeout) {
             timer = service.loop.assumeIsolated().scheduleTask(in: .milliseconds(Int64(timeout))) { self.cancel() }
         }
@@ -92,6 +102,7 @@ package final class CollectionWait {
         guard let completion = completion.take() else { return }
         isAsleep = false
         timer.take()?.cancel()
+        reservation = Reservation()
         room.remove(self)
         completion(result)
     }
