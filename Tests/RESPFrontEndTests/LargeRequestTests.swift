@@ -42,6 +42,24 @@ struct LargeRequestTests {
         #expect(try talk.heard() == answers[command])
     }
 
+    @Test("a pipeline of slow commands that are answered at once gives way after 8 ms", arguments: [false, true])
+    func slowPipeline(hasWaited: Bool) throws {
+        let talk = try CacheTalk()
+        talk.cache.store(CacheKey("a"), [0x31], expiresAt: .max)
+        talk.cache.holds = hasWaited
+        if hasWaited { try talk.say("DBSIZE") }
+        talk.cache.clock = { [loop = talk.world.loop, cache = talk.cache] in
+            if cache.calls.count < 10 { loop.advanceTime(by: .milliseconds(1)) }
+            return CacheWorld.now
+        }
+        var heard = try talk.say(String(repeating: "STRLEN a|", count: 100))
+        talk.cache.holds = false
+        talk.cache.completeAll()
+        heard += try talk.heard()
+        #expect((2...11).contains(talk.cache.calls.count))
+        #expect(try heard + talk.heardLater() == String(repeating: ":1/", count: hasWaited ? 101 : 100))
+    }
+
     @Test("KEYS looks at one page in each turn")
     func pages() throws {
         let talk = try CacheTalk()
@@ -57,6 +75,25 @@ struct LargeRequestTests {
         for name in names.prefix(3) { talk.cache.store(CacheKey(String(repeating: "a", count: 4_000) + name), []) }
         #expect(try talk.say("SCAN 0 MATCH b\(String(repeating: "a", count: 2_000))") == "")
         #expect(try talk.heardLater() == "*2/$1/0/*0/")
+    }
+
+    @Test("the matching of members counts towards a transaction's pause")
+    func costlyScans() throws {
+        let talk = try CacheTalk()
+        try talk.say("SADD set \(String(repeating: "a", count: 4_000))")
+        let scans = String(repeating: "SSCAN set 0 MATCH *\(String(repeating: "b", count: 400))|", count: 3)
+        #expect(try talk.say("MULTI|\(scans)EXEC") == "+OK/+QUEUED/+QUEUED/+QUEUED/")
+        #expect(try talk.heardLater() == "*3/" + String(repeating: "*2/$1/0/*0/", count: 3))
+    }
+
+    @Test("an intersection does not hash a long member thousands of times")
+    func costlyIntersection() throws {
+        let talk = try CacheTalk()
+        try talk.say("SADD set \(String(repeating: "a", count: 1 << 20))")
+        func count(of sources: Int) throws -> String {
+            try talk.say("SINTERCARD \(sources)" + String(repeating: " set", count: sources)) + talk.heardLater()
+        }
+        #expect(try count(of: 3) == ":1/" && count(of: 4_000).hasPrefix("-LIMIT"))
     }
 
     @Test("EXEC compiles one long script in each turn", arguments: ["EVAL % 0", "SCRIPT LOAD %"])

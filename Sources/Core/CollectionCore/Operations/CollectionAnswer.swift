@@ -59,6 +59,8 @@ package struct CollectionLimits: Sendable {
     package static let pushesPerMember = 4
     /// The most members of sets that are combined in one pass.
     package static let mergedMembers = 262_144
+    /// The most bytes of names that one command looks up, since each source hashes them anew.
+    package static let searchedBytes = 256 << 20
     /// The most comparisons of bytes for the pattern of one page.
     static let matchSteps = 16 << 20
 

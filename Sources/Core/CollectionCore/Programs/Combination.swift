@@ -62,6 +62,7 @@ package struct Combination: Sendable, Equatable {
     {
         var result = CollectionValue(type)
         var bytes = 0
+        var searched = 0
         for source in kind == .union ? sources[...] : sources.prefix(1) {
             let found = try read(source, of: &keys)
             bytes += found.bytes
@@ -70,6 +71,8 @@ package struct Combination: Sendable, Equatable {
                 Member(name: $0.name, value: merge($0.value, of: source, into: result.value(of: $0.name)))
             }
             for other in sources.dropFirst() where kind != .union {
+                if other.count > 0 { searched += members.reduce(0) { $0 + $1.name.count } }
+                guard searched <= CollectionLimits.searchedBytes else { throw .tooMuchToCombine }
                 members = try filter(members, by: other, of: &keys)
             }
             if !keys.isTrial { for member in members { result.apply(.put(member)) } }

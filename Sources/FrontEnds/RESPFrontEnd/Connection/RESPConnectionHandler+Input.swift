@@ -13,6 +13,7 @@ extension RESPConnectionHandler {
     /// Parses and queues what has arrived, as far as the bounds allow.
     func takeCommands() {
         var hasMore = true
+        var began: NIODeadline?
         while hasMore, !isClosing, !isPushingBack {
             do throws(RESPError) {
                 while hasMore, !isClosing, !isPushingBack {
@@ -27,6 +28,7 @@ extension RESPConnectionHandler {
                     input.stopClock()
                     if gate.isScreening { screen(command) } else { accept(command) }
                     if replies.hasWaiting { replies.weighLast(bytes: command.keptBytes, in: budget) }
+                    if input.parser.bufferedBytes > 0 { giveWayIfDue(since: &began) }
                 }
             } catch {
                 // What came before the violation is good and starts as far as it may.

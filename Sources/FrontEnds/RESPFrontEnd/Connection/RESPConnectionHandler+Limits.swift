@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import Synchronization
 import SynclineLoopSupport
+import SynclinePrimitives
 import SynclineRESP
 import SynclineServices
 import SynclineTelemetry
@@ -10,13 +11,29 @@ import SynclineTelemetry
 extension RESPConnectionHandler {
     /// True while the client must be made to wait: too much is unanswered or unread.
     var isPushingBack: Bool {
-        if gate.isHolding || headNumber < selectionEnd || replies.count >= services.configuration.pipelineDepth {
-            return true
-        }
+        if gate.isHolding || isGivingWay || headNumber < selectionEnd { return true }
+        if replies.count >= services.configuration.pipelineDepth { return true }
         if writer.buffer.readableBytes > services.configuration.outboundBytes { return true }
         // Commands may wait for ever, so they leave half of the budget to those that run.
         if replies.commandBytes >= RequestBudget.unit, budget.used > budget.limit / 2 { return true }
         return !isWritable
+    }
+
+    private static let longestSlice = TimeAmount.milliseconds(8)
+
+    /// Is due between two commands. Each bounds its own work, but thousands in a row may be answered at once.
+    /// - Parameter began: The time of the first call in this slice.
+    func giveWayIfDue(since began: inout NIODeadline?) {
+        guard let eventLoop else { return }
+        let now = eventLoop.now
+        guard let start = began else { return began = now }
+        guard now - start >= Self.longestSlice, !exchange(&isGivingWay, with: true) else { return }
+        budget.turns(on: eventLoop).take { [self] in
+            isGivingWay = false
+            advance()
+            resume()
+            flush()
+        }
     }
 
     /// Goes on where pushing back had stopped.

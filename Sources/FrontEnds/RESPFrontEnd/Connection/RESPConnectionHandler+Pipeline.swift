@@ -18,9 +18,11 @@ extension RESPConnectionHandler {
         guard !isAdvancing else { return }
         isAdvancing = true
         defer { isAdvancing = false }
+        var began: NIODeadline?
         while true {
             writeAnswered()
-            guard startNext() else { break }
+            guard !isGivingWay, startNext() else { break }
+            if replies.hasWaiting { giveWayIfDue(since: &began) }
         }
         if isClosing, replies.isEmpty, entry != nil { closeNow() }
     }

@@ -47,6 +47,8 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var replies = ReplyQueue()
     var replyMode = ReplyMode()
     var isAdvancing = false
+    /// Whether it begins no command until the loop has read its other sockets.
+    var isGivingWay = false
     var writer = RESPWriter()
     var output = ConnectionOutput()
     var closing = Closing()

@@ -52,7 +52,8 @@ extension RedisError {
                 "a command may draw \(CollectionLimits.handledMembers) members, so ask for fewer; nothing was done"
             case .tooMuchToCombine:
                 "a command may combine \(CollectionLimits.mergedMembers) members of sets or "
-                    + "\(CollectionLimits.handledMembers) of sorted sets, so scan them instead; nothing was done"
+                    + "\(CollectionLimits.handledMembers) of sorted sets, and look up "
+                    + "\(CollectionLimits.searchedBytes >> 20) MiB of them, so scan them instead; nothing was done"
             case .tooMuchToMatch: "the pattern takes more than 16 million comparisons, so use a shorter one"
             case .invalid: "the operation does not suit the type of its collection"
             }

@@ -69,6 +69,13 @@ final class KeyWalk {
     private static let bytesPerKey = 96
 }
 
+extension KeyPattern {
+    /// The bytes behind its first `*` or `[`. A match takes at most so many steps more for each byte of the text.
+    var searchedBytes: Int {
+        bytes.firstIndex { $0 == UInt8(ascii: "*") || $0 == UInt8(ascii: "[") }.map { bytes.count - $0 - 1 } ?? 0
+    }
+}
+
 /// The keys that a pattern matches and a caller may see.
 struct KeyFilter {
     /// The comparisons of one slice. A match may take the product of both lengths.

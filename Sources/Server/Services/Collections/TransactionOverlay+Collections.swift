@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclineCollectionCore
+import SynclinePrimitives
 
 /// What an overlay has found out about its stubs for the next request.
 struct Consultations {
@@ -77,6 +78,10 @@ extension CollectionOperation {
             case .insert, .positions, .removeEqual: collection?.count ?? 0
             default: 0
             }
-        return 4_096 * memberCount + 4 * answer.weight + 32 * searched
+        var compared = 0
+        if case .scan(_, _, let pattern?) = action {
+            compared = min(pattern.searchedBytes * (collection?.bytes ?? 0), KeyFilter.steps)
+        }
+        return 4_096 * memberCount + 4 * answer.weight + 32 * searched + compared
     }
 }
