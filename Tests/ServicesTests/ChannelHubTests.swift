@@ -6,6 +6,7 @@ import SynclinePorts
 import SynclinePrimitives
 import Testing
 
+@testable import SynclineLoopSupport
 @testable import SynclineServices
 
 /// The notes on their way to the only other node.
@@ -34,7 +35,7 @@ private final class Pair {
     var results: [CacheResult] = []
 
     init() {
-        _ = receiver.add(subscriber, to: Topic([1]))
+        #expect(throws: Never.self) { try receiver.add(subscriber, to: Topic([1])) }
         connect()
     }
 
@@ -43,8 +44,8 @@ private final class Pair {
         carry()
     }
 
-    func publish(_ number: UInt8, bytes: Int = 1) {
-        sender.publish(ChannelMessage(channel: [1], payload: Array(repeating: number, count: bytes)), on: loop) {
+    func publish(_ number: UInt8, bytes: Int = 1, on channel: [UInt8] = [1]) {
+        sender.publish(ChannelMessage(channel: channel, payload: Array(repeating: number, count: bytes)), on: loop) {
             self.results.append($0)
         }
     }
@@ -146,12 +147,21 @@ struct ChannelHubTests {
         #expect(pair.heard == ["loss"])
     }
 
-    @Test("the room for patterns is bounded and given back")
-    func patterns() {
+    @Test("costly patterns get one message in each turn, at either node", arguments: [true, false])
+    func costlyPatterns(isAtSender: Bool) throws {
         let pair = Pair()
-        let topics = (0...64).map { Topic(Array(repeating: $0, count: ChannelLimits.nameBytes), isPattern: true) }
-        #expect(topics.count { pair.receiver.add(pair.subscriber, to: $0) } == 64)
-        pair.receiver.remove(pair.subscriber, from: topics[0])
-        #expect(pair.receiver.add(pair.subscriber, to: topics[64]))
+        let hub = isAtSender ? pair.sender : pair.receiver
+        let channel = [UInt8](repeating: UInt8(ascii: "a"), count: ChannelLimits.nameBytes)
+        for pattern in ["*"] + (0..<5).map({ "*\($0)" + String(repeating: "b", count: 1_000) }) {
+            try hub.add(pair.subscriber, to: Topic(Array(pattern.utf8), isPattern: true))
+        }
+        for number in UInt8(1)...3 { pair.publish(number, on: channel) }
+        for expected in [["1"], ["1", "2"], ["1", "2", "3"]] {
+            pair.carry()
+            #expect(pair.heard == expected)
+            pair.loop.advanceTime(by: LoopTurns.rest)
+        }
+        pair.carry()
+        #expect(pair.results == [.count(1), .count(1), .count(1)])
     }
 }

@@ -136,6 +136,7 @@ def test_subscriptions_and_lists_of_channels_are_bounded():
         refused(client("PUBSUB", "NUMSUB", *range(16_385)), "LIMIT", "16384 channels")
         same(len(client("PUBSUB", "CHANNELS", "?")), 10)
         for number in range(64):
-            client.must("PSUBSCRIBE", f"{number:01024}")
-        refused(client("PSUBSCRIBE", "*"), "LIMIT", "65536 bytes")
-        same(ask(client, f"PUNSUBSCRIBE {0:01024}|PSUBSCRIBE *")[1], ["psubscribe", "*", 64])
+            client.must("PSUBSCRIBE", f"*{number:01023}")
+        longer = "*" + "x" * 65
+        refused(client("PSUBSCRIBE", longer), "LIMIT", "65536 bytes")
+        same(ask(client, f"PUNSUBSCRIBE *{0:01023}|PSUBSCRIBE {longer}")[1], ["psubscribe", longer, 64])

@@ -32,12 +32,7 @@ final class ChannelListener {
             )
         }
         do { try reservation.grow(to: bytes, from: budget) } catch { throw Problem(error) }
-        guard topic.isOfNode || hub.add(subscriber, to: topic) else {
-            throw Problem(
-                .limit,
-                "the patterns of a node may have \(ChannelLimits.patternBytes) bytes together, so use fewer"
-            )
-        }
+        if !topic.isOfNode { try hub.add(subscriber, to: topic) }
         topics.insert(topic)
         bytes += topic.name.count + Self.topicBytes
     }

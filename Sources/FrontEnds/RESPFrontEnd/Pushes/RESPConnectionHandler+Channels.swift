@@ -16,12 +16,14 @@ extension RESPConnectionHandler {
     func joinChannels(_ command: RESPCommand, as id: CommandID) {
         guard let named = topics(in: command, as: id), let loop = context?.eventLoop else { return }
         // Clients of Sentinel listen to all its events, which begin with a sign, and need no grant for that.
-        let permissions = named.filter { !$0.isOfNode && !"+-".utf8.contains($0.name.first ?? 0) }.map {
+        let permissions = named.filter { $0.isPattern || !$0.isOfNode && !"+-".utf8.contains($0.name.first ?? 0) }.map {
             $0.isPattern ? Permission(.read, .channel, [], .some) : Permission(.read, .channel, $0.name)
         }
         guard permissions.isEmpty || isAllowed(table[id].name, permissions) else { return }
         if channels == nil {
-            let subscriber = Subscriber(as: caller.login, on: loop) { [weak self] in self?.receive($0, hasLoss: $1) }
+            let subscriber = Subscriber(as: caller.login, on: loop, budget: budget) { [weak self] in
+                self?.receive($0, hasLoss: $1)
+            }
             channels = ChannelListener(subscriber, at: services.channels, budget: budget)
         }
         defer { if channels?.topics.isEmpty == true { channels = nil } }

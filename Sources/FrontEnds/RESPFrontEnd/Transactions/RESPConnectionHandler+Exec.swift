@@ -113,7 +113,9 @@ extension RESPConnectionHandler {
             switch part {
             case .mistake(let line): capture(&execution.output) { writeError(line) }
             case .committed(let shape):
-                write(execution.results.popFirst() ?? .failed(.unanswered), shape, to: &execution.output)
+                let result = execution.results.popFirst() ?? .failed(.unanswered)
+                if case .announced(let name) = result { slice.count(bytes: services.channels.steps(toMatch: name)) }
+                write(result, shape, to: &execution.output)
             case _ where execution.output.count > Execution.maxBytes:
                 let text = "the answers have more than \(Execution.maxBytes) bytes; this command was not carried out"
                 capture(&execution.output) { writeError(Problem(.tooLarge, text).line) }

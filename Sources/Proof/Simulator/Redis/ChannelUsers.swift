@@ -86,7 +86,7 @@ final class ChannelUsers {
                 if hasLoss { close(listener) }
             }
             listener.subscriber = subscriber
-            if hub.add(subscriber, to: Self.topic) { listener.first = messages.count }
+            if (try? hub.add(subscriber, to: Self.topic)) != nil { listener.first = messages.count }
         }
     }
 

@@ -54,6 +54,14 @@ package final class ChannelHub: Sendable {
         var waiting = CircularBuffer<Publication>()
         var waitingBytes = 0
         var opening: EventLoopFuture<Void>?
+        /// The notes that have not been taken, and whether some thread is taking them.
+        var arrived = CircularBuffer<(bytes: [UInt8]?, node: NodeID)>()
+        var isTaking = false
+        /// The comparisons of patterns since the last rest, during which nothing is delivered.
+        var steps = 0
+        var isResting = false
+        /// Whether the node's own messages came first after the last rest.
+        var wereOwnFirst = false
     }
 
     static let patience = TimeAmount.milliseconds(250)
@@ -105,9 +113,9 @@ package final class ChannelHub: Sendable {
 
     // MARK: Subscribers
 
-    /// Returns false if the node has no room for another pattern.
-    package func add(_ subscriber: Subscriber, to topic: Topic) -> Bool {
-        state.withLock { $0.table.add(subscriber, to: topic) }
+    /// Throws if there is no room for another pattern.
+    package func add(_ subscriber: Subscriber, to topic: Topic) throws(Problem) {
+        try state.withLock { state throws(Problem) in try state.table.add(subscriber, to: topic) }
     }
 
     package func remove(_ subscriber: Subscriber, from topic: Topic) {
@@ -119,10 +127,29 @@ package final class ChannelHub: Sendable {
         state.withLock { $0.table.visitReceivers(of: channel) { _, _ in } }
     }
 
-    private func deliver(_ message: ChannelMessage, to table: SubscriberTable) -> ChannelReport {
-        let count = table.visitReceivers(of: message.channel) { $0.post((message, $1)) }
+    /// Returns the most comparisons that it takes to find those receivers.
+    package func steps(toMatch channel: [UInt8]) -> Int { state.withLock { $0.table.steps(toMatch: channel) } }
+
+    private func deliver(_ message: ChannelMessage, in state: inout State) -> ChannelReport {
+        let count = state.table.visitReceivers(of: message.channel) { $0.post((message, $1)) }
         metrics.delivered.increment(by: count)
+        state.steps += state.table.steps(toMatch: message.channel)
+        if state.steps >= KeyFilter.steps, !state.isResting, let subscriber = state.table.anyPatternSubscriber {
+            state.isResting = true
+            subscriber.takeTurn { self.endRest() }
+        }
         return ChannelReport(counts: [count])
+    }
+
+    private func endRest() {
+        let areOwnFirst = state.withLock { state in
+            state.steps = 0
+            state.isResting = false
+            state.wereOwnFirst.toggle()
+            return state.wereOwnFirst
+        }
+        if areOwnFirst { sendWaiting() }
+        takeArrived()
     }
 
     // MARK: Asking all nodes
@@ -178,12 +205,14 @@ package final class ChannelHub: Sendable {
         state.withLock { state in
             guard state.opening == nil, !state.waiting.isEmpty else { return }
             let nodes = peers?.reachable ?? []
-            while let ended = state.waiting.first?.ended, haveRoom(nodes, in: &state, on: ended.eventLoop) {
+            while !state.isResting, let ended = state.waiting.first?.ended,
+                haveRoom(nodes, in: &state, on: ended.eventLoop)
+            {
                 let message = state.waiting[offset: 0].messages.removeFirst()
                 state.waitingBytes -= message.bytes
                 state.published += 1
                 metrics.published.increment()
-                let own = deliver(message, to: state.table)
+                let own = deliver(message, in: &state)
                 let number = state.published
                 let awaited = tellAll(nodes, in: &state) { .message(ticket: $0, number: number, message) }
                 guard state.waiting[offset: 0].messages.isEmpty else { continue }
@@ -262,7 +291,23 @@ package final class ChannelHub: Sendable {
 
     /// Takes what another node's hub has sent, or nil for a new link to it. A note of a later version is ignored.
     package func receive(_ bytes: [UInt8]?, from node: NodeID) {
-        defer { sendWaiting() }
+        state.withLock { $0.arrived.append((bytes, node)) }
+        takeArrived()
+    }
+
+    /// One thread at a time takes the notes, so that they keep their order.
+    private func takeArrived() {
+        guard state.withLock({ !exchange(&$0.isTaking, with: true) }) else { return }
+        func next(_ state: inout State) -> (bytes: [UInt8]?, node: NodeID)? {
+            let note = state.isResting ? nil : state.arrived.popFirst()
+            state.isTaking = note != nil
+            return note
+        }
+        while let note = state.withLock({ next(&$0) }) { take(note.bytes, from: note.node) }
+        sendWaiting()
+    }
+
+    private func take(_ bytes: [UInt8]?, from node: NodeID) {
         guard let bytes else { return state.withLock { greet(node, in: &$0) } }
         var reader = ByteReader(bytes)
         func answer(_ ticket: UInt64, with report: ChannelReport) {
@@ -279,7 +324,7 @@ package final class ChannelHub: Sendable {
             state.withLock { state in
                 if let heard = state.peers[node]?.heard, number != heard.number &+ 1 { noteGap(in: state) }
                 state.peers[node]?.heard?.number = number
-                answer(ticket, with: deliver(message, to: state.table))
+                answer(ticket, with: deliver(message, in: &state))
             }
         case .question(let ticket, let question): answer(ticket, with: state.withLock { $0.table.answer(question) })
         case .report(let ticket, let confirmed, let report):

@@ -35,8 +35,9 @@ package enum ChannelLimits {
     package static let nameBytes = 1_024
     /// The topics of one connection.
     package static let topics = 131_072
-    /// The bytes of a node's patterns, against all of which each message is matched.
-    package static let patternBytes = 64 << 10
+    /// The weight of a principal's patterns at a node, and that of all. Each message is matched against them.
+    package static let patternWeight = 64 << 10
+    static let nodePatternWeight = 2 * patternWeight
     /// The bytes by which a subscriber or a node may be behind.
     package static let backlogBytes = 32 << 20
     /// The names in one node's answer to PUBSUB.
@@ -119,6 +120,9 @@ extension ByteReader {
 extension Topic {
     package static let invalidations = "__redis__:invalidate"
     package static let failovers = "+switch-master"
+
+    /// The most comparisons that a pattern takes for each byte of a channel's name.
+    var weight: Int { max(1, KeyPattern(name).searchedBytes) }
 
     /// Whether only the node itself publishes on it.
     package var isOfNode: Bool {

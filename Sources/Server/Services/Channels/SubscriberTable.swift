@@ -2,6 +2,7 @@
 package import NIOCore
 import Synchronization
 import SynclineAccessCore
+package import SynclineLoopSupport
 import SynclinePrimitives
 
 /// A connection's inbox for messages. Any thread may fill it, and its loop empties it.
@@ -15,13 +16,25 @@ package final class Subscriber: Sendable {
     }
 
     let login: Login
+    private let budget: RequestBudget
     private let inbox = Mutex(Inbox())
     private let receiver: NIOLoopBound<([Delivery], Bool) -> Void>
 
     /// - Parameter receive: What is given the messages on the loop, and whether later ones were lost.
-    package init(as login: Login, on loop: any EventLoop, receive: @escaping ([Delivery], _ hasLoss: Bool) -> Void) {
+    package init(
+        as login: Login,
+        on loop: any EventLoop,
+        budget: RequestBudget = RequestBudget(),
+        receive: @escaping ([Delivery], _ hasLoss: Bool) -> Void
+    ) {
         self.login = login
+        self.budget = budget
         receiver = NIOLoopBound(receive, eventLoop: loop)
+    }
+
+    /// Calls `work` on its loop, after that has read its sockets.
+    func takeTurn(_ work: @escaping @Sendable () -> Void) {
+        receiver.eventLoop.execute { [budget, loop = receiver.eventLoop] in budget.turns(on: loop).take(work) }
     }
 
     /// Nil stands for lost messages, after which nothing is delivered.
@@ -52,22 +65,43 @@ package final class Subscriber: Sendable {
 struct SubscriberTable {
     private typealias Table = [[UInt8]: [ObjectIdentifier: Subscriber]]
 
+    /// The patterns of one principal, each with the number of its subscribers.
+    private struct Account {
+        var patterns: [[UInt8]: Int] = [:]
+        var weight = 0
+    }
+
+    /// What it takes to turn to the next pattern, in comparisons.
+    private static let stepsPerPattern = 16
+
     private var channels: Table = [:]
     private var patterns: Table = [:]
-    private var patternBytes = 0
+    private var patternWeight = 0
+    private var accounts: [String: Account] = [:]
 
-    /// Returns false if the node has no room for another pattern.
-    mutating func add(_ subscriber: Subscriber, to topic: Topic) -> Bool {
+    var anyPatternSubscriber: Subscriber? { patterns.first?.value.first?.value }
+
+    /// Returns the most comparisons that the patterns take for a channel.
+    func steps(toMatch channel: [UInt8]) -> Int { patternWeight * (channel.count + Self.stepsPerPattern) }
+
+    /// - Precondition: The subscriber does not have the topic yet.
+    mutating func add(_ subscriber: Subscriber, to topic: Topic) throws(Problem) {
         guard topic.isPattern else {
-            channels[topic.name, default: [:]][ObjectIdentifier(subscriber)] = subscriber
-            return true
+            return channels[topic.name, default: [:]][ObjectIdentifier(subscriber)] = subscriber
         }
-        if patterns[topic.name] == nil {
-            guard patternBytes + topic.name.count <= ChannelLimits.patternBytes else { return false }
-            patternBytes += topic.name.count
+        let principal = subscriber.login.name
+        let own = accounts[principal]?.patterns[topic.name] == nil ? topic.weight : 0
+        let common = patterns[topic.name] == nil ? topic.weight : 0
+        guard own + (accounts[principal]?.weight ?? 0) <= ChannelLimits.patternWeight else {
+            throw .tooManyPatterns(of: "a principal", limit: ChannelLimits.patternWeight)
         }
+        guard common + patternWeight <= ChannelLimits.nodePatternWeight else {
+            throw .tooManyPatterns(of: "all principals", limit: ChannelLimits.nodePatternWeight)
+        }
+        accounts[principal, default: Account()].weight += own
+        accounts[principal]?.patterns[topic.name, default: 0] += 1
+        patternWeight += common
         patterns[topic.name, default: [:]][ObjectIdentifier(subscriber)] = subscriber
-        return true
     }
 
     mutating func remove(_ subscriber: Subscriber, from topic: Topic) {
@@ -75,11 +109,17 @@ struct SubscriberTable {
         func leave(_ table: inout Table) -> Bool {
             table[topic.name]?[ObjectIdentifier(subscriber)] = nil
             guard table[topic.name]?.isEmpty == true else { return false }
-            table[topic.name] = nil
-            if table.count < table.capacity / 16 { table = table.filter { _ in true } }
+            table.removeAndShrink(topic.name)
             return true
         }
-        if !topic.isPattern { _ = leave(&channels) } else if leave(&patterns) { patternBytes -= topic.name.count }
+        guard topic.isPattern else { return _ = leave(&channels) }
+        if leave(&patterns) { patternWeight -= topic.weight }
+        let principal = subscriber.login.name
+        accounts[principal]?.patterns[topic.name]? -= 1
+        guard accounts[principal]?.patterns[topic.name] == 0 else { return }
+        accounts[principal]?.patterns.removeAndShrink(topic.name)
+        accounts[principal]?.weight -= topic.weight
+        if accounts[principal]?.weight == 0 { accounts[principal] = nil }
     }
 
     /// Shows each subscriber that may read the channel, with its pattern, and returns their number.
@@ -119,5 +159,19 @@ struct SubscriberTable {
             }
         }
         return ChannelReport(names: names.count <= ChannelLimits.listedNames ? names : nil)
+    }
+}
+
+extension Dictionary {
+    fileprivate mutating func removeAndShrink(_ key: Key) {
+        self[key] = nil
+        if count < capacity / 16 { self = filter { _ in true } }
+    }
+}
+
+extension Problem {
+    fileprivate static func tooManyPatterns(of owner: String, limit: Int) -> Problem {
+        let text = "the patterns of \(owner) at a node may have \(limit) bytes behind their first * or ["
+        return Problem(.limit, "\(text), and each counts as one at least, so use fewer")
     }
 }

@@ -209,6 +209,9 @@ package struct TransactionOverlay {
         return written.isEmpty ? result : .keys((keys + written).distinct)
     }
 
+    /// Counts work that takes as long as to copy so many bytes.
+    package mutating func count(bytes: Int) { touchedBytes += bytes }
+
     /// Returns how many bytes of values the requests have handled since the last call.
     mutating func takeTouchedBytes() -> Int {
         defer { touchedBytes = 0 }
