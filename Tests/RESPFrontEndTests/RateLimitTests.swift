@@ -45,6 +45,23 @@ struct RateLimitTests {
         #expect(try world.talk(as: "bob").say("CLIENT LIST").contains("throttled=1"))
     }
 
+    @Test("a subscriber gets its messages at its rate of bytes and in order", arguments: [1_000, 0])
+    func messages(bytes: UInt64) throws {
+        let world = try world(.init(operations: 5, bytes: bytes))
+        let listener = try world.talk(as: "ada")
+        try listener.say("SUBSCRIBE news")
+        try world.talk(as: "ada").say(gets(10))
+        let numbers = 100..<200
+        let padding = String(repeating: "v", count: 64)
+        try world.talk(as: "bob").say(numbers.map { "PUBLISH news \(padding)\($0)|" }.joined())
+        func heard() throws -> [Int] { try listener.heard().split(separator: padding).compactMap { Int($0.prefix(3)) } }
+        world.loop.advanceTime(by: .seconds(3))
+        let early = try heard()
+        #expect(bytes == 0 ? early.count == 100 : (30...42).contains(early.count))
+        world.loop.advanceTime(by: .seconds(10))
+        #expect(try early + heard() == Array(numbers))
+    }
+
     @Test("clients without a token share the account of their network")
     func addresses() throws {
         let world = CacheWorld(authenticator: Authenticator(rates: .init(operations: 2)))

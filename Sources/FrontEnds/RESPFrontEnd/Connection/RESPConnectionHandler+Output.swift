@@ -50,7 +50,7 @@ extension RESPConnectionHandler {
 
     func takeOutput() -> ByteBuffer {
         output.resetAsked()
-        channels?.backlog = Reservation()
+        if channels?.heldBytes == 0 { channels?.backlog = Reservation() }
         let unsent = exchange(&writer.buffer, with: ByteBuffer())
         charge(sent: unsent.readableBytes)
         return unsent

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import NIOCore
 import SynclineLoopSupport
 import SynclinePrimitives
 import SynclineServices
@@ -11,6 +12,9 @@ final class ChannelListener {
     private(set) var topics: Set<Topic> = []
     /// The budget for the messages that the client has not taken.
     var backlog = Reservation()
+    /// The messages that wait for the principal's rate.
+    private var held = CircularBuffer<Subscriber.Delivery>(initialCapacity: 0)
+    private(set) var heldBytes = 0
     private let subscriber: Subscriber
     private let hub: ChannelHub
     private let budget: RequestBudget
@@ -45,6 +49,22 @@ final class ChannelListener {
         topics = Set(Array(topics))
         reservation = Reservation()
         try? reservation.grow(to: bytes, from: budget)
+    }
+
+    func wants(_ delivery: Subscriber.Delivery) -> Bool {
+        topics.contains(Topic(delivery.pattern ?? delivery.message.channel, isPattern: delivery.pattern != nil))
+    }
+
+    func hold(_ delivery: Subscriber.Delivery) {
+        held.append(delivery)
+        heldBytes += delivery.message.bytes
+    }
+
+    func takeHeld() -> Subscriber.Delivery? {
+        guard let delivery = held.popFirst() else { return nil }
+        heldBytes -= delivery.message.bytes
+        if held.isEmpty { held = CircularBuffer(initialCapacity: 0) }
+        return delivery
     }
 
     func end() {

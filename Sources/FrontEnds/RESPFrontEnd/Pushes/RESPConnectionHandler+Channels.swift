@@ -75,30 +75,49 @@ extension RESPConnectionHandler {
 
     // MARK: Messages
 
-    /// Tells this connection alone, in the name of the node.
+    /// Tells this connection alone, in the name of the node and whatever its rate.
     func publish(_ text: String, on channel: String) {
-        receive([(ChannelMessage(channel: Array(channel.utf8), payload: Array(text.utf8)), nil)], hasLoss: false)
+        guard takesPushes, listens(to: channel) else { return }
+        send((ChannelMessage(channel: Array(channel.utf8), payload: Array(text.utf8)), nil))
     }
 
     private func receive(_ deliveries: [Subscriber.Delivery], hasLoss: Bool) {
         guard takesPushes, let channels else { return }
-        for (message, pattern) in deliveries
-        where channels.topics.contains(Topic(pattern ?? message.channel, isPattern: pattern != nil)) {
-            let behind = writer.buffer.readableBytes + message.bytes
+        for delivery in deliveries where channels.wants(delivery) {
+            let behind = writer.buffer.readableBytes + channels.heldBytes + delivery.message.bytes
             guard behind <= ChannelLimits.backlogBytes, (try? channels.backlog.grow(to: behind, from: budget)) != nil
             else {
                 return cutOff("is \(behind) bytes of messages behind, of \(ChannelLimits.backlogBytes) at most")
             }
-            deliver { writer in
-                writer.push(pattern == nil ? 3 : 4)
-                writer.bulk(pattern == nil ? "message" : "pmessage")
-                if let pattern { writer.bulk(pattern) }
-                writer.bulk(message.channel)
-                writer.bulk(message.payload)
-            }
+            if channels.heldBytes > 0 || awaitRate(for: channels) { channels.hold(delivery) } else { send(delivery) }
         }
         guard hasLoss else { return }
         flush()
         cutOff("may have missed messages")
+    }
+
+    /// Returns false if the principal is within its `rate-bytes`. Otherwise the held messages go on later. As with
+    /// commands, one passes each second, so that a busy connection of the principal does not starve this one.
+    private func awaitRate(for listener: ChannelListener) -> Bool {
+        guard let bucket = gate.meter?.bucket, let eventLoop,
+            case let debt = bucket.debt(afterBytes: writer.buffer.readableBytes, at: eventLoop.now), debt > .zero
+        else { return false }
+        eventLoop.assumeIsolated().scheduleTask(in: min(debt, CommandGate.longestHold)) { [self] in
+            while takesPushes, channels === listener, let delivery = listener.takeHeld() {
+                if listener.wants(delivery) { send(delivery) }
+                if listener.heldBytes > 0, awaitRate(for: listener) { return }
+            }
+        }
+        return true
+    }
+
+    private func send(_ delivery: Subscriber.Delivery) {
+        deliver { writer in
+            writer.push(delivery.pattern == nil ? 3 : 4)
+            writer.bulk(delivery.pattern == nil ? "message" : "pmessage")
+            if let pattern = delivery.pattern { writer.bulk(pattern) }
+            writer.bulk(delivery.message.channel)
+            writer.bulk(delivery.message.payload)
+        }
     }
 }

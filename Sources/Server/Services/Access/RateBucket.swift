@@ -17,14 +17,17 @@ package final class RateBucket: Sendable {
         let paidAt = Atomic<Int64>(.min)
 
         /// Returns the debt in nanoseconds.
-        func charge(_ amount: Int, at now: Int64) -> Int64 {
+        /// - Parameter isTrial: Whether nothing is charged.
+        func charge(_ amount: Int, at now: Int64, isTrial: Bool = false) -> Int64 {
             guard rate > 0 else { return 0 }
             let most = Self.burst + Self.longestDebt
             let cost = Int64(min(Double(amount) * 1e9 / Double(rate), Double(most)))
             while true {
                 let old = paidAt.load(ordering: .relaxed)
                 let new = min(max(old, now) + cost, now + most)
-                if cost == 0 || paidAt.compareExchange(expected: old, desired: new, ordering: .relaxed).exchanged {
+                if cost == 0 || isTrial
+                    || paidAt.compareExchange(expected: old, desired: new, ordering: .relaxed).exchanged
+                {
                     return max(0, new - now - Self.burst)
                 }
             }
@@ -54,6 +57,11 @@ package final class RateBucket: Sendable {
     package func charge(operations count: Int = 0, bytes size: Int = 0, at now: NIODeadline) -> TimeAmount {
         let now = Int64(now.uptimeNanoseconds)
         return .nanoseconds(max(operations.charge(count, at: now), bytes.charge(size, at: now)))
+    }
+
+    /// Returns the debt for bytes that the bucket will have once so many more are charged.
+    package func debt(afterBytes size: Int, at now: NIODeadline) -> TimeAmount {
+        .nanoseconds(bytes.charge(size, at: Int64(now.uptimeNanoseconds), isTrial: true))
     }
 
     /// Returns nil if the connections are not counted.
