@@ -150,7 +150,7 @@ let inner: [Target] = [
     module("Sources/Proof/SimFiles", ["Primitives", "Storage"]),
 
     cModule("Tests/Support/CSerialTests"),
-    module("Tests/Support/TestSupport", ["CSerialTests"], common),
+    module("Tests/Support/TestSupport", ["CSerialTests", "Primitives"], common),
     module("Tests/Support/ScriptTesting", ["Primitives"], common),
     tests("PrimitivesTests", ["Primitives"]),
     tests("RaftCoreTests", ["RaftCore", "Primitives"], server + planted),

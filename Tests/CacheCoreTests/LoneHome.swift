@@ -14,14 +14,17 @@ struct LoneHome {
     var unapplied: [(index: UInt64, command: CacheCommand)] = []
     var isLogFull = false
     var maxBytes = Int.max
+    var room = StoreRoom()
     var hasPeers = false
 
     var context: HomeContext {
         HomeContext(
             store: state.store,
+            transactions: state.transactions,
             now: .zero + .milliseconds(stamp),
             stamp: stamp,
             maxBytes: maxBytes,
+            room: room,
             knowsEviction: true,
             hasPeers: hasPeers,
             index: index

@@ -196,6 +196,7 @@ extension WorldHash {
         case .proposed: add(4 as UInt64)
         case .clearing: add(6 as UInt64)
         case .grouped: add(7 as UInt64)
+        case .awaitingRoom: add(8 as UInt64)
         case .applied(_, let isFirst):
             add(5 as UInt64)
             add(isFirst)

@@ -40,10 +40,11 @@ extension LoneHome {
     fileprivate func admits(_ cost: Int) -> Bool {
         let (key, value) = (CacheKey("n"), [UInt8](repeating: 1, count: cost - 1 - CacheEntry.overhead))
         let set = CacheOperation.set(value: value, expiry: .never, condition: .always, wantsOld: false)
-        let isTaken = home.refusal(WritePayload(set), key, state.store.absent, context) == nil
-        let part = TransactionPart([TransactionStep(key, [set])], bases: [])
-        #expect(home.refusal(part, context) == (isTaken ? nil : .outOfMemory))
-        return isTaken
+        var home = home
+        let (admission, demand) = home.judge(WritePayload(set), key, state.store.absent, context)
+        let inTransaction = home.demand(of: [TransactionStep(key, [set])], context)
+        #expect(inTransaction == demand)
+        return admission != .refused(.outOfMemory)
     }
 }
 
@@ -103,7 +104,7 @@ struct StoreEvictionTests {
         // The steps follow the hashes, so the first must end before this key.
         let last = (0..<100).map { CacheKey("last\($0)", in: 15) }.sorted { $0.hash > $1.hash }[0]
         store.put(last, [], 1, expiresAt: 9)
-        let steps = (0..<2).map { _ in evictor.choose(from: store, need: 1, limit: 0, at: 1) { _ in true }.map(\.key) }
+        let steps = (0..<2).map { _ in evictor.choose(from: store, need: 1, at: 1) { _ in true }.map(\.key) }
         #expect(steps == [[], [last]])
     }
 
@@ -125,7 +126,7 @@ struct StoreEvictionTests {
     }
 
     @Test(
-        "a value that nearly fills the shard displaces the others, and goes when it is the oldest",
+        "a value that nearly fills the store displaces the others, and goes when it is the oldest",
         arguments: [30_000, 49_600]
     )
     func largeValue(bytes: Int) {
@@ -145,7 +146,7 @@ struct StoreEvictionTests {
         for key in StoreKeys.plain(2_000) { store.put(key, [], 1) }
         for number in 0..<500 { store.put(CacheKey("s\(number)", in: 1), [], 9) }
         var evictor = StoreEvictor()
-        let victims = (0..<40).flatMap { _ in evictor.choose(from: store, need: 1, limit: 0, at: 9) { _ in true } }
+        let victims = (0..<40).flatMap { _ in evictor.choose(from: store, need: 1, at: 9) { _ in true } }
         #expect(victims.count == 40 && victims.allSatisfy { $0.key.database == .zero })
     }
 
@@ -204,16 +205,16 @@ struct StoreEvictionTests {
 
     @Test("waiting victims, a node's hits and a home's memory of them are bounded")
     func bounds() {
-        var (world, evictor, hits) = (LoneHome(policies: "allkeys-lru"), StoreEvictor(), RecentHits(isWanted: true))
-        world.fill(100..<101)
+        var evictor = StoreEvictor()
+        var hits = RecentHits(isWanted: true)
         let keys = StoreKeys.plain(StoreEvictor.maxPending)
         for (time, key) in keys.enumerated() {
-            if key == keys.last { #expect(evictor.need(world.state.store, limit: 0) == 100) }
+            if key == keys.last { #expect(!evictor.isSaturated) }
             evictor.begin(key, bytes: 0)
             evictor.uses.note(KeyTag(key.hash), at: UInt64(time), keys: 256)
             for _ in 0..<2 { hits.note(key.hash) }
         }
-        #expect(evictor.need(world.state.store, limit: 0) == 0)
+        #expect(evictor.isSaturated)
         let ages = keys.compactMap { evictor.uses.age(of: KeyTag($0.hash), at: UInt64(keys.count)) }
         #expect(ages.count == 256 && ages.suffix(50).elementsEqual((1...50).reversed()))
         let tags = hits.take().map(\.bits)

@@ -28,6 +28,11 @@ private struct Shard {
     @discardableResult
     mutating func commit(_ steps: TransactionStep...) -> TransactionAnswer? { apply(.commit(TransactionPart(steps))) }
 
+    @discardableResult
+    mutating func prepare(_ number: UInt64, isLast: Bool = false, _ steps: TransactionStep...) -> TransactionAnswer? {
+        apply(.piece(id(1), TransactionPiece(decider: .system, number: number, isLast: isLast), TransactionPart(steps)))
+    }
+
     func text(_ key: CacheKey) -> String? { state.current(key)?.value.map { String(decoding: $0, as: UTF8.self) } }
 }
 
@@ -110,17 +115,49 @@ struct TransactionStateTests {
 
     @Test("a commit beyond its bounds is refused before anything is sent")
     func validation() {
-        func refusal(_ steps: [TransactionStep], shards: Int = 1) -> TransactionRefusal? {
-            CacheTransaction(steps).validate(shardCount: shards)
-        }
+        func refusal(_ steps: [TransactionStep]) -> TransactionRefusal? { CacheTransaction(steps).validate() }
         let steps = (0...TransactionLimits.keys).map { TransactionStep(CacheKey("\($0)")) }
         #expect(refusal(steps) == .tooLarge && refusal(steps.dropLast()) == nil)
         #expect(refusal([TransactionStep(a), TransactionStep(b), TransactionStep(a)]) == .repeatedKey)
         #expect(refusal([TransactionStep(CacheKey(Array(repeating: 0, count: 4_097)))]) == .keyTooLong)
         #expect(refusal([TransactionStep(a, Array(repeating: .get, count: 65_537))]) == .tooLarge)
         let value = [UInt8](repeating: 0, count: CacheLimits.valueBytes)
-        let both = [TransactionStep(a, [.append(value)]), TransactionStep(b, [.append(value)])]
-        #expect(refusal(both) == .tooLarge && refusal(both, shards: 1_021) == nil)
+        let appends = Array(repeating: CacheOperation.append(value), count: 16)
+        #expect(refusal([TransactionStep(a, appends)]) == nil)
+        #expect(refusal([TransactionStep(a, appends), TransactionStep(b, [set("1")])]) == .tooLarge)
         #expect(refusal([TransactionStep(a, [.append(value + [0])])]) == .tooLarge)
+        let both = CacheTransaction([TransactionStep(a, [.append(value)]), TransactionStep(b, [.append(value)])])
+        #expect(!both.fitsEntries(of: .largest, shardCount: 1) && both.fitsEntries(of: .largest, shardCount: 1_021))
+    }
+
+    @Test("pieces count from their finish on, one by one, and as the first finish says", arguments: [true, false])
+    func pieces(isCommitted: Bool) throws {
+        var shard = Shard()
+        shard.prepare(0, TransactionStep(a, [set("1", .after(10))]), TransactionStep(b, [set("1", .after(10))]))
+        shard.stamp += 50
+        let answer = shard.prepare(1, isLast: true, TransactionStep(b, [.add(1)]))
+        #expect(answer == .done([StepOutcome([.count(2)], CacheVersion(index: 2))]), "no key expires between pieces")
+        shard.apply(.finish(id(1), isCommitted: isCommitted))
+        #expect(shard.text(a) == (isCommitted ? "1" : nil) && shard.text(b) == nil)
+        var writer = ByteWriter()
+        writer.put(shard.state.transactions)
+        let digest = shard.state.digest
+        var reader = ByteReader(writer.bytes)
+        try shard.state.decodeTransactions(&reader)
+        #expect(shard.state.digest == digest)
+        shard.apply(.finish(id(1), isCommitted: !isCommitted))
+        #expect(shard.text(b) == (isCommitted ? "2" : nil) && shard.state.transactions.preparedCount == 0)
+    }
+
+    @Test("a piece counts only behind the one before it, and a transaction only with its last")
+    func missingPieces() {
+        var shard = Shard()
+        #expect(shard.prepare(1, TransactionStep(a, [set("1")])) == .abandoned)
+        shard.prepare(0, TransactionStep(b, [set("1")]))
+        #expect(shard.prepare(2, TransactionStep(b, [set("2")])) == .abandoned)
+        #expect(shard.prepare(1, TransactionStep(a, [set("2")])) == .abandoned)
+        shard.apply(.finish(id(1), isCommitted: true))
+        #expect(shard.prepare(1, isLast: true, TransactionStep(b, [set("2")])) == .abandoned)
+        #expect(shard.state.store.count == 0 && shard.state.transactions.preparedCount == 0)
     }
 }

@@ -173,8 +173,8 @@ extension RealProcesses {
                 let header = try #require(try PeerFrame.header(answer))
                 let body = answer.dropFirst(FrameHeader.byteCount).prefix(header.bodyBytes)
                 let reply = try Handshake.decodeReply(header, body: Array(body))
-                // Level 6 needs version 17 of the peer protocol.
-                #expect(reply == .refused(.wrongVersion(min: 17, max: HandshakePolicy.maxVersion)))
+                // Level 7 needs version 18 of the peer protocol.
+                #expect(reply == .refused(.wrongVersion(min: 18, max: HandshakePolicy.maxVersion)))
                 try eventually("the node says so") { node.log.contains("no common protocol version") }
                 for member in cluster.nodes { try member.waitUntilReady() }
             }

@@ -71,7 +71,7 @@ struct ClusterCommandTests {
 
     @Test("the doctor names nodes that are down, missing copies and an unfinished upgrade")
     func doctor() throws {
-        func findings(_ states: String..., level: Int = 6, missing: Int = 0) throws -> [String] {
+        func findings(_ states: String..., level: Int = 7, missing: Int = 0) throws -> [String] {
             let nodes = states.enumerated().map { member("n\($0)", $1) }.joined(separator: ",")
             let status: NodeSample.Status = try decoded(
                 #"{"node":"n0","version":"1","cluster_id":"c","incarnation":1,"ready":true,"shards":[],"#
@@ -87,7 +87,7 @@ struct ClusterCommandTests {
         #expect(try findings("active", "active", "active", "down", missing: 1)[0] == #"warning ["n3"] Follow"#)
         #expect(try findings("active", "active", "active", "down") == [#"warning ["n3"] Bring "#])
         #expect(try findings("active", "active", "draining") == [#"warning ["n2"] Add a "#])
-        for level in 1...5 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
+        for level in 1...6 { #expect(try findings("active", level: level) == ["warning [] Run 's"]) }
     }
 
     @Test("the doctor names the zones, the shards that depend on one, and nodes without one")

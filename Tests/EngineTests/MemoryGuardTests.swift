@@ -23,21 +23,18 @@ struct MemoryGuardTests {
         #expect(pressure(50, after: .work) == .none)
     }
 
-    @Test("room is kept for loading the largest snapshot, and a refusal names the largest part of all loops")
+    @Test("a refusal names the largest part of all loops")
     func account() {
         var process = ProcessCalls()
         process.usedMemory = { 700 << 20 }
-        let memory = MemoryGuard(limit: 1_000 << 20, process: process)
+        let memory = MemoryGuard(limit: 820 << 20, process: process)
         #expect(memory.isTrimWorthwhile)
         var figures = MemoryFigures()
         figures[.queues] = 200 << 20
         figures[.store] = 140 << 20
-        for (snapshot, shortage) in [(290, nil), (310, Shortage.memoryLimit(largest: .queues)), (0, nil)] {
-            figures.largestSnapshot = snapshot << 20
-            for loop in 0..<2 { memory.account.note(figures, ofLoop: loop) }
-            _ = memory.look()
-            #expect(memory.shortage == shortage && !memory.isTrimWorthwhile)
-        }
+        for loop in 0..<2 { memory.account.note(figures, ofLoop: loop) }
+        _ = memory.look()
+        #expect(memory.shortage == .memoryLimit(largest: .queues) && !memory.isTrimWorthwhile)
     }
 
     @Test("where the limit is low, work under way has a larger part of it")

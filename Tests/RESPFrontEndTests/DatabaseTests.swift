@@ -59,7 +59,7 @@ struct DatabaseTests {
 
     @Test("a script may remove more listed keys than a transaction has, unless it fails or also stores a value")
     func sweep() throws {
-        let (talk, count) = (try CacheTalk(), TransactionLimits.keys + 1)
+        let (talk, count) = (try CacheTalk(), EntrySize.largest.keys + 1)
         for number in 0..<count { talk.cache.store(CacheKey("k\(number)"), [1]) }
         let clear = "local all = redis.call('KEYS', 'k*') local n = redis.call('DEL', 'k1', unpack(all)) "
         for (rest, wanted, left) in [

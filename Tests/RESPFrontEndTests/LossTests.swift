@@ -130,7 +130,7 @@ struct LossTests {
     @Test("a sweep that was interrupted keeps its tag, and one that ends leaves no entry that was written meanwhile")
     func sweep() throws {
         let talk = try CacheTalk(world)
-        let names = (0...TransactionLimits.keys).map { "k\($0)" }
+        let names = (0...EntrySize.largest.keys).map { "k\($0)" }
         for name in names { world.cache.store(CacheKey(name), [1]) }
         try talk.say("SADD tag " + names.joined(separator: " "))
         let script = "redis.call('DEL', unpack(redis.call('SMEMBERS', KEYS[1]))) return redis.call('DEL', KEYS[1])"

@@ -36,7 +36,7 @@ struct ScriptRunTests {
             if: .version(CacheVersion(index: 1)),
             [.remove(condition: .always, wantsOld: false)]
         )
-        #expect(talk.cache.commits == [CacheTransaction([step])])
+        #expect(talk.cache.commits.map(\.steps) == [[step]])
     }
 
     @Test("after a conflict a script takes its turn, and then has its keys held")
@@ -142,7 +142,7 @@ struct ScriptRunTests {
         #expect(try talk.heard().hasPrefix("-ERR Script killed by user with SCRIPT KILL..."))
         try talk.say(words: "EVAL", endless, "0")
         world.loop.advanceTime(by: .milliseconds(2))
-        #expect(try talk.heard() == "-LIMIT the script ran for more than 1 ms (request-timeout-ms); nothing was done/")
+        #expect(try talk.heard().hasPrefix("-LIMIT the script ran for more than 1 ms (request-timeout-ms) without"))
         #expect(try other.say("GET a|SCRIPT KILL") == "$-1/-NOTBUSY No scripts in execution right now./")
     }
 
@@ -180,16 +180,67 @@ struct ScriptRunTests {
         talk.cache.store(a, [UInt8](repeating: 0, count: CacheLimits.valueBytes))
         func run(_ script: String) throws -> String { try talk.say(words: "EVAL", script, "0") + talk.heardLater() }
         #expect(
-            try run("for i = 0, 4096 do redis.call('set', i, 1) end").hasPrefix("-LIMIT a transaction may have 4096")
+            try run("for i = 0, 4096 do redis.call('set', i, 1) end").hasPrefix("-LIMIT a transaction may have")
         )
         #expect(
             try run("for i = 1, 20 do redis.call('copy', 'a', i) end").hasPrefix("-LIMIT a transaction may read")
         )
         let memory = talk.world.services.configuration.budget
         let all = try #require(memory.take(memory.limit))
-        #expect(try run("redis.call('copy', 'a', 'b') redis.call('get', 'c')").hasPrefix("-BUSY large requests"))
+        #expect(try run("local s = ('x'):rep(1e6) redis.call('get', 'c')").hasPrefix("-BUSY large requests"))
         withExtendedLifetime(all) {}
         #expect(talk.cache.commits.allSatisfy { !$0.steps.contains(where: \.isWrite) })
+    }
+
+    @Test("a large script waits for room in the budget, and keeps none meanwhile")
+    func waitsForRoom() throws {
+        let talk = try CacheTalk()
+        talk.cache.store(a, [UInt8](repeating: 0, count: 2 << 20))
+        let memory = talk.world.services.configuration.budget
+        var most = memory.take(memory.limit - 3 << 20)
+        try talk.say(words: "EVAL", "redis.call('copy', 'a', 'b') return redis.call('exists', 'c')", "0")
+        for _ in 0..<10 { talk.world.loop.advanceTime(by: .seconds(1)) }
+        #expect(try talk.heard() == "" && memory.used == memory.limit - 3 << 20 && most.take() != nil)
+        talk.world.loop.advanceTime(by: .seconds(1))
+        #expect(try talk.heardLater() == ":0/" && talk.say("EXISTS b") == ":1/")
+    }
+
+    @Test("a script that keeps calling commands outlasts the timeout, but not for ever")
+    func keepsCalling() throws {
+        var configuration = RESPServerConfiguration()
+        configuration.requestTimeout = .milliseconds(1)
+        let talk = try CacheTalk(CacheWorld(configuration))
+        try talk.say(words: "EVAL", "while true do redis.call('get', 'a') end", "0")
+        talk.world.loop.advanceTime(by: .milliseconds(11))
+        #expect(try talk.heard() == "")
+        talk.world.loop.advanceTime(by: .milliseconds(2))
+        #expect(try talk.heard().hasPrefix("-LIMIT the script ran"))
+    }
+
+    @Test("a long script that has lost once has its keys held by their homes, and renews that hold")
+    func longAndHeld() throws {
+        let talk = try CacheTalk()
+        let script = "for n = 1, 3000 do redis.call('get', KEYS[1]) end return redis.call('incr', KEYS[1])"
+        try talk.say(words: "EVAL", script, "1", "a")
+        talk.cache.store(a, [0x35])
+        #expect(try talk.heardLater() == ":6/" && talk.cache.calls.contains("hold a") && talk.cache.renewals > 0)
+    }
+
+    @Test(
+        "only a script whose first write needs no room may overdraw a full store",
+        arguments: [
+            ("EVAL|redis.call('del', 'a') redis.call('set', 'b', 1)|0", true), ("RENAME|a|b", true),
+            ("COPY|a|b", false),
+            ("EVAL|redis.call('set', 'b', 1) redis.call('del', 'a')|0", false), ("MULTI\nDEL|a\nSET|b|1\nEXEC", false),
+        ]
+    )
+    func overdraft(commands: String, mayOverdraw: Bool) throws {
+        let talk = try CacheTalk()
+        talk.cache.store(a, [1])
+        for command in commands.split(separator: "\n") {
+            _ = try talk.say(command.split(separator: "|").map { Array($0.utf8) })
+        }
+        #expect(talk.cache.commits.map(\.beginsByRemoving) == [mayOverdraw])
     }
 
     @Test("a script can do what its caller can, and the keys of others are neither read nor listed")

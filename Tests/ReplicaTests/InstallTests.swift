@@ -3,6 +3,7 @@ import SynclineLockCore
 import SynclinePrimitives
 import SynclineRaftCore
 import SynclineReplica
+import SynclineTestSupport
 import Testing
 
 @Suite("A snapshot from the leader")
@@ -50,8 +51,36 @@ struct InstallTests {
         var replica = try follower()
         var effects = ReplicaEffects()
         let (metadata, bytes) = try snapshot(upTo: 3)
-        replica.step(.snapshotInstalled(from: leader, metadata, bytes: bytes), now: .zero, into: &effects)
-        #expect(replica.state.applied == LogIndex(3) && replica.raft.commitIndex == LogIndex(3))
+        replica.step(.snapshotInstalled(from: leader, metadata, ByteSource(bytes)), now: .zero, into: &effects)
+        let load = try #require(effects.snapshotLoad)
+        #expect(!replica.hasState && !effects.discarded.isEmpty && replica.salvage() == nil)
+        let append = AppendRequest(
+            term: Term(1),
+            previousIndex: .zero,
+            previousTerm: .zero,
+            entries: entries(2),
+            commit: LogIndex(2)
+        )
+        replica.step(.message(from: leader, .append(append)), now: .zero, into: &effects)
+        replica.step(.declineLeadership(true), now: .zero, into: &effects)
+        #expect(replica.state.applied == .zero && replica.raft.lastIndex == .zero)
+        replica.step(.snapshotLoaded(load.decode()), now: .zero, into: &effects)
+        #expect(replica.state.encoded() == bytes && replica.raft.commitIndex == LogIndex(3))
+        #expect(replica.hasState && replica.raft.reluctance == .asked)
+    }
+
+    @Test("a replica halts if the file fails after its old state has gone")
+    func unreadable() throws {
+        var replica = try follower()
+        var effects = ReplicaEffects()
+        let source = ByteSource(count: 9) { _ throws(DecodingError) in throw .unreadable(reason: "it is gone") }
+        replica.step(
+            .snapshotInstalled(from: leader, try snapshot(upTo: 3).metadata, source),
+            now: .zero,
+            into: &effects
+        )
+        replica.step(.snapshotLoaded(try #require(effects.snapshotLoad).decode()), now: .zero, into: &effects)
+        #expect(replica.halted?.contains("it is gone") == true && replica.raft.commitIndex == .zero)
     }
 
     @Test("while it was checked the log itself has caught up, uncommitted: its entries are applied, each once")
@@ -68,7 +97,7 @@ struct InstallTests {
         replica.step(.message(from: leader, .append(append)), now: .zero, into: &effects)
         #expect(replica.state.applied == .zero)
         let (metadata, bytes) = try snapshot(upTo: 3)
-        replica.step(.snapshotInstalled(from: leader, metadata, bytes: bytes), now: .zero, into: &effects)
+        replica.step(.snapshotInstalled(from: leader, metadata, ByteSource(bytes)), now: .zero, into: &effects)
         #expect(replica.state.applied == LogIndex(3) && replica.raft.commitIndex == LogIndex(3))
         #expect(replica.state.encoded() == bytes)
         var heartbeat = append
@@ -97,7 +126,7 @@ struct InstallTests {
             return effects.snapshotJob?.index
         }
         #expect(job(after: .message(from: leader, .append(append)), .snapshotWanted) == LogIndex(2))
-        #expect(job(after: .snapshotInstalled(from: leader, metadata, bytes: bytes)) == nil)
+        #expect(job(after: .snapshotInstalled(from: leader, metadata, ByteSource(bytes))) == nil)
         append.previousIndex = LogIndex(5)
         append.previousTerm = Term(1)
         append.entries = []

@@ -53,7 +53,9 @@ struct LevelTests {
 
     @Test("a level begins with the map if all know it, and otherwise when the last node has registered anew")
     func laterLevels() throws {
-        for (version, level) in [(UInt16(17), UInt64(6)), (16, 5), (10, 5), (9, 4), (8, 4), (7, 3), (6, 3), (5, 2)] {
+        for (version, level) in [
+            (UInt16(18), UInt64(7)), (17, 6), (16, 5), (10, 5), (9, 4), (8, 4), (7, 3), (6, 3), (5, 2),
+        ] {
             var solo = try leader()
             solo.step(.peerConnected(peer, version: version))
             _ = try solo.answer(.cluster(.finishUpgrade(without: [])))
@@ -62,8 +64,8 @@ struct LevelTests {
             var report = MemberReport()
             report.registration.incarnation = 2
             solo.step(.cluster(.report(from: peer, report)))
-            for _ in 0..<5 { solo.pass(milliseconds: 100) }
-            #expect(solo.replica.state.cluster.map?.level == 6)
+            for _ in 0..<6 { solo.pass(milliseconds: 100) }
+            #expect(solo.replica.state.cluster.map?.level == 7)
         }
     }
 

@@ -143,8 +143,8 @@ struct PipelinedWriteTests {
 
     @Test("each SET has its own refusal")
     func refusals() throws {
-        var shard = try Shard { $0.maxCacheBytes = 100 }
-        let large = set(String(repeating: "x", count: 101))
+        var shard = try Shard { $0.maxCacheBytes = 200 }
+        let large = set(String(repeating: "x", count: 201))
         let notices = shard.turn([(0, joined([write("a", large, 1), write("b", set("2"), 2)]))]).map(\.words)
         #expect(notices.count == 2 && notices[0].contains("outOfMemory") && notices[1].hasPrefix("[2] at"))
         shard.solo.step(.storageShort(.space))

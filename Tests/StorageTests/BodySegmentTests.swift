@@ -3,6 +3,7 @@ import Glibc
 import Synchronization
 import SynclinePrimitives
 import SynclineRaftCore
+import SynclineTestSupport
 import SynclineWire
 import Testing
 
@@ -37,7 +38,7 @@ import Testing
 
         let reopened = try directory.copy()
         let (state, loaded) = try SnapshotDirectory(try reopened.open(), settings: .small).load(shard, snapshot)
-        #expect(state == model.state)
+        #expect(state.all == model.state)
         #expect(loaded.infos == bodies.infos)
         try model.expectReadable(in: loaded)
     }
@@ -71,7 +72,7 @@ import Testing
         )
         let found = try #require(storage.shards.first)
         #expect(found.log.snapshot == recorded)
-        #expect(found.snapshotBytes == model.state)
+        #expect(found.snapshotBytes?.all == model.state)
         #expect(storage.warnings.isEmpty)
         try model.expectReadable(in: found.bodies)
         #expect(

@@ -2,6 +2,7 @@
 import Glibc
 import SynclinePrimitives
 import SynclineRaftCore
+import SynclineTestSupport
 import SynclineWire
 import Testing
 
@@ -73,7 +74,7 @@ import Testing
             do throws(StorageError) {
                 if let arriving {
                     let (state, bodies) = try snapshots.install(shard, arriving)
-                    #expect(state == model.state)
+                    #expect(state.all == model.state)
                     recorded = (arriving, bodies, model)
                 } else {
                     let taken = try snapshots.take(shard, model, previous: before.bodies)
@@ -99,7 +100,7 @@ import Testing
         let snapshots = SnapshotDirectory(try directory.open(calls: .unsynced), settings: .small)
         let recorded = setting.recorded
         let (state, bodies) = try snapshots.load(Self.shard, recorded.metadata)
-        #expect(state == recorded.model.state, comment)
+        #expect(state.all == recorded.model.state, comment)
         try recorded.model.expectReadable(in: bodies, comment)
         try snapshots.removeOrphans(Self.shard, keeping: recorded.metadata)
         var present = try snapshots.presentNames(Self.shard)

@@ -2,6 +2,7 @@
 import Glibc
 import SynclinePrimitives
 import SynclineRaftCore
+import SynclineTestSupport
 import SynclineWire
 import Testing
 
@@ -35,7 +36,7 @@ import Testing
         let snapshots = SnapshotDirectory(try directory.open())
         let snapshot = try snapshots.take(shard, 900, term: 4, Self.content)
         #expect(snapshot == metadata(900, term: 4, bytes: Self.stream))
-        #expect(try snapshots.load(shard, snapshot).state == Self.content)
+        #expect(try snapshots.load(shard, snapshot).state.all == Self.content)
         #expect(try snapshots.load(shard, snapshot).bodies.segments.isEmpty)
         #expect(try snapshots.list(shard) == [snapshot])
         for (offset, limit) in [(0, 1), (0, 262_144), (262_143, 2), (300_000, 1 << 20), (Self.size - 1, 9)] {
@@ -46,7 +47,7 @@ import Testing
         #expect(try snapshots.readChunk(shard, snapshot, offset: UInt64(Self.size), limit: 9).bytes == [])
         #expect(try snapshots.readChunk(shard, metadata(5, bytes: [1]), offset: 0, limit: 9).bytes == [])
         let empty = try snapshots.take(shard, 901, term: 4, [])
-        #expect(try snapshots.load(shard, empty).state == [])
+        #expect(try snapshots.load(shard, empty).state.all == [])
     }
 
     @Test("damage anywhere in the file is noticed, by the whole and by the chunk it is in") func damage() throws {
@@ -86,8 +87,8 @@ import Testing
         let snapshots = SnapshotDirectory(try directory.open())
         #expect(try snapshots.store(shard, chunk(snapshot, 0..<0)) == 150_000, "it survives a restart")
         #expect(try snapshots.store(shard, chunk(snapshot, 150_000..<Self.size)) == snapshot.size)
-        #expect(try snapshots.install(shard, snapshot).state == Self.content)
-        #expect(try snapshots.load(shard, snapshot).state == Self.content)
+        #expect(try snapshots.install(shard, snapshot).state.all == Self.content)
+        #expect(try snapshots.load(shard, snapshot).state.all == Self.content)
         #expect(try snapshots.readChunk(shard, snapshot, offset: 15, limit: 5).bytes == Array(Self.stream[15..<20]))
     }
 
@@ -177,14 +178,14 @@ import Testing
         disk.set(.fail(at: 0, code: ENOSPC))
         let snapshot = try snapshots.take(shard, 1, [1])
         #expect(disk.hasTripped)
-        #expect(try snapshots.load(shard, snapshot).state == [1])
+        #expect(try snapshots.load(shard, snapshot).state.all == [1])
     }
 
     @Test("a shard starts from its newest snapshot") func newest() throws {
         let (_, newer) = try prepare()
         let (found, warnings) = try start()
         #expect(found.log.snapshot == newer)
-        #expect(found.snapshotBytes == [8, 8, 8])
+        #expect(found.snapshotBytes?.all == [8, 8, 8])
         #expect(found.log.indexes == [9, 10])
         #expect(warnings.isEmpty)
     }
@@ -195,7 +196,7 @@ import Testing
         for _ in 0..<2 {
             let (found, warnings) = try start()
             #expect(found.log.snapshot == older)
-            #expect(found.snapshotBytes == [4, 4])
+            #expect(found.snapshotBytes?.all == [4, 4])
             #expect(found.log.indexes == [5, 6, 7, 8, 9, 10])
             #expect(warnings.count == 1)
         }

@@ -3,6 +3,7 @@ import Glibc
 import Synchronization
 import SynclinePrimitives
 import SynclineRaftCore
+import SynclineTestSupport
 import SynclineWire
 import Testing
 
@@ -58,7 +59,7 @@ import Testing
         -> BodyManifest
     {
         let (state, bodies) = try follower.install(shard, snapshot)
-        #expect(state == model.state)
+        #expect(state.all == model.state)
         try model.expectReadable(in: bodies)
         try follower.removeOlder(shard, than: snapshot)
         #expect(try follower.presentNames(shard) == follower.expectedNames(shard, snapshot, bodies))
@@ -248,7 +249,7 @@ import Testing
             let copy = try followerDirectory.copy()
             try disk.leave(folder, in: copy.folder(shard).path)
             let (state, bodies) = try SnapshotDirectory(try copy.open(nodeName: "node-1")).load(shard, snapshot)
-            #expect(state == model.state, "call \(call)")
+            #expect(state.all == model.state, "call \(call)")
             try model.expectReadable(in: bodies)
             TestDirectory.remove(folder)
             call += 1

@@ -51,12 +51,27 @@ struct TransactionFormatTests {
         return try reader.read()
     }
 
+    @Test("pieces, renewals and overdrafts come back as they were, and older nodes are not sent them")
+    func pieces() throws {
+        var step = steps[0]
+        step.mayOverdraw = true
+        let piece = TransactionPiece(decider: ShardID(3), number: 2, isLast: true)
+        let requests: [TransactionRequest] = [.piece(id, piece, [step], waits: true), .renew(id)]
+        let entry = CacheCommand.commit(.piece(id, piece, TransactionPart([step])))
+        #expect(try reread(requests) == requests && reread(entry) == entry)
+        #expect(
+            formatPin(requests, TransactionRequest.encode, TransactionRequest.init(decoding:)) == "9243a528 e7c3e768"
+        )
+        #expect(formatPin([entry], CacheCommand.encode, CacheCommand.init(decoding:)) == "522a10ee 1d867bfd")
+        #expect(requests.allSatisfy { Request.commit($0).replyInPlaceOfPeer(version: 17, isLeader: true) != nil })
+    }
+
     @Test("messages, entries, answers and the ledger come back as they were, and keep their bytes")
     func formats() throws {
         let responses: [CacheResponse] = [.commit(.crowded), .finished(id)]
         #expect(try reread(messages) == messages && reread(commands) == commands && reread(responses) == responses)
-        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 ada699bd")
-        #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "2f0fd8bd 4e53e1a5")
+        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 563270c5")
+        #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "2f0fd8bd db856a27")
         #expect(formatPin(responses, CacheResponse.encode, CacheResponse.init(decoding:)) == "96479003 492e5c8e")
 
         var (state, effects) = (CacheState(isWrittenBack: false), CacheEffects())
@@ -73,7 +88,7 @@ struct TransactionFormatTests {
         }
         #expect(
             formatPin([state.transactions], TransactionLedger.encode, TransactionLedger.init(decoding:))
-                == "ed62c530 375199ec"
+                == "ed62c530 dd33774b"
         )
     }
 

@@ -125,7 +125,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "A shard's store at {{ $labels.instance }} is nearly full of keys that cannot be evicted."
+          summary: "The store at {{ $labels.instance }} is nearly full of keys that cannot be evicted."
 
       - alert: SynclineDescriptorsHigh
         expr: syncline_process_open_fds / syncline_process_max_fds > 0.8

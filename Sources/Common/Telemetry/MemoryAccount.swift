@@ -6,16 +6,14 @@ package import SynclinePrimitives
 /// What a node, or one of its loops, holds in memory. The parts are estimates in bytes.
 package struct MemoryFigures: Sendable {
     private var parts: [MemoryPart: Int] = [:]
-    /// The bytes that count against `cache-store-bytes` in the node's replicas, and their share of that limit.
+    /// The bytes that count against `cache-store-bytes` in the node's replicas, and that limit.
     package var storeBytes = 0
     package var storeLimit = 0
     package var types = TypeFigures()
     /// Whether the node refuses new data for lack of memory.
     package var isFull = false
-    /// The share of its limit that the fullest shard has in keys that cannot be evicted. At 1, writes are refused.
-    package var fullestShare = 0.0
-    /// The size of the largest snapshot, which is in memory beside its state while it is loaded.
-    package var largestSnapshot = 0
+    /// The part of `storeBytes` that cannot be evicted.
+    package var keptStoreBytes = 0
 
     package init() {}
 
@@ -24,17 +22,18 @@ package struct MemoryFigures: Sendable {
         set { parts[part] = newValue }
     }
 
+    /// The share of the store's limit that cannot be evicted. At 1, writes are refused.
+    package var keptShare: Double { Double(keptStoreBytes) / Double(max(1, storeLimit)) }
     package var total: Int { parts.values.reduce(0, +) }
     package var largest: MemoryPart { MemoryPart.allCases.max { self[$0] < self[$1] } ?? .other }
 
     fileprivate mutating func add(_ other: MemoryFigures) {
         parts.merge(other.parts, uniquingKeysWith: +)
         storeBytes += other.storeBytes
-        storeLimit += other.storeLimit
+        storeLimit = max(storeLimit, other.storeLimit)
         types.add(other.types)
         isFull = isFull || other.isFull
-        fullestShare = max(fullestShare, other.fullestShare)
-        largestSnapshot = max(largestSnapshot, other.largestSnapshot)
+        keptStoreBytes += other.keptStoreBytes
     }
 
 }
@@ -85,13 +84,13 @@ package final class MemoryAccount: Sendable {
             PulledMetric("cache_store_bytes", "The size of the store in this node's replicas.") {
                 Double(self.figures(used: nil).storeBytes)
             },
-            PulledMetric("cache_store_limit_bytes", "The share of `cache-store-bytes` for this node's replicas.") {
+            PulledMetric("cache_store_limit_bytes", "The `cache-store-bytes` that holds for this node.") {
                 Double(self.figures(used: nil).storeLimit)
             },
             PulledMetric(
                 "cache_store_full_ratio",
-                "The share of the fullest shard's limit that is taken by keys that cannot be evicted."
-            ) { self.figures(used: nil).fullestShare },
+                "The share of the store's limit that is taken by keys that cannot be evicted."
+            ) { self.figures(used: nil).keptShare },
         ]
     }
 }

@@ -16,6 +16,8 @@ package enum DecodingError: Error, Equatable, Sendable, CustomStringConvertible 
     case trailingBytes
     /// A value outside what its field allows.
     case invalidValue(what: String)
+    /// A `ByteSource` cannot deliver the bytes.
+    case unreadable(reason: String)
 
     package var description: String {
         switch self {
@@ -26,6 +28,7 @@ package enum DecodingError: Error, Equatable, Sendable, CustomStringConvertible 
         case .invalidText: "a text is not UTF-8"
         case .trailingBytes: "bytes follow the end"
         case .invalidValue(let what): "\(what) is not valid"
+        case .unreadable(let reason): reason
         }
     }
 
@@ -38,6 +41,7 @@ package enum DecodingError: Error, Equatable, Sendable, CustomStringConvertible 
             "it was written by a newer version: upgrade this node"
         case .truncated, .limitExceeded, .invalidText, .trailingBytes, .invalidValue:
             "it is damaged, or was written by a newer version: upgrade this node"
+        case .unreadable: "check the disk"
         }
     }
 }
@@ -47,6 +51,18 @@ package final class ByteSink: Sendable {
     package let take: @Sendable ([UInt8]) -> Void
 
     package init(_ take: @escaping @Sendable ([UInt8]) -> Void) { self.take = take }
+}
+
+/// Bytes that are read piece by piece, so that they are never in memory as a whole.
+package final class ByteSource: Sendable {
+    package let count: Int
+    /// Returns one byte or more, from the offset on.
+    package let piece: @Sendable (_ offset: Int) throws(DecodingError) -> [UInt8]
+
+    package init(count: Int, piece: @escaping @Sendable (Int) throws(DecodingError) -> [UInt8]) {
+        self.count = count
+        self.piece = piece
+    }
 }
 
 /// Appends fixed-width little-endian numbers, LEB128 varints and length-prefixed bytes to an array.
@@ -168,9 +184,12 @@ package struct ByteWriter: Sendable {
 
 /// Reads what `ByteWriter` wrote, checking every bound. Works on a slice of an array without copying it.
 package struct ByteReader: Sendable {
-    package let bytes: [UInt8]
+    package private(set) var bytes: [UInt8]
     package private(set) var offset: Int
-    package let end: Int
+    private var end: Int
+    /// The source, and the number of its bytes that have not been fetched.
+    private var source: ByteSource?
+    private var unfetched = 0
 
     package init(_ bytes: [UInt8]) { self.init(bytes, from: 0, to: bytes.count) }
 
@@ -182,12 +201,42 @@ package struct ByteReader: Sendable {
         self.end = end
     }
 
-    package var remaining: Int { end - offset }
+    package init(_ source: ByteSource) {
+        self.init([])
+        self.source = source
+        unfetched = source.count
+    }
 
-    package var isAtEnd: Bool { offset == end }
+    package var remaining: Int { end - offset + unfetched }
+
+    package var isAtEnd: Bool { remaining == 0 }
+
+    @inline(__always) private mutating func need(_ length: Int) throws(DecodingError) {
+        if end - offset < length { try fetch(length) }
+    }
+
+    @inline(never) private mutating func fetch(_ length: Int) throws(DecodingError) {
+        guard let source, length <= remaining else { throw .truncated }
+        while end - offset < length {
+            let piece = try source.piece(source.count - unfetched)
+            invariant((1...unfetched).contains(piece.count), "a source has delivered a piece that it does not have")
+            bytes += piece
+            end += piece.count
+            unfetched -= piece.count
+        }
+    }
+
+    /// Lets the reader of a source forget what it has read, which moves all offsets. It mirrors `ByteWriter.spill`.
+    /// - Parameter kept: The number of bytes before the offset that are still needed.
+    @inline(__always) package mutating func release(keeping kept: Int = 0) {
+        guard source != nil, case let count = offset - kept, count >= max(1, end / 2) else { return }
+        bytes.removeFirst(count)
+        offset -= count
+        end -= count
+    }
 
     package mutating func u8() throws(DecodingError) -> UInt8 {
-        guard offset < end else { throw .truncated }
+        try need(1)
         defer { offset += 1 }
         return byte(offset)
     }
@@ -216,7 +265,7 @@ package struct ByteReader: Sendable {
     package mutating func u64() throws(DecodingError) -> UInt64 { try fixed() }
 
     private mutating func fixed<Value: FixedWidthInteger>() throws(DecodingError) -> Value {
-        guard remaining >= MemoryLayout<Value>.size else { throw .truncated }
+        try need(MemoryLayout<Value>.size)
         defer { offset += MemoryLayout<Value>.size }
         return bytes.withUnsafeBytes { Value(littleEndian: $0.loadUnaligned(fromByteOffset: offset, as: Value.self)) }
     }
@@ -236,7 +285,7 @@ package struct ByteReader: Sendable {
         var value: UInt64 = 0
         var shift: UInt64 = 0
         while true {
-            guard offset < end else { throw .truncated }
+            try need(1)
             let byte = byte(offset)
             offset += 1
             guard shift < 63 || byte <= 1 else { throw .invalidValue(what: "varint") }
@@ -254,15 +303,28 @@ package struct ByteReader: Sendable {
     }
 
     package mutating func raw(_ length: Int) throws(DecodingError) -> [UInt8] {
-        guard length >= 0, remaining >= length else { throw .truncated }
-        guard length > 0 else { return [] }
+        guard length >= 0 else { throw .truncated }
+        try need(length)
         defer { offset += length }
-        return bytes.withUnsafeBufferPointer { Array(UnsafeBufferPointer(rebasing: $0[offset..<(offset + length)])) }
+        return copy(offset..<offset + length)
+    }
+
+    /// The range must lie within what has been read or made sure of.
+    @inline(__always) package func copy(_ range: Range<Int>) -> [UInt8] {
+        range.isEmpty ? [] : bytes.withUnsafeBufferPointer { Array(UnsafeBufferPointer(rebasing: $0[range])) }
     }
 
     package mutating func skip(_ length: Int) throws(DecodingError) {
-        guard length >= 0, remaining >= length else { throw .truncated }
+        guard length >= 0 else { throw .truncated }
+        try need(length)
         offset += length
+    }
+
+    /// Skips the next byte if it is this one, and returns whether it was.
+    package mutating func skip(byte wanted: UInt8) throws(DecodingError) -> Bool {
+        guard try u8() != wanted else { return true }
+        offset -= 1
+        return false
     }
 
     package mutating func blob(limit: Int = .max, _ what: String = "bytes") throws(DecodingError) -> [UInt8] {
@@ -277,7 +339,7 @@ package struct ByteReader: Sendable {
         guard length <= UInt64(limit) else { throw .limitExceeded(what: what) }
         guard length <= UInt64(remaining) else { throw .truncated }
         let start = offset
-        offset += Int(length)
+        try skip(Int(length))
         guard let text = try? UTF8Span(validating: bytes.span.extracting(start..<offset)) else { throw .invalidText }
         return String(copying: text)
     }

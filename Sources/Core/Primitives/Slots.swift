@@ -175,6 +175,7 @@ extension Slots where Record: ByteCodable {
             while end < slot { appendVacant() }
             claim(slot)
             put(try reader.read(), at: slot)
+            reader.release()
         }
         while end < total { appendVacant() }
         try reader.require((0..<end).count(where: contains) == count, what)

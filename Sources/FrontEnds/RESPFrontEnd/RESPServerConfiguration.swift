@@ -52,11 +52,11 @@ package struct RESPServerConfiguration: Sendable {
     /// Connections above `maximumClients` that may be open for a moment, to be told why they are refused.
     package static let surplus = 32
 
-    /// The largest value, and several of the largest.
+    /// The largest value, and what a transaction may use, with room for the protocol's own bytes.
     package static let limits = RESPLimits(
         bulkBytes: CacheLimits.valueBytes,
-        commandBytes: 4 * CacheLimits.valueBytes,
-        arguments: 65_536
+        commandBytes: TransactionLimits.bytes + 32 << 20,
+        arguments: 2 * TransactionLimits.members + 8
     )
 
     package init(

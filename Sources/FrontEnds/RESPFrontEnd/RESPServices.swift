@@ -30,6 +30,7 @@ package final class RESPServices: CommandContext {
     let startedAt: NIODeadline
     package let logger: Logger
     let cutOffs = LogThrottle()
+    let limitLines = LogThrottle()
     let figures = CommandFigures()
 
     package init(

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Logging
 package import SynclineCacheCore
-import SynclineCollectionCore
 package import SynclineRESP
 package import SynclineServices
 
@@ -17,14 +16,18 @@ package protocol CommandContext: AnyObject, Sendable {
 }
 
 extension Command {
+    /// It leaves room for the keys of a transaction with their values. A collection's command may have more.
+    private static let maxWords = 1 << 18
+
     /// Parses a data command that the table has admitted. Of several mistakes it names the one that Redis names.
     package func parse(_ arguments: RESPArguments, in database: CacheDatabase, context: any CommandContext)
         throws(RedisError) -> ParsedCommand
     {
         guard let parser else { throw RedisError("'\(name)' cannot be answered here") }
         // The words of a command that is far too long are not even copied.
-        guard type == nil || arguments.count <= 2 + CollectionLimits.pushesPerMember * CollectionLimits.handledMembers
-        else { throw RedisError(CacheRefusal.operationTooLong) }
+        guard type != nil || arguments.count <= Self.maxWords else {
+            throw .limit("this command may have \(Self.maxWords) arguments; nothing was done")
+        }
         var words = Words(
             command: self,
             arguments: arguments,

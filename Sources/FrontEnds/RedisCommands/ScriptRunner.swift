@@ -21,7 +21,7 @@ final class ScriptRunner: ScriptRun {
 
     static let logLineBytes = 1_024
     /// The most members that become one Lua table, which is made without a pause.
-    static let maxMembers = 131_072
+    static let maxMembers = TransactionLimits.members
 
     private let host: ScriptHost
     private let context: any CommandContext

@@ -254,6 +254,10 @@ package final class EncryptingCachePort: CachePort {
 
     package func release(_ hold: TransactionHold) { inner.release(hold) }
 
+    package func renew(_ hold: TransactionHold, for time: Interval) { inner.renew(hold, for: time) }
+
+    package var maxTransactionKeys: Int { inner.maxTransactionKeys }
+
     package func isLogged(_ key: CacheKey) -> Bool { inner.isLogged(key) }
 
     package func suitsPeek(_ key: CacheKey) -> Bool { inner.suitsPeek(key) }

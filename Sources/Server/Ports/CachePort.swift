@@ -71,6 +71,12 @@ package protocol CachePort: AnyObject {
 
     func release(_ hold: TransactionHold)
 
+    /// Keeps the hold for so much longer, as long as further renewals follow within a second or two.
+    func renew(_ hold: TransactionHold, for time: Interval)
+
+    /// The most keys that `commit` takes at the cluster's feature level.
+    var maxTransactionKeys: Int { get }
+
     /// Reads the keys without waiting for any transaction. A value may be old or not yet committed, so it counts only
     /// as a condition of a commit. Nil stands for a key that has to be read in the usual way.
     func peek(_ keys: [CacheKey], maxBytes: Int, timeout: Interval, completion: @escaping ([LineData?]) -> Void)
@@ -392,5 +398,14 @@ package struct CachePage: Sendable, Equatable {
     package init(keys: [CacheKey], next: UInt64) {
         self.keys = keys
         self.next = next
+    }
+}
+
+extension CacheFailure {
+    package static func needsUpgrade(for things: String) -> CacheFailure {
+        unavailable(
+            reason: "\(things) need all nodes at this version (syncline cluster upgrade), and in a new "
+                + "cluster all founders must have started once"
+        )
     }
 }

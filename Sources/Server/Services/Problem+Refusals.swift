@@ -108,7 +108,7 @@ extension Problem {
             self = Problem(.invalid, "a key may have \(CacheLimits.keyBytes) bytes; nothing was done").asOwnLimit
         case .outOfMemory:
             let text =
-                "command not allowed when used memory > 'maxmemory'. The write does not fit into its shard's share of "
+                "command not allowed when used memory > 'maxmemory'. The write does not fit into "
                 + "cache-store-bytes beside the keys that cache-store-policy keeps (all, if the nodes differ in it)."
             self.init(.oom, text)
         case .fenced: self.init(.fenced, "\(Self.outdated); nothing was done")
@@ -123,8 +123,8 @@ extension Problem {
         case .operationTooLong:
             self.init(
                 .limit,
-                "a command may have \(CollectionLimits.handledMembers) members, or four times as many in a push, "
-                    + "and store 8 MiB, so split it; nothing was done"
+                "a command may have \(TransactionLimits.members) members and \(TransactionLimits.bytes >> 20) MiB; "
+                    + "nothing was done"
             )
         case .encrypted:
             self.init(.unsupported, "a key with an encrypted prefix cannot have a collection; nothing was done")

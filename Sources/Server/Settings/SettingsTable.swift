@@ -301,8 +301,8 @@ extension SettingDefinition {
             ),
         Self("cache-store-bytes", .bytes((1 << 20)...(1 << 40)), default: "1GiB")
             .common(
-                "The limit on the keys and values that the cluster stores, like Redis' `maxmemory`. Each shard "
-                    + "has an equal share. With `--memory redis` it limits what the shards keep beside Redis."
+                "The limit on the keys and values that a node stores in all its shards, like Redis\' "
+                    + "`maxmemory`. With `--memory redis` it limits what the shards keep beside Redis."
             ),
         Self("cache-store-policy", .text(maximumBytes: 4096), default: "noeviction")
             .common(

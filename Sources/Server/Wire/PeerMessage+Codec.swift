@@ -46,6 +46,7 @@ extension PeerMessage: ByteCodable {
         case .sealing(let claims): writer.put(Byte(27), claims)
         case .pulse(let pulse): writer.put(Byte(28), pulse)
         case .channels(let message): writer.put(Byte(29), Blob(message))
+        case .store(let report): writer.put(Byte(30), report)
         }
     }
 
@@ -87,6 +88,7 @@ extension PeerMessage: ByteCodable {
         case 27: self = try .sealing(reader.read())
         case 28: self = try .pulse(reader.read())
         case 29: self = try .channels(reader.blob())
+        case 30: self = try .store(reader.read())
         case let tag: throw .unknownTag(what: "peer message", value: UInt64(tag))
         }
     }

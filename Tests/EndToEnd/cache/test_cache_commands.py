@@ -100,23 +100,25 @@ def test_a_node_does_not_start_with_an_unknown_order():
 
 
 def fill_pages(client, count):
+    client.socket.settimeout(120)
     for first in range(0, count, 2500):
         client.must("MSET", *[word for number in range(first, first + 2500) for word in (f"page:{number}", 1)])
 
 
-@pytest.mark.parametrize("way, number", [("batches", 0), ("singly", 1), ("scan", 1)])
-def test_a_script_clears_a_prefix_of_100_000_keys(client, way, number):
+# The last has more keys than a transaction may have, and than KEYS returns.
+@pytest.mark.parametrize("way, number, count", [("batches", 0, 100_000), ("singly", 1, 100_000), ("scan", 1, 102_500)])
+def test_a_script_clears_a_prefix_of_100_000_keys(client, way, number, count):
     ask(client, f"SELECT 2|SET page:1 1|SELECT {number}|SET kept 1")
-    fill_pages(client, 100_000)
-    same(client("EVAL", CLEARING[way] + " return n", 0, "page:*"), 100_000)
+    fill_pages(client, count)
+    same(client("EVAL", CLEARING[way] + " return n", 0, "page:*"), count)
     same(ask(client, "DBSIZE|GET kept|SELECT 2|GET page:1"), [1, "1", "OK", "1"])
 
 
 def test_a_script_that_also_writes_keeps_the_bounds_of_a_transaction(client):
-    fill_pages(client, 5000)
-    refused(client("EVAL", CLEARING["batches"] + " redis.call('SET', 'cleared', n)", 0, "page:*"), "LIMIT",
-            "4096")
-    same(ask(client, "DBSIZE|GET cleared"), [5000, None])
+    fill_pages(client, 102_500)
+    refused(client("EVAL", CLEARING["scan"] + " redis.call('SET', 'cleared', n)", 0, "page:*"), "LIMIT",
+            "100000")
+    same(ask(client, "DBSIZE|GET cleared"), [102_500, None])
 
 
 def test_a_transaction_appends_300_lines_to_a_large_value(client):

@@ -15,7 +15,7 @@ from support.certificates import settled
 from support.growth import begun
 
 POLICY = "allkeys-lru,lock:=noeviction,lock:soft:=allkeys-lru,session:=volatile-lru,soon:=volatile-ttl"
-# With a key of 16 bytes and 48 more, a value counts as 1 KiB. Each of the two shards has room for half of ROOM.
+# With a key of 16 bytes and 48 more, a value counts as 1 KiB. The store has room for ROOM of them.
 VALUE, ROOM = "v" * 960, 1024
 FLAGS = ["--shards", 2, "--cache-store-bytes", "1MiB", "--snapshot-log-bytes", "1MiB",
          "--request-timeout-ms", 20_000]
@@ -202,12 +202,23 @@ def test_a_large_value_gets_room(client):
     same(client("STRLEN", "large"), 400 * 1024)
 
 
-def test_a_value_beyond_a_shards_share_is_refused_and_evicts_nothing(client):
+def test_a_write_beyond_the_store_is_refused_and_evicts_nothing(client):
     keys = names("page:", ROOM // 2)
     store(client, keys, VALUE)
-    refused(client("SET", keys[0], "x" * 600 * 1024), *OOM)
+    refused(client("SET", keys[0], "x" * 2**20), *OOM)
+    refused(client("MSET", *[word for key in names("large:", 10_000) for word in (key, "x" * 100)]), *OOM)
     store(client, keys[-20:], VALUE, "XX")
     same((left(client), client("GET", keys[0])), (keys, VALUE))
+
+
+def test_renaming_a_large_collection_needs_no_room(client):
+    keys = names("page:", ROOM // 8)
+    store(client, keys, VALUE)
+    client.must("RPUSH", "lock:0", *["x"] * 10_000)
+    client.must("RPUSH", "lock:0", *["x" * 100_000] * 4)
+    for number in range(8):
+        client.must("RENAME", f"lock:{number}", f"lock:{number + 1}")
+    same((client("LLEN", "lock:8"), client("EXISTS", *keys)), (10_004, len(keys)))
 
 
 def test_transactions_write_into_a_full_store(client):

@@ -8,7 +8,7 @@ import pytest
 from harness import HOST, Cluster, eventually, fields, program, run, same
 from support.backups import backup, restore
 from support.bank import transaction
-from support.cache import ask, broadcast, database, pipeline, refused, store, told
+from support.cache import ask, broadcast, database, pipeline, refused, told
 from support.certificates import metric, settled
 from support.data_types import contents, fill_collections
 from support.crowd import crowd, together
@@ -68,17 +68,6 @@ def test_pipelines_keep_their_order_while_they_compete_for_a_key(cluster):
         same(sorted(places), list(range(1, 201)))
 
 
-def test_a_script_deletes_more_tagged_keys_than_a_transaction_may_have(cluster):
-    client, keys = cluster[0].resp(), [f"page:{number}" for number in range(5_000)]
-    store(client, [*keys, "kept"], 1)
-    client.must("SADD", "tag", *keys)
-    sweep = "local keys = redis.call('SMEMBERS', 'tag') redis.call('DEL', 'tag', unpack(keys))"
-    refused(client("EVAL", sweep + " redis.call('SADD', 'other', 1)", 0), "LIMIT", "4096 keys")
-    same(client("DBSIZE"), 5_002)
-    client.must("EVAL", sweep, 0)
-    same(client("KEYS", "*"), ["kept"])
-
-
 def test_expiry_databases_scans_and_http_know_the_types(cluster):
     node = cluster[0]
     client = node.resp()
@@ -104,9 +93,7 @@ def test_long_answers_arrive_whole_and_each_limit_is_named(cluster):
     pipeline(client, [("RPUSH", "long", f"{number}{MIB}") for number in range(10)])
     for node in cluster:
         assert node.resp()("LRANGE", "long", 0, -1) == [f"{number}{MIB}" for number in range(10)]
-    refused(client("SADD", "wide", *range(8_193)), "LIMIT", "8192 members")
-    for command in ("LPOP", "long", 10), ("RENAME", "long", "other"), ("RPUSH", "long", *[MIB] * 9):
-        refused(client(*command), "", "8 MiB")
+    refused(client("LPOP", "long", 10), "", "8 MiB")
     same(ask(client, "LLEN long|DBSIZE"), [10, 1])
     same([answer[0] for answer in pipeline(client, [("LPOP", "long")] * 10)], list("0123456789"))
 
@@ -117,30 +104,20 @@ def test_large_sets_are_merged_and_more_work_than_that_is_refused(cluster):
         client.must("SADD", key, *range(first, first + 8_000))
     for command, expected in ("SUNION", one | other), ("SINTER", one & other), ("SDIFF", one - other):
         assert sorted(map(int, client.must(command, "a", "b"))) == sorted(expected)
-    refused(client("SUNION", *["a"] * 17), "LIMIT", "262144 members")
-    refused(client("ZUNIONSTORE", "z", 1, "a"), "LIMIT", "8192 of sorted sets")
+    refused(client("SUNION", *["a"] * 132), "LIMIT", "2097152 members")
+    same(client("ZUNIONSTORE", "z", 2, "a", "b"), 24_000)
+    refused(client("ZUNIONSTORE", "z", 9, *["a"] * 9), "LIMIT", "131072 of sorted sets")
     refused(client("BLPOP", *range(1_025), 1), "LIMIT", "1024 keys")
     refused(client("BITFIELD", "bits", *["GET", "u8", 0] * 4_097), "LIMIT", "4096 steps")
-    refused(client("RPUSH", "list", *range(32_769)), "LIMIT", "in a push")
-    for _ in range(5):
-        client.must("RPUSH", "list", *range(32_768))
-    refused(client("EVAL", "return redis.call('LRANGE', 'list', 0, 131072)", 0), "LIMIT", "131072 members")
 
 
-def test_a_transaction_may_change_as_many_members_of_a_shard_as_one_command(cluster):
-    client, first = cluster[0].resp(), ["SADD", "s", *range(8_191)]
-    refused(transaction(client, first, ["SREM", "s", 1, 2]), "LIMIT", "8192 members")
-    same(transaction(client, first, ["SREM", "s", 1]), [8_191, 1])
-    refused(transaction(client, *[["RPUSH", "l", *range(32_000)]] * 9), "LIMIT", "65536 in all")
-
-
-def test_a_list_borrows_the_room_of_other_shards_and_can_be_emptied_when_that_is_used_up():
+def test_a_list_may_fill_the_whole_store_and_can_be_emptied_when_that_is_used_up():
     with Cluster(1, flags=["--shards", 4, "--cache-store-bytes", "8MiB"]) as cluster:
         cluster.start()
         begun(cluster)
         client, job = cluster[0].resp(), "x" * 2**16
         for _ in range(80):
-            eventually("there is room", lambda: isinstance(client("RPUSH", "jobs", job), int))
+            client.must("RPUSH", "jobs", job)
         refused([client("RPUSH", "jobs", job) for _ in range(40)][-1], "OOM")
         assert ask(client, "RPOPLPUSH jobs jobs|RPOPLPUSH jobs active|LPOP jobs|LTRIM jobs 0 1") == [job] * 3 + ["OK"]
         same(client("RPUSH", "jobs", job), 3)
@@ -153,7 +130,7 @@ def test_eviction_takes_whole_collections():
         begun(cluster)
         client = cluster[0].resp()
         for number in range(40):
-            eventually("there is room", lambda: client("RPUSH", number, *["x" * 500] * 300) == 300)
+            client.must("RPUSH", number, *["x" * 500] * 300)
         eventually("some are evicted", lambda: client("DBSIZE") < 30)
         same({client("LLEN", number) for number in range(40)}, {0, 300})
 

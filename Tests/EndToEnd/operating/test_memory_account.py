@@ -39,7 +39,7 @@ def test_the_parts_follow_the_data_up_and_down():
         report = node.http("GET", "/v1/cluster/overview").json["nodes"][0]["report"]
         same((report["memory_store_bytes"], report["store_full_percent"]), (1_000_000, 95))
         said = doctor(node)
-        assert "fill 95 % of a shard's store" in said and "for cached copies" in said, said
+        assert "fill 95 % of the store" in said and "for cached copies" in said, said
         pipeline(client, [("FLUSHALL",), ("QUEUE.PURGE", "jobs"), ("SESSION.CLOSE", "s")])
         eventually("the parts have shrunk", lambda: max(map(parts(node).get, grown)) < 300_000)
 

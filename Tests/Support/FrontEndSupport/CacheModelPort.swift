@@ -6,6 +6,9 @@ import SynclinePrimitives
 
 /// A cache of one node in memory: what a front end meets when nothing goes wrong, and what a test makes go wrong.
 final class CacheModelPort: CachePort {
+    /// It is that of older nodes, so that a test can exceed it quickly.
+    var maxTransactionKeys = EntrySize.largest.keys
+    private(set) var renewals = 0
     var uses: [CacheKey] = []
     struct Entry {
         var value: [UInt8]
@@ -217,7 +220,7 @@ final class CacheModelPort: CachePort {
     }
 
     private func carryOut(_ commit: CacheTransaction) -> CacheTransactionResult {
-        if let refusal = commit.validate(shardCount: 4) ?? commitRefusal { return .refused(refusal) }
+        if let refusal = commit.validate() ?? commitRefusal { return .refused(refusal) }
         if hasOldNodes, commit.steps.count > 1, commit.steps.contains(where: \.isWrite) {
             return .refused(.needsUpgrade)
         }
@@ -255,6 +258,8 @@ final class CacheModelPort: CachePort {
     }
 
     func release(_ hold: TransactionHold) { openHolds.remove(hold) }
+
+    func renew(_ hold: TransactionHold, for time: Interval) { renewals += 1 }
 
     func isLogged(_ key: CacheKey) -> Bool { !isOwner }
 

@@ -80,7 +80,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: { severity: warning, job: syncline, instance: a }
-            exp_annotations: { summary: "A shard's store at a is nearly full of keys that cannot be evicted." }
+            exp_annotations: { summary: "The store at a is nearly full of keys that cannot be evicted." }
   - interval: 1m
     input_series:
       - { series: 'syncline_cache_store_full_ratio{job="syncline",instance="a"}', values: '0.89x40' }

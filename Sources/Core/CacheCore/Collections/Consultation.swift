@@ -36,6 +36,24 @@ package struct HomeFinding: Sendable, Equatable {
     var isChange = false
     /// Whether further members of the answer have to be asked for.
     package var hasMore = false
+
+    /// The number of members that the asker has, which are those of the answer or else of the collection itself.
+    package var memberCount: Int {
+        if case .members(let members) = answer { members.count } else { collection?.count ?? 0 }
+    }
+
+    /// Adds the next page.
+    package mutating func append(_ page: HomeFinding) {
+        copy = page.copy
+        hasMore = page.hasMore
+        if case .members(var members) = answer, case .members(let more) = page.answer {
+            members.append(more)
+            answer = .members(members)
+        } else if let slice = page.collection, !slice.isStub, collection?.isStub == false {
+            let extended = CollectionOperation(slice.type, .extend(slice.value)).evaluate(on: collection?.value)
+            for edit in extended.edits { _ = collection?.apply(edit) }
+        }
+    }
 }
 
 package enum Finding: Sendable {

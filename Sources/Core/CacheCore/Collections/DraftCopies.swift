@@ -32,9 +32,10 @@ package struct DraftCopies: Sendable {
         guard var collection = question.copy.map({ $0.term == term ? copies[$0.number]?.collection : nil }) ?? stored
         else { return nil }
         let limit = CollectionLimits().writeBytes
-        guard let operation = question.operation else {
-            return collection.bytes <= limit ? HomeFinding(answer: .done, collection: collection) : nil
+        if question.operation == nil, collection.bytes <= limit {
+            return HomeFinding(answer: .done, collection: collection)
         }
+        let operation = question.operation ?? CollectionOperation(collection.type, .count)
         let (answer, edits) = operation.evaluate(on: collection.value)
         for edit in edits { _ = collection.apply(edit) }
         var finding = HomeFinding(
@@ -42,7 +43,12 @@ package struct DraftCopies: Sendable {
             collection: collection.exists ? collection.stub : nil,
             isChange: !edits.isEmpty
         )
-        if case .members(var members) = answer, edits.isEmpty {
+        if question.operation == nil {
+            let most = CollectionLimits.handledMembers
+            let slice = collection.value.slice(from: question.skipped, maxMembers: most, maxBytes: Self.pageBytes)
+            finding.collection = CacheCollection(slice)
+            finding.hasMore = question.skipped + slice.count < collection.count
+        } else if case .members(var members) = answer, edits.isEmpty {
             _ = members.takeFirst(question.skipped, maxBytes: .max)
             finding.answer = .members(members.takeFirst(Self.pageMembers, maxBytes: Self.pageBytes))
             finding.hasMore = members.count > 0

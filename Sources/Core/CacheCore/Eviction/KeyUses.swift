@@ -37,21 +37,20 @@ struct RecentHits: Sendable {
     }
 }
 
-/// The times at which a shard's keys were last read, as its home has learned them. Times are log indexes, so that they
-/// compare with versions, which say when keys were last written.
+/// The times at which a shard's keys were last read, as its home has learned them. They are in cluster milliseconds.
 struct KeyUses: Sendable {
     private static var partBits: Int { 4 }
 
     /// The parts, each of which grows by itself.
     private var parts: [UseTable] = []
 
-    func age(of tag: KeyTag, at index: UInt64) -> UInt64? {
-        parts.isEmpty ? nil : parts[Self.part(tag)].age(of: tag, at: index)
+    func age(of tag: KeyTag, at stamp: UInt64) -> UInt64? {
+        parts.isEmpty ? nil : parts[Self.part(tag)].age(of: tag, at: stamp)
     }
 
-    mutating func note(_ tag: KeyTag, at index: UInt64, keys: Int) {
+    mutating func note(_ tag: KeyTag, at stamp: UInt64, keys: Int) {
         if parts.isEmpty { parts = Array(repeating: UseTable(), count: 1 << Self.partBits) }
-        parts[Self.part(tag)].note(tag, at: index, keys: keys >> Self.partBits)
+        parts[Self.part(tag)].note(tag, at: stamp, keys: keys >> Self.partBits)
     }
 
     /// Forgets all uses when the store has lost most of its keys, since it is then far from evicting.
@@ -81,17 +80,17 @@ private struct UseTable: Sendable {
     }
 
     /// Returns nil if no read of the key is remembered.
-    func age(of tag: KeyTag, at index: UInt64) -> UInt64? {
+    func age(of tag: KeyTag, at stamp: UInt64) -> UInt64? {
         guard !cells.isEmpty, let place = group(tag.bits).first(where: { cells[$0].tag == tag.bits }) else {
             return nil
         }
-        return UInt64(UInt32(truncatingIfNeeded: index) &- cells[place].time)
+        return UInt64(UInt32(truncatingIfNeeded: stamp) &- cells[place].time)
     }
 
     /// - Parameter keys: The number of keys beyond which the table does not grow.
-    mutating func note(_ tag: KeyTag, at index: UInt64, keys: Int) {
+    mutating func note(_ tag: KeyTag, at stamp: UInt64, keys: Int) {
         if cells.isEmpty { cells = Array(repeating: Cell(), count: Self.ways) }
-        let now = UInt32(truncatingIfNeeded: index)
+        let now = UInt32(truncatingIfNeeded: stamp)
         var oldest = group(tag.bits).lowerBound
         for place in group(tag.bits) {
             if cells[place].tag == tag.bits || cells[place].tag == 0 {
@@ -106,6 +105,6 @@ private struct UseTable: Sendable {
         for cell in old where cell.tag != 0 {
             note(KeyTag(UInt64(cell.tag)), at: UInt64(cell.time), keys: 0)
         }
-        note(tag, at: index, keys: keys)
+        note(tag, at: stamp, keys: keys)
     }
 }

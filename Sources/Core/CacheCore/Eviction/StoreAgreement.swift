@@ -4,7 +4,7 @@ package import SynclinePrimitives
 /// A node's settings of the store, which it tells each home.
 package struct StoreTerms: Sendable, Equatable, ByteCodable {
     let policies: StorePolicies
-    /// The limit of one shard.
+    /// The node's limit, divided by the number of shards as older nodes expect it.
     let bytes: Int
 
     package init(policies: StorePolicies, bytes: Int) {
@@ -31,7 +31,7 @@ struct StoreAgreement: Sendable {
     }
 
     private var votes = OrderedMap<CacheMember, Vote>()
-    /// The limit of the shard, or nil if all nodes have the home's.
+    /// The limit in the unit of `StoreTerms`, or nil if all nodes have the home's.
     private(set) var limit: Int?
     private(set) var otherPolicies: [StorePolicies] = []
     /// The first node whose policies or limit are not the home's.
@@ -42,8 +42,14 @@ struct StoreAgreement: Sendable {
 
     var count: Int { votes.count }
 
-    mutating func note(_ terms: StoreTerms?, digest: UInt64, of member: CacheMember, _ context: HomeContext) {
-        ownBytes = context.maxBytes
+    mutating func note(
+        _ terms: StoreTerms?,
+        digest: UInt64,
+        of member: CacheMember,
+        shards: Int,
+        _ context: HomeContext
+    ) {
+        ownBytes = context.maxBytes / shards
         votes[member] = Vote(
             bytes: terms?.bytes,
             otherPolicies: digest == context.store.policies.digest ? nil : terms?.policies ?? StorePolicies.none

@@ -1,50 +1,174 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
+import SynclinePrimitives
 
-/// Says which writes the store has no room for.
+/// What a write asks of the store.
+struct StoreDemand: Sendable, Equatable {
+    /// The bytes that it stores, and those that the store releases for them.
+    var bytes = 0
+    var replaced = 0
+    /// The bytes by which the store may exceed its limit for it.
+    var overdraft = 0
+
+    var growth: Int { max(0, bytes - replaced) }
+
+    /// Adds the operations of one key.
+    /// - Parameter held: The size of the key's value, if it has one.
+    mutating func add(
+        _ operations: some Sequence<CacheOperation>,
+        on key: CacheKey,
+        holding held: @autoclosure () -> Int?,
+        countsMoves: Bool = false
+    ) {
+        var length: Int?
+        var added = 0
+        var replaces = false
+        for operation in operations {
+            switch operation {
+            case .append(let suffix): added += suffix.count
+            case .collection(let inner): if inner.addsContent, countsMoves || !inner.isMove { added += inner.bytes }
+            case .remove: replaces = replaces || length == nil && added == 0
+            default:
+                guard operation.storesValue else { continue }
+                length = max(length ?? 0, operation.storedBytes)
+                replaces = replaces || operation.replacesValue
+            }
+        }
+        guard length != nil || added > 0 else { return }
+        let entry = key.bytes.count + CacheEntry.overhead
+        let held = held()
+        bytes += entry + max(length ?? 0, replaces ? 0 : held ?? 0) + added
+        replaced += held.map { entry + $0 } ?? 0
+    }
+}
+
+enum Admission: Equatable {
+    case taken
+    /// It fits once the writes before it are applied, or once eviction has caught up.
+    case waits
+    case refused(CacheRefusal)
+}
+
+/// A write that waits for room keeps its line, and a transaction its keys.
+struct RoomWaiter: Sendable {
+    enum Owner: Sendable {
+        case line(CacheKey, gid: UInt64)
+        case group(RequestID)
+    }
+
+    let owner: Owner
+    let demand: StoreDemand
+    let deadline: Instant
+}
+
+/// Says which writes the store has room for, at the fullest node that holds the shard.
 extension CacheHome {
-    func refusal(_ payload: WritePayload, _ key: CacheKey, _ current: CacheCurrent, _ context: HomeContext)
-        -> CacheRefusal?
+    /// These two are mutating only so that the home is not copied.
+    package mutating func admittedBytes() -> Int { admitted.total }
+    package mutating func waitsForRoom() -> Bool { !roomWaiters.isEmpty }
+
+    func judge(_ payload: WritePayload, _ key: CacheKey, _ current: CacheCurrent, _ context: HomeContext)
+        -> (admission: Admission, demand: StoreDemand)
     {
-        if let refusal = payload.operation.validate(key: key) { return refusal }
-        for operation in payload.earlier { if let refusal = operation.validate(key: key) { return refusal } }
-        let bytes = payload.earlier.reduce(payload.operation.storedBytes) { max($0, $1.storedBytes) }
-        let (held, entry) = (current.collection?.cost ?? current.value?.count, key.bytes.count + CacheEntry.overhead)
-        switch payload.operation {
-        case .set where payload.earlier.isEmpty:
-            // The store releases what stands there when it takes the value.
-            return refusal(ofBytes: entry + bytes, replacing: held.map { entry + $0 } ?? 0, context)
-        case .append where !context.store.isWrittenBack:
-            return refusal(ofBytes: entry + bytes + (held ?? 0), replacing: held.map { entry + $0 } ?? 0, context)
-        default: return bytes == 0 ? nil : refusal(ofBytes: entry + bytes, replacing: held == nil ? 0 : entry, context)
+        var demand = StoreDemand()
+        if let refusal = payload.operation.validate(key: key) { return (.refused(refusal), demand) }
+        let held = context.store.isWrittenBack ? nil : current.collection?.cost ?? current.value?.count
+        if payload.earlier.isEmpty {
+            demand.add(CollectionOfOne(payload.operation), on: key, holding: held)
+        } else {
+            for operation in payload.earlier {
+                if let refusal = operation.validate(key: key) { return (.refused(refusal), demand) }
+            }
+            demand.add(payload.operations, on: key, holding: held)
         }
+        return (judge(demand, context), demand)
     }
 
-    func refusal(_ part: TransactionPart, _ context: HomeContext) -> TransactionRefusal? {
-        guard part.bases.reduce(0, { $0 + ($1.data.value?.count ?? 0) }) <= TransactionLimits.shardBytes else {
-            return .tooLarge
+    mutating func demand(of steps: [TransactionStep], _ context: HomeContext) -> StoreDemand {
+        var demand = StoreDemand()
+        for step in steps {
+            demand.add(
+                step.operations,
+                on: step.key,
+                holding: context.store.isWrittenBack ? nil : context.store.valueCost(of: step.key),
+                countsMoves: step.mayOverdraw
+            )
         }
-        var (bytes, replaced) = (0, 0)
-        for step in part.steps where step.operations.contains(where: \.storesValue) {
-            let entry = step.key.bytes.count + CacheEntry.overhead
-            bytes += entry + step.operations.reduce(0) { max($0, $1.storedBytes) }
-            guard let cost = context.store.cost(of: step.key) else { continue }
-            if case .set = step.operations[0] { replaced += cost } else { replaced += entry }
-        }
-        return refusal(ofBytes: bytes, replacing: replaced, context).map { $0 == .tooDirty ? .tooDirty : .outOfMemory }
+        guard steps.first?.mayOverdraw == true, !leavesOut(.noOverdraft) else { return demand }
+        // A store whose limit was lowered must be drained too, so the overdraft begins at the least that it has held.
+        let limit = limit(context)
+        drainedTo = max(limit, min(drainedTo, load(context, limit: limit).keptBytes))
+        // A renamed collection exists twice until its transaction ends.
+        let renames = steps.contains { $0.operations.contains(where: \.placesCollection) }
+        demand.overdraft = drainedTo - limit + limit / 4 + (renames ? limit : 0)
+        return demand
     }
 
-    func refusal(ofBytes bytes: Int, replacing replaced: Int = 0, _ context: HomeContext) -> CacheRefusal? {
+    func judge(_ demand: StoreDemand, _ context: HomeContext) -> Admission {
         if context.store.isWrittenBack {
             // One alone passes, or a large value could never be written where the bound is small.
             let dirty = context.store.dirtyBytes
-            return bytes > 0 && dirty > 0 && dirty + bytes > context.maxDirtyBytes ? .tooDirty : nil
+            return demand.bytes > 0 && dirty > 0 && dirty + demand.bytes > context.maxDirtyBytes
+                ? .refused(.tooDirty) : .taken
         }
+        guard case let growth = demand.growth, growth > 0 else { return .taken }
         let limit = limit(context)
-        let kept = context.store.bytes - evictableBytes(context, limit: limit)
-        return bytes > replaced && max(bytes, kept + bytes - replaced) > limit ? .outOfMemory : nil
+        let (bytes, stored) = load(context, limit: limit)
+        let kept = stored + max(0, context.transactions.growth) + context.room.preparedBytes
+        let ceiling = limit + demand.overdraft
+        guard max(demand.bytes, kept + growth) <= ceiling else { return .refused(.outOfMemory) }
+        // The leaders at the shard's other two nodes may have admitted as much.
+        let coming = (admitted.total + context.room.admittedBytes) * (context.hasPeers ? 3 : 1)
+        guard kept + coming + growth <= ceiling else { return .waits }
+        return bytes + coming + growth > ceiling + limit / 4 && (coming > 0 || bytes > ceiling) ? .waits : .taken
+    }
+
+    mutating func awaitRoom(for owner: RoomWaiter.Owner, _ demand: StoreDemand, _ context: HomeContext) {
+        roomWaiters.append(RoomWaiter(owner: owner, demand: demand, deadline: context.now + configuration.roomPatience))
+    }
+
+    mutating func resumeWaiters(_ context: HomeContext, _ effects: inout HomeEffects) {
+        admitted.release(through: lastApplied)
+        // One that has to wait again goes to the end, and must not be looked at twice.
+        for _ in 0..<roomWaiters.count {
+            guard let waiter = roomWaiters.first else { return }
+            let isLate = judge(waiter.demand, context) == .waits
+            guard !isLate || waiter.deadline <= context.now else { return }
+            roomWaiters.removeFirst()
+            if roomWaiters.isEmpty { roomWaiters = [] }
+            let refusal = isLate ? HomeRefusal.busy(reason: "the store cannot make room as fast as it is written") : nil
+            resume(waiter.owner, refusing: refusal, context, &effects)
+        }
+    }
+
+    private mutating func resume(
+        _ owner: RoomWaiter.Owner,
+        refusing refusal: HomeRefusal?,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) {
+        switch owner {
+        case .group(let id):
+            guard case .awaitingRoom? = transactions.groups[id]?.stage else { return }
+            setStage(id, refusal.map { .failed(TransactionReply($0)) } ?? .gathered)
+            advanceGroups(context, &effects)
+        case .line(let key, let gid):
+            guard let place = directory.find(key), directory[place].lineOperation?.gid == gid else { return }
+            guard refusal == nil else { return refused(key, refusal, context, &effects) }
+            withLine(place) { home, key, line in
+                line.lineOperation?.log = .notNeeded
+                home.advance(key, &line, context, &effects)
+            }
+        }
     }
 }
 
 extension CacheOperation {
-    fileprivate var storesValue: Bool { if case .set = self { true } else { storedBytes > 0 } }
+    fileprivate var placesCollection: Bool {
+        switch self {
+        case .setCollection: true
+        case .collection(let inner): if case .extend = inner.action { true } else { false }
+        default: false
+        }
+    }
 }

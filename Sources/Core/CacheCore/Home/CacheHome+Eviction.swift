@@ -1,27 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePrimitives
 
-/// Keeps the store within its limit. An eviction is a logged removal with a line operation, as an expiry is. No write
-/// waits for one: a write is taken as long as the keys that must stay leave room for it.
+/// Does the shard's part in keeping the store within its limit. An eviction is a logged removal with a line operation,
+/// as an expiry is.
 extension CacheHome {
     /// A node whose policies or limit differ from this one's.
     package var dissenter: NodeID? { agreement.dissenter }
-    /// The shard's limit, or nil if all nodes have this one's.
-    package var agreedLimit: Int? { agreement.limit }
-
-    /// A collection cannot be spread over shards, so its shard may use the room that the node's others leave.
-    func limit(_ context: HomeContext) -> Int {
-        let share = agreement.limit ?? context.maxBytes
-        return context.store.hasCollections ? share + min(spareBytes, .max - share) : share
+    /// The limit of a node's store, or nil if all nodes have this one's.
+    package var agreedLimit: Int? {
+        agreement.limit.map { min($0, StoreRoom.maxBytes) * configuration.shardCount }
     }
 
-    /// Returns the bytes that eviction will make room for.
-    func evictableBytes(_ context: HomeContext, limit: Int) -> Int {
-        guard mayEvict(context) else { return 0 }
+    func limit(_ context: HomeContext) -> Int {
+        let limit = min(agreedLimit ?? context.maxBytes, StoreRoom.maxBytes)
+        return leavesOut(.shareForEachShard) ? limit / configuration.shardCount : limit
+    }
+
+    /// Returns what the shard's fullest node holds, and the part of it that eviction will not make room for.
+    func load(_ context: HomeContext, limit: Int) -> (bytes: Int, keptBytes: Int) {
+        let own = context.store.bytes
+        let bytes = own - evictor.pendingBytes + context.room.bytes
         // Nobody counts the keys that all policies give up, so they are trusted for as long as eviction keeps up.
-        let isSure = agreement.otherPolicies.isEmpty && !isUnheard(context)
-        return isSure || context.store.bytes - evictor.pendingBytes - limit <= limit / 4
-            ? context.store.evictableBytes : 0
+        guard mayEvict(context), agreement.otherPolicies.isEmpty && !isUnheard(context) || bytes - limit <= limit / 4
+        else { return (bytes, bytes) }
+        return (bytes, own - context.store.evictableBytes + context.room.keptBytes)
     }
 
     private func mayEvict(_ context: HomeContext) -> Bool {
@@ -32,23 +34,70 @@ extension CacheHome {
     private func isUnheard(_ context: HomeContext) -> Bool { context.hasPeers && agreement.count < 2 }
 
     mutating func noteUse(_ tag: KeyTag, _ context: HomeContext) {
-        if context.evicts { evictor.uses.note(tag, at: context.index, keys: context.store.count) }
+        if context.evicts { evictor.uses.note(tag, at: context.stamp, keys: context.store.count) }
     }
 
-    /// Due after each entry and on each tick.
+    /// Due on each tick, and as long as `context.room` has an order or writes wait for room.
+    package mutating func watchRoom(_ context: HomeContext, into effects: inout HomeEffects) {
+        guard phase != .idle, hasLease(context.now) else { return }
+        resumeWaiters(context, &effects)
+        advanceGroups(context, &effects)
+        guard context.evicts else { return }
+        evictIfDue(context, &effects)
+        let isStale = context.room.order != nil || evictor.offer == nil
+        let lifetime = isStale ? Self.searchPause : StoreCensus.reportInterval
+        guard isEvicting(context), context.now >= evictor.offeredAt + lifetime else { return }
+        evictor.offeredAt = context.now
+        evictor.renewOffer(from: context.store, at: context.index, sparing: sparedPolicies, isFree: freeKeys)
+    }
+
+    private static var searchPause: Interval { .milliseconds(50) }
+
+    private func isEvicting(_ context: HomeContext) -> Bool {
+        mayEvict(context) && phase == .active && !isUnheard(context)
+    }
+
+    private var sparedPolicies: [StorePolicies] { leavesOut(.evictDespiteDissent) ? [] : agreement.otherPolicies }
+
+    private var freeKeys: (CacheKey) -> Bool {
+        { [directory, takesBusy = leavesOut(.evictBusyLines)] key in
+            takesBusy || directory.find(key).map { directory[$0].isAtRest } ?? true
+        }
+    }
+
+    /// A shard that has all the keys that its fullest node may evict needs no order.
+    private func need(_ context: HomeContext, limit: Int) -> (bytes: Int, minimumAge: UInt64) {
+        let own = context.store.bytes - evictor.pendingBytes
+        let evictable = context.store.evictableBytes - evictor.pendingBytes
+        guard context.room.bytes > context.room.keptBytes else {
+            return (
+                StoreEvictor.excess(evictable: evictable, kept: own - evictable + context.room.bytes, limit: limit), 0
+            )
+        }
+        return context.room.order.map { (min(evictable, own - min(own, $0.floor)), $0.minimumAge) } ?? (0, 0)
+    }
+
+    /// Due after each entry.
     mutating func evictIfDue(_ context: HomeContext, _ effects: inout HomeEffects) {
+        evictor.timeline.note(index: context.index, stamp: context.stamp)
         let limit = limit(context)
-        guard mayEvict(context), phase == .active, !isUnheard(context), context.now >= evictor.restsUntil, let own,
-            case let need = evictor.need(context.store, limit: limit), need > 0
+        guard isEvicting(context), context.now >= evictor.restsUntil, !evictor.isSaturated, let own,
+            case let need = need(context, limit: limit), need.bytes > 0
         else { return }
         let takesBusy = leavesOut(.evictBusyLines)
-        let others = leavesOut(.evictDespiteDissent) ? [] : agreement.otherPolicies
-        let victims = evictor.choose(from: context.store, need: need, limit: limit, at: context.index, sparing: others)
-        {
-            [directory] key in takesBusy || directory.find(key).map { directory[$0].isAtRest } ?? true
-        }
+        let victims = evictor.choose(
+            from: context.store,
+            need: need.bytes,
+            // A value that nearly fills the store stays while it fits.
+            largest: load(context, limit: limit).bytes > limit ? .max : limit / 2,
+            minimumAge: need.minimumAge,
+            at: context.index,
+            sparing: sparedPolicies,
+            isFree: freeKeys
+        )
         // The policies may have no key in common, and the search must not follow each entry then.
-        if victims.isEmpty, !others.isEmpty { evictor.restsUntil = context.now + .milliseconds(50) }
+        if victims.isEmpty, !sparedPolicies.isEmpty { evictor.restsUntil = context.now + Self.searchPause }
+        if !victims.isEmpty { evictor.offeredAt = .zero }
         for (key, version, bytes) in victims {
             evictor.begin(key, bytes: bytes)
             let work = HomeWork(from: own, kind: .evict(version))

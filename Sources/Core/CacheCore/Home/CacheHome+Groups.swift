@@ -140,17 +140,29 @@ extension CacheHome {
         keep(kept, for: group.call.request.id, context.now)
     }
 
+    /// Frees the keys that the ledger no longer has for the transaction.
+    mutating func freeFinished(of id: TransactionID, _ context: HomeContext, _ effects: inout HomeEffects) {
+        guard var prepared = transactions.prepared.removeValue(forKey: id) else { return }
+        let next = context.transactions.tables.prepared[id]?.pieces[0].changes.first?.key
+        let finished = prepared.keys.prefix { key in next.map { key < $0 } ?? true }
+        prepared.keys.removeFirst(finished.count)
+        if next != nil { transactions.prepared[id] = prepared }
+        for key in finished { free(key, context, &effects) }
+    }
+
     /// An epoch takes what is prepared before it serves anything.
     mutating func takePrepared(_ context: HomeContext) {
         guard !leavesOut(.unheldAfterReign) else { return }
         for (id, prepared) in context.transactions.tables.prepared {
-            keep(prepared.changes.map(\.key), for: id, context.now)
+            keep(prepared.keys, for: id, context.now)
         }
     }
 
     private mutating func keep(_ keys: [CacheKey], for id: TransactionID, _ now: Instant) {
         guard let own else { return }
-        transactions.prepared[id] = HomeTransactions.Prepared(keys: keys)
+        if transactions.prepared.modify(id, { $0.keys += keys }) == nil {
+            transactions.prepared[id] = HomeTransactions.Prepared(keys: keys[...])
+        }
         for key in keys {
             withLine(directory.find(key) ?? directory.insert(key, DirectoryLine())) { home, _, line in
                 home.vacate(&line)

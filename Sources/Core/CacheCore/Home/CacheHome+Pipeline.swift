@@ -13,12 +13,14 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) -> Bool {
         guard case .write(let write) = work.kind, line.holders.isEmpty || leavesOut(.pipelineWhileHeld),
-            line.pipelined.count < configuration.maxQueue, view.contains(work.from), takesAsItIs(write, key, context)
+            line.pipelined.count < configuration.maxQueue, view.contains(work.from),
+            let demand = demandAsItIs(write, key, context)
         else { return false }
         // A write that its sender has given up may still wait for the turn's entry, and must not be overtaken.
         if line.pipelined.contains(where: { $0.id.origin == write.id.origin && $0.id.number < write.id.number }) {
             return false
         }
+        admitted.add(demand.growth)
         // All keys of an entry get its version, so only a key's first pipelined write may join the turn's entry.
         if context.sharesEntries, line.pipelined.isEmpty || leavesOut(.keyTwiceInEntry), let set = PlainSet(key, write)
         {
@@ -32,11 +34,12 @@ extension CacheHome {
 
     /// Returns false, and does nothing, unless the SET is new and its key is not in the directory.
     mutating func pipeline(_ set: PlainSet, _ from: CacheMember, _ context: HomeContext) -> Bool {
-        guard phase == .active, context.sharesEntries,
-            refusal(ofBytes: set.bytes + CacheEntry.overhead, context) == nil,
+        let demand = StoreDemand(bytes: set.bytes + CacheEntry.overhead)
+        guard phase == .active, context.sharesEntries, judge(demand, context) == .taken,
             case .new = verdicts.lookup(set.id, floor: set.floor, from: from),
             let place = directory.insertVacant(set.key)
         else { return false }
+        admitted.add(demand.growth)
         gatheredSets.append(set)
         directory[place].pipelined.append(HomeWriter(set, from: from))
         return true
@@ -137,16 +140,20 @@ extension CacheHome {
         if let receiver { effects.send.append((receiver, .setsDone(numbers, version))) }
     }
 
-    /// Whether the write can go into the log with nothing added. One that would change nothing of the applied value
-    /// does not, since it can most likely be answered without the log once the pipelined writes are applied.
-    private func takesAsItIs(_ write: CacheWrite, _ key: CacheKey, _ context: HomeContext) -> Bool {
+    /// Returns nil unless the write can go into the log with nothing added. One that would not change the applied value
+    /// cannot, since it can most likely be answered without the log once the pipelined writes are applied.
+    private func demandAsItIs(_ write: CacheWrite, _ key: CacheKey, _ context: HomeContext) -> StoreDemand? {
         let payload = write.payload
-        guard payload.data == nil, payload.token == 0 else { return false }
-        guard payload.needsCurrent else { return refusal(payload, key, context.store.absent, context) == nil }
-        guard let current = context.store.current(key), !current.isExpired(context.stamp) else { return false }
-        // A value that Redis has may leave the store before the entry is applied.
-        guard !context.store.isWrittenBack || context.base(key, current) == nil else { return false }
-        return refusal(payload, key, current, context) == nil
-            && write.answersWithoutChange(current, context.stamp) == nil
+        guard payload.data == nil, payload.token == 0 else { return nil }
+        var current = context.store.absent
+        if payload.needsCurrent {
+            guard let stored = context.store.current(key), !stored.isExpired(context.stamp) else { return nil }
+            // A value that Redis has may leave the store before the entry is applied.
+            guard !context.store.isWrittenBack || context.base(key, stored) == nil else { return nil }
+            current = stored
+        }
+        let (admission, demand) = judge(payload, key, current, context)
+        guard admission == .taken else { return nil }
+        return payload.needsCurrent && write.answersWithoutChange(current, context.stamp) != nil ? nil : demand
     }
 }

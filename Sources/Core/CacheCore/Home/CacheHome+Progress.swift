@@ -74,7 +74,7 @@ extension CacheHome {
         if exchange(&lineOperation.hasUntoldChange, with: false) { feeds.tell([key], into: &effects) }
         var command: CacheCommand?
         switch lineOperation.log {
-        case .filling, .proposed, .grouped:
+        case .filling, .proposed, .grouped, .awaitingRoom:
             line.lineOperation = lineOperation
             return
         case .clearing:
@@ -172,8 +172,12 @@ extension CacheHome {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) {
-        defer { advanceGroups(context, &effects) }
+        defer {
+            advanceGroups(context, &effects)
+            if index == nil { resumeWaiters(context, &effects) }
+        }
         lastPlaced = max(lastPlaced, index ?? 0)
+        admitted.place(at: lastPlaced)
         if case .commit(let command) = proposal.command, let id = proposal.id {
             return placed(command, of: id, at: index, refusal)
         }
@@ -224,7 +228,7 @@ extension CacheHome {
 
     /// The log takes nothing more for the moment. Whoever was told to release the line may have done so; nobody is told
     /// of a change.
-    private mutating func refused(
+    mutating func refused(
         _ key: CacheKey,
         _ reason: HomeRefusal?,
         _ context: HomeContext,
@@ -291,9 +295,11 @@ extension CacheHome {
         into effects: inout HomeEffects
     ) {
         lastApplied = max(lastApplied, index)
+        admitted.release(through: lastApplied)
         defer {
             advanceGroups(context, &effects)
             if context.evicts { evictIfDue(context, &effects) }
+            if !roomWaiters.isEmpty { resumeWaiters(context, &effects) }
         }
         guard let proposal = proposed.removeValue(forKey: index) else {
             appliedToGroups(index, response, context, &effects)

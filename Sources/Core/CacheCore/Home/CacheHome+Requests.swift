@@ -17,7 +17,7 @@ extension CacheHome {
         switch request {
         case .uses(let tags): for tag in tags { noteUse(tag, context) }
         case .synchronised(let view, let policies, let terms):
-            agreement.note(terms, digest: policies, of: from, context)
+            agreement.note(terms, digest: policies, of: from, shards: configuration.shardCount, context)
             learn(view, context.now, &effects)
             unsynchronised[from] = nil
             openIfReady(context, &effects)

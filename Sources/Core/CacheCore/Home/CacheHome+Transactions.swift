@@ -36,16 +36,19 @@ extension CacheHome {
         case .release(let id):
             endHold(id, context, &effects)
             return effects.answers.append((call.id, .answer(.ended)))
-        case .prepare where transactions.isClearWanted: return effects.answers.append((call.id, .answer(.crowded)))
+        // The pieces that follow the first must get through, since the clearing waits for their end.
+        case .prepare, .piece:
+            guard transactions.isClearWanted, !context.transactions.isPrepared(call.request.id) else { break }
+            return effects.answers.append((call.id, .answer(.crowded)))
         case .hold(let id, _, _, _), .share(let id, _, _): endHold(id, context, &effects)
-        case .commit, .prepare, .decide: break
-        case .finish, .outcome, .confirm: return
+        case .commit, .decide: break
+        case .finish, .outcome, .confirm, .renew: return
         }
         guard transactions.groups.count + transactions.prepared.count < configuration.maxGroups else {
             let reason = "too many transactions are waiting for the shard's home"
             return effects.answers.append((call.id, .failed(.busy(reason: reason))))
         }
-        var group = HomeGroup(call)
+        var group = HomeGroup(call, kept: context.transactions.tables.prepared[call.request.id]?.lastChange?.key)
         if case .share = call.request { group.stamp = HoldStamp(epoch: epoch, number: takeGid()) }
         if !call.request.isLogged { transactions.holds[call.request.id] = call.id }
         transactions.groups[call.id] = group
@@ -67,9 +70,9 @@ extension CacheHome {
         case .gathering where group.taken < group.keys.count: gather(group, context, &effects)
         case .gathering:
             setStage(id, .gathered)
-            if group.call.request.isLogged { endHold(group.call.request.id, context, &effects) }
+            if group.endsHold { endHold(group.call.request.id, context, &effects) }
         case .gathered: act(group, context, &effects)
-        case .queued, .held, .logging: break
+        case .queued, .awaitingRoom, .held, .logging: break
         case .applied(let answer):
             guard group.uncleared == 0 || !group.isFinal && leavesOut(.preparedBeforeAcks) else { return }
             end(group, .answer(answer), context, &effects)
@@ -94,18 +97,31 @@ extension CacheHome {
         switch group.call.request {
         case .commit: command = { .commit($0) }
         case .prepare(let id, let decider, _): command = { .prepare(id, decider: decider, $0) }
+        case .piece(let id, let piece, _, _): command = { .piece(id, piece, $0) }
         case .decide(let id, let others, _):
             // Other shards show their keys as soon as the entry is there, so no old line of these may be left by then.
             guard group.uncleared == 0 || leavesOut(.decideBeforeAcks) else { return }
             command = { .decide(id, others: others, $0) }
-        case .hold, .finish, .outcome, .release, .share, .confirm:
+        case .hold, .finish, .outcome, .release, .share, .confirm, .renew:
             guard group.uncleared == 0 || leavesOut(.decideBeforeAcks) else { return }
             setStage(group.call.id, .held(until: context.now + configuration.holdTime))
             return answerHold(group, context, &effects)
         }
         let part = TransactionPart(group.call.request.steps, bases: bases(of: group, context))
-        guard let refusal = refusal(part, context) else { return propose(command(part), group, &effects) }
-        setStage(group.call.id, .failed(.answer(.refused(refusal))))
+        guard part.bases.reduce(0, { $0 + ($1.data.value?.count ?? 0) }) <= EntrySize.largest.bytes else {
+            return setStage(group.call.id, .failed(.answer(.refused(.tooLarge))))
+        }
+        let demand = demand(of: part.steps, context)
+        switch judge(demand, context) {
+        case .taken:
+            admitted.add(demand.growth)
+            propose(command(part), group, &effects)
+        case .waits:
+            setStage(group.call.id, .awaitingRoom)
+            awaitRoom(for: .group(group.call.id), demand, context)
+        case .refused(let reason):
+            setStage(group.call.id, .failed(.answer(.refused(reason == .tooDirty ? .tooDirty : .outOfMemory))))
+        }
     }
 
     private mutating func answerHold(_ group: HomeGroup, _ context: HomeContext, _ effects: inout HomeEffects) {
@@ -115,7 +131,7 @@ extension CacheHome {
             if data.remaining == 0 { data.remaining = 1 }
             return data
         }
-        guard values.reduce(0, { $0 + $1.bytes }) <= TransactionLimits.shardBytes else {
+        guard values.reduce(0, { $0 + $1.bytes }) <= EntrySize.largest.bytes else {
             return setStage(group.call.id, .failed(.answer(.refused(.tooLarge))))
         }
         effects.answers.append((group.call.id, .answer(group.stamp.map { .shared($0, values) } ?? .held(values))))
@@ -148,7 +164,10 @@ extension CacheHome {
     /// The entry of a group has its place in the log, or none.
     mutating func placed(_ command: TransactionCommand, of id: RequestID, at index: UInt64?, _ refusal: HomeRefusal?) {
         guard let index else { return setStage(id, .failed(refusal.map(TransactionReply.init))) }
-        if case .prepare = command { lastPrepare = index }
+        switch command {
+        case .prepare, .piece: lastPrepare = index
+        default: break
+        }
         transactions.proposed[index] = id
     }
 
@@ -161,9 +180,7 @@ extension CacheHome {
     ) {
         guard hasGroups else { return }
         guard hasLease(context.now) else { return rest() }
-        if case .finished(let id) = response, !context.transactions.isPrepared(id) {
-            for key in transactions.prepared.removeValue(forKey: id)?.keys ?? [] { free(key, context, &effects) }
-        }
+        if case .finished(let id) = response { freeFinished(of: id, context, &effects) }
         guard let id = transactions.proposed.removeValue(forKey: index) else { return }
         if case .commit(let answer) = response { return setStage(id, .applied(answer)) }
         // Its sender has given it up, and the entry has done nothing.
@@ -178,9 +195,7 @@ extension CacheHome {
     ) {
         let (request, commit) = (group.call.id, group.call.request.id)
         if let reply { effects.answers.append((request, reply)) }
-        if case .prepare = group.call.request, case .applied(.done) = group.stage,
-            context.transactions.isPrepared(commit)
-        {
+        if group.prepares, case .applied(.done) = group.stage, context.transactions.isPrepared(commit) {
             keepPrepared(group, context, &effects)
         } else {
             free(group, context, &effects)
@@ -188,7 +203,7 @@ extension CacheHome {
         transactions.groups[request] = nil
         if transactions.holds[commit] == request {
             transactions.holds[commit] = nil
-        } else {
+        } else if group.endsHold || !group.prepares {
             endHold(commit, context, &effects)
         }
     }
@@ -196,6 +211,11 @@ extension CacheHome {
     mutating func endHold(_ id: TransactionID, _ context: HomeContext, _ effects: inout HomeEffects) {
         guard let request = transactions.holds[id], let hold = transactions.groups[request] else { return }
         end(hold, hold.isHeld ? nil : .answer(.crowded), context, &effects)
+    }
+
+    package mutating func renewHold(_ id: TransactionID, now: Instant) {
+        guard let request = transactions.holds[id], transactions.groups[request]?.isHeld == true else { return }
+        transactions.groups.modify(request) { [configuration] in $0.stage = .held(until: now + configuration.holdTime) }
     }
 
     /// Ends the holds whose time is up, and those of nodes that are gone.

@@ -40,7 +40,7 @@ extension CacheHome {
         repeatNotices(context, &effects)
         findExpiries(context)
         if phase == .active { expireDue(context, &effects) }
-        evictIfDue(context, &effects)
+        watchRoom(context, into: &effects)
         evictor.uses.shrink(toKeys: context.store.count)
         expireHolds(context, &effects)
         advanceGroups(context, &effects)

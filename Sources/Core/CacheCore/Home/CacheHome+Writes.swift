@@ -14,9 +14,17 @@ extension CacheHome {
     ) {
         // What an owner has not logged is looked for at the owner, so it stays one as long as it has such data.
         if write.held == .nothing, write.data == nil, line.gid(of: work.from) == write.gid { line.drop(work.from) }
-        if let refusal = refusal(write.payload, key, current, context) {
+        let (admission, demand) = judge(write.payload, key, current, context)
+        if case .refused(let refusal) = admission {
             let answers = Array(repeating: CacheAnswer.refused(refusal), count: write.earlier.count + 1)
             return answerUnchanged(answers, write, work, key, &line, current, context, &effects)
+        }
+        if admission == .waits {
+            var lineOperation = newLineOperation(work, context.now)
+            lineOperation.log = .awaitingRoom
+            lineOperation.isPreparation = true
+            awaitRoom(for: .line(key, gid: lineOperation.gid), demand, context)
+            return ask(lineOperation, key, &line, &effects)
         }
         let owner = otherOwner(of: line, than: work.from)
         if line.isSilent, let owner {
@@ -46,6 +54,7 @@ extension CacheHome {
         if needsCurrent, write.data == nil, let base = context.base(key, current) {
             payload = payload.with(LineData(base, context.stamp))
         }
+        admitted.add(demand.growth)
         change(.write(key, payload), work, key, &line, current, context, &effects)
     }
 

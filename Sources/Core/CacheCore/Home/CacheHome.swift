@@ -78,8 +78,10 @@ package struct CacheHome: Sendable {
     var unsearched: StoreCursor?
     var evictor = StoreEvictor()
     var agreement = StoreAgreement()
-    /// What the node's other replicas leave of their shares.
-    package var spareBytes = 0
+    var admitted = AdmittedBytes()
+    var roomWaiters: ArraySlice<RoomWaiter> = []
+    /// The least that the store has held above its limit when a script began by removing.
+    var drainedTo = Int.max
     var feeds = ChangeFeeds()
     /// Tables that take long to free. The replica takes them away, for another thread.
     package var discarded: [any Sendable] = []
@@ -108,6 +110,8 @@ package struct CacheHome: Sendable {
     package mutating func stopLeading() {
         isLeading = false
         evictor = StoreEvictor()
+        admitted = AdmittedBytes()
+        drainedTo = .max
         rest()
     }
 
@@ -193,6 +197,8 @@ package struct CacheHome: Sendable {
         proposedRemovals = 0
         gatheredEvictions = []
         evictor.endAll()
+        admitted.place(at: lastPlaced)
+        roomWaiters = []
         agreement = StoreAgreement()
         feeds = ChangeFeeds()
         newcomers = []

@@ -8,8 +8,9 @@ package struct HomeContext {
     package let now: Instant
     /// Cluster time of the shard, in milliseconds.
     package let stamp: UInt64
-    /// What the shard's store may hold in bytes.
+    /// What a node's store may hold in bytes, by this node's setting.
     package let maxBytes: Int
+    let room: StoreRoom
     /// What may wait to be written back.
     package let maxDirtyBytes: Int
     /// Whether every replica will be able to apply `CacheCommand.sets`.
@@ -27,6 +28,7 @@ package struct HomeContext {
         now: Instant,
         stamp: UInt64,
         maxBytes: Int = .max,
+        room: StoreRoom = StoreRoom(),
         maxDirtyBytes: Int = .max,
         sharesEntries: Bool = false,
         knowsEviction: Bool = false,
@@ -38,6 +40,7 @@ package struct HomeContext {
         self.now = now
         self.stamp = stamp
         self.maxBytes = maxBytes
+        self.room = room
         self.maxDirtyBytes = maxDirtyBytes
         self.sharesEntries = sharesEntries
         self.evicts = knowsEviction && store.policies.evicts

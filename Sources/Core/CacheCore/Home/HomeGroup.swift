@@ -34,6 +34,7 @@ struct HomeGroup: Sendable {
         case queued
         /// It has all its keys.
         case gathered
+        case awaitingRoom
         case held(until: Instant)
         case logging
         case applied(TransactionAnswer)
@@ -56,22 +57,26 @@ struct HomeGroup: Sendable {
     /// The stamp of a shared hold, or nil for any other request.
     var stamp: HoldStamp?
 
-    init(_ call: TransactionCall) {
+    /// - Parameter kept: The last key that earlier pieces have prepared, which it need not take again.
+    init(_ call: TransactionCall, kept: CacheKey? = nil) {
         self.call = call
         if case .hold(_, let held, _, let reads) = call.request {
             keys = held.map { Key(key: $0.key, isWritten: $0.isWritten, needsCurrent: reads) }
         } else if case .share(_, let shared, _) = call.request {
             keys = shared.map { Key(key: $0, isWritten: false, needsCurrent: true) }
         } else {
-            keys = call.request.steps.map { Key(key: $0.key, isWritten: $0.isWrite, needsCurrent: $0.needsCurrent) }
+            keys = call.request.steps.drop { $0.key == kept }.map {
+                Key(key: $0.key, isWritten: $0.isWrite, needsCurrent: $0.needsCurrent)
+            }
         }
     }
 
     /// Whether it waits for other transactions. Its sender then holds only lower keys, so no circle of waits can form.
     var waits: Bool {
         switch call.request {
-        case .hold(_, _, let waits, _), .commit(_, _, let waits), .share(_, _, let waits): waits
-        case .prepare, .decide, .finish, .outcome, .release, .confirm: false
+        case .hold(_, _, let waits, _), .commit(_, _, let waits), .share(_, _, let waits), .piece(_, _, _, let waits):
+            waits
+        case .prepare, .decide, .finish, .outcome, .release, .confirm, .renew: false
         }
     }
 
@@ -79,9 +84,17 @@ struct HomeGroup: Sendable {
     var isFinal: Bool {
         switch call.request {
         case .commit, .decide: true
-        case .hold, .prepare, .finish, .outcome, .release, .share, .confirm: false
+        case .hold, .prepare, .finish, .outcome, .release, .share, .confirm, .piece, .renew: false
         }
     }
+
+    /// Whether it takes over all that its transaction's hold is needed for.
+    var endsHold: Bool {
+        if case .piece(_, let piece, _, _) = call.request { piece.isLast } else { call.request.isLogged }
+    }
+
+    /// Whether its entry leaves its keys prepared.
+    var prepares: Bool { call.request.isLogged && !isFinal }
 
     /// Whether its keys will be free whatever other transactions do.
     var endsByItself: Bool { isFinal && taken == keys.count }
@@ -100,7 +113,7 @@ struct HomeGroup: Sendable {
 /// What a home keeps of transactions in one epoch.
 struct HomeTransactions: Sendable {
     struct Prepared: Sendable {
-        var keys: [CacheKey]
+        var keys: ArraySlice<CacheKey> = []
         /// Its `finish` is on the way into the log.
         var isEnding = false
     }

@@ -53,6 +53,9 @@ package struct HomeProposal: Sendable, Equatable {
 }
 
 package struct HomeConfiguration: Sendable {
+    package var shardCount = 1
+    /// The time after which a write that still waits for room in the store is refused as busy.
+    package var roomPatience = Interval.milliseconds(2_000)
     /// Lines with a holder, a line operation or a queue. When there are as many, further reads are answered and grant
     /// nothing.
     package var maxLines = 4_000_000
@@ -85,6 +88,8 @@ package struct HomeConfiguration: Sendable {
     package var holdTime: Interval = .milliseconds(2_000)
     /// When keys have been prepared for so long, their decider is asked.
     package var outcomeDelay: Interval = .milliseconds(500)
+    /// The same for a transaction in pieces, from its last piece or renewal on.
+    package var pieceDelay: Interval = .milliseconds(2_000)
 
     #if PLANTED_BUGS
         package var plantedBug: PlantedCacheBug?
@@ -209,6 +214,8 @@ struct HomeOperation: Sendable {
         /// Waits for the owner's data first.
         case held
         case proposed
+        /// A write waits until the store has room for it, and then begins again.
+        case awaitingRoom
         /// A group has the line, and waits for its holders to release it.
         case clearing
         /// A group or a prepared transaction has the line, and ends the line operation itself.

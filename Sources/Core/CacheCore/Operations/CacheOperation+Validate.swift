@@ -22,10 +22,7 @@ extension CacheOperation {
         case .expire, .add: return nil
         case .bitField(let steps):
             return steps.count > BitField.maxSteps || storedBytes > CacheLimits.valueBytes ? .tooLong : nil
-        case .collection, .setCollection:
-            let fits =
-                furtherMembers < CollectionLimits.handledMembers && argumentBytes <= CollectionLimits().writeBytes
-            return fits ? nil : .operationTooLong
+        case .collection, .setCollection: return needsPieces ? .operationTooLong : nil
         case .addDecimal(let addend): return DecimalNumber.isNumber(addend) ? nil : .notFloat
         case .append(let suffix): return Self.isTooLong(suffix) ? .tooLong : nil
         case .setRange(let offset, let bytes):
@@ -33,6 +30,19 @@ extension CacheOperation {
             let (end, overflow) = offset.addingReportingOverflow(UInt64(bytes.count))
             return overflow || end > UInt64(CacheLimits.valueBytes) ? .tooLong : nil
         }
+    }
+
+    /// Whether it is too large for one entry of the log, so that only a transaction can carry it out.
+    package var needsPieces: Bool {
+        isOfCollection
+            && (furtherMembers >= CollectionLimits.handledMembers || argumentBytes > CollectionLimits().writeBytes)
+    }
+
+    /// Does what `validate` does, for an operation that may go in pieces.
+    package func validateInPieces(key: CacheKey) -> CacheRefusal? {
+        let refusal = validate(key: key)
+        guard refusal == .operationTooLong else { return refusal }
+        return furtherMembers < TransactionLimits.members && argumentBytes <= TransactionLimits.bytes ? nil : refusal
     }
 
     /// The most bytes by which the operation can make a value longer than nothing; what a store that is nearly full
@@ -51,6 +61,8 @@ extension CacheOperation {
             bytes.isEmpty ? 0 : Int(min(offset, UInt64(CacheLimits.valueBytes))) + bytes.count
         }
     }
+
+    package var storesValue: Bool { if case .set = self { true } else { storedBytes > 0 } }
 
     /// What it takes to keep the operation until it is carried out.
     package var argumentBytes: Int {

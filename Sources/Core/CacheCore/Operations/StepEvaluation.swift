@@ -6,6 +6,8 @@ import SynclineCollectionCore
 struct StepEvaluation {
     private(set) var outcomes: [StepOutcome] = []
     private(set) var changes: [KeyChange] = []
+    /// The bytes that the changes add to a store.
+    private(set) var growth = 0
     private var answerBytes = 0
     private var producedBytes = 0
     private let version: CacheVersion
@@ -30,11 +32,12 @@ struct StepEvaluation {
             answers.append(outcome.answer)
             answerBytes += outcome.answer.valueBytes
             if outcome.version != before { producedBytes += run.current.value?.count ?? 0 }
-            guard answerBytes <= TransactionLimits.shardBytes, producedBytes <= TransactionLimits.producedBytes else {
+            guard answerBytes <= EntrySize.largest.bytes, producedBytes <= EntrySize.producedBytes else {
                 return .refused(.tooLarge)
             }
         }
         let effect = run.effect
+        growth += run.current.cost(as: step.key) - current.cost(as: step.key)
         outcomes.append(StepOutcome(answers, effect == .none ? current.version : version))
         changes.append(KeyChange(key: step.key, effect: effect))
         return nil
@@ -46,6 +49,12 @@ package struct KeyChange: Sendable, Equatable {
     var effect: CacheEffect
 }
 
+extension CacheCurrent {
+    fileprivate func cost(as key: CacheKey) -> Int {
+        (collection?.cost ?? value?.count).map { key.bytes.count + CacheEntry.overhead + $0 } ?? 0
+    }
+}
+
 extension CacheAnswer {
     fileprivate var valueBytes: Int {
         switch self {
@@ -53,7 +62,7 @@ extension CacheAnswer {
         case .number(let text): text.count
         case .numbers(let numbers): 8 * numbers.count
         case .collection(let answer, _): answer.bytes
-        case .refused(.answerTooLong): TransactionLimits.shardBytes + 1
+        case .refused(.answerTooLong): EntrySize.largest.bytes + 1
         case .done, .notDone, .count, .refused, .stub: 0
         }
     }

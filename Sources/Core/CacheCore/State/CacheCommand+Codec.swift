@@ -29,6 +29,7 @@ extension CacheCommand: ByteCodable {
         case .removeAll(let databases): writer.put(Byte(21), databases)
         case .stand(let member, let isCandidate): writer.put(Byte(22), member, isCandidate)
         case .undo(let change): writer.put(Byte(23), change)
+        case .commit(.piece(let id, let piece, let part)): writer.put(Byte(24), id, piece, part)
         }
     }
 
@@ -66,6 +67,7 @@ extension CacheCommand: ByteCodable {
         case 21: self = try .removeAll(reader.read())
         case 22: self = try .stand(reader.read(), isCandidate: reader.read())
         case 23: self = try .undo(reader.read())
+        case 24: self = try .commit(.piece(reader.read(), reader.read(), reader.read()))
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }

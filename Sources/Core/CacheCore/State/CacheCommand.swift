@@ -89,7 +89,7 @@ package enum CacheResponse: Sendable, Equatable {
     case written(CacheAnswer, CacheVersion, earlier: [CacheOutcome] = [])
     case done
     indirect case commit(TransactionAnswer)
-    /// Nothing of this transaction is prepared here any more.
+    /// The transaction's outcome is settled here, although further pieces may have to be finished.
     case finished(TransactionID)
     /// The answer to `sets`, with the positions of those that were repetitions or given up, in ascending order.
     case setsDone(skipped: [Int])

@@ -21,12 +21,12 @@ extension CacheState {
             }
         case .prepare(let id, let decider, let part):
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
-            transactions.tables.prepared[id] = TransactionLedger.Prepared(
-                decider: decider,
-                version: version,
-                changes: run.changes
-            )
+            transactions.tables.prepared[id] = PreparedTransaction(decider: decider, pieces: [reserve(run, version)])
             effects.commit = id
+        case .piece(let id, let piece, let part):
+            let answer = prepare(piece, of: id, part, version, stamp)
+            if case .done = answer { effects.commit = id }
+            return .commit(answer)
         case .decide(let id, let others, let part):
             guard !transactions.isBarred(id) || leavesOut(.lateDecision) else { return .commit(.abandoned) }
             if let failure = evaluate(part, &run, stamp) { return .commit(failure) }
@@ -35,14 +35,7 @@ extension CacheState {
             transactions.tables.decided[id] = others
             effects.commit = id
         case .finish(let id, let isCommitted):
-            if let prepared = transactions.tables.prepared.removeValue(forKey: id), isCommitted {
-                if prepared.version.index > history?.start ?? 0 {
-                    remember(id, with: [prepared.decider], prepared.changes)
-                }
-                for change in prepared.changes {
-                    self.change(change.effect, change.key, prepared.version, &effects, isRemembered: true)
-                }
-            }
+            finish(id, isCommitted: isCommitted, &effects)
             effects.commit = id
             return .finished(id)
         case .abandon(let id):
@@ -57,15 +50,70 @@ extension CacheState {
         return .commit(.done(run.outcomes))
     }
 
+    private mutating func prepare(
+        _ piece: TransactionPiece,
+        of id: TransactionID,
+        _ part: TransactionPart,
+        _ version: CacheVersion,
+        _ stamp: UInt64
+    ) -> TransactionAnswer {
+        let progress = transactions.tables.prepared[id]?.progress ?? PreparedTransaction.Progress(stamp: stamp)
+        // The earlier pieces may have been dropped while this one was on its way.
+        guard transactions.tables.prepared[id]?.awaits(piece) ?? (piece.number == 0),
+            let first = part.steps.first?.key, transactions.tables.prepared[id]?.lastChange?.key ?? first <= first
+        else { return .abandoned }
+        var run = StepEvaluation(version, now: progress.stamp)
+        let begun = leavesOut(.pieceBeginsAnew) ? nil : transactions.tables.prepared[id]?.value(of: first, in: store)
+        if let failure = evaluate(part, &run, stamp, firstValue: begun) { return failure }
+        var prepared =
+            transactions.tables.prepared.removeValue(forKey: id)
+            ?? PreparedTransaction(decider: piece.decider, progress: progress)
+        prepared.append(reserve(run, version), isLast: piece.isLast)
+        transactions.tables.prepared[id] = prepared
+        var outcomes = run.outcomes
+        // What earlier pieces have changed gets this version too, even if this one has changed nothing more.
+        if begun != nil { outcomes[0].version = version }
+        return .done(outcomes)
+    }
+
+    private mutating func reserve(_ run: StepEvaluation, _ version: CacheVersion) -> PreparedTransaction.Piece {
+        transactions.tables.growth += run.growth
+        return PreparedTransaction.Piece(version: version, changes: run.changes, growth: run.growth)
+    }
+
+    private mutating func finish(_ id: TransactionID, isCommitted: Bool, _ effects: inout CacheEffects) {
+        guard var prepared = transactions.tables.prepared.removeValue(forKey: id) else { return }
+        let piece = prepared.pieces.removeFirst()
+        transactions.tables.growth -= piece.growth
+        // Only a backup without a quorum can have the decision and lack a piece.
+        let counts = prepared.progress.map { $0.outcome ?? (isCommitted && $0.isWhole) } ?? isCommitted
+        if counts, prepared.progress?.outcome == nil, piece.version.index > history?.start ?? 0 {
+            remember(id, with: [prepared.decider], prepared.progress == nil ? piece.changes : [])
+            // A history has no room for what a large transaction replaces.
+            if prepared.progress != nil { forgetHistory() }
+        }
+        for change in piece.changes where counts {
+            self.change(change.effect, change.key, piece.version, &effects, isRemembered: true)
+        }
+        prepared.progress?.outcome = counts
+        if !prepared.pieces.isEmpty, !leavesOut(.laterPiecesLost) { transactions.tables.prepared[id] = prepared }
+    }
+
     /// Returns why the part fails, or nil if `run` has what it comes to.
-    private func evaluate(_ part: TransactionPart, _ run: inout StepEvaluation, _ stamp: UInt64) -> TransactionAnswer? {
+    /// - Parameter firstValue: What earlier pieces have made of the first key.
+    private func evaluate(
+        _ part: TransactionPart,
+        _ run: inout StepEvaluation,
+        _ stamp: UInt64,
+        firstValue: CacheCurrent? = nil
+    ) -> TransactionAnswer? {
+        var firstValue = firstValue
         var bases = part.bases[...]
         for var step in part.steps {
             let base = bases.first?.key == step.key ? bases.removeFirst().data : nil
             if leavesOut(.conditionsIgnored) { step.condition = .always }
-            if let failure = run.carryOut(step, on: current(step.key) ?? current(step.key, found: base, stamp: stamp)) {
-                return failure
-            }
+            let value = firstValue.take() ?? current(step.key) ?? current(step.key, found: base, stamp: stamp)
+            if let failure = run.carryOut(step, on: value) { return failure }
         }
         return nil
     }
@@ -117,7 +165,11 @@ extension CacheState {
     /// Their keys must get versions above those that `restore` gives.
     mutating func restoreTransactions(at index: LogIndex) {
         for id in transactions.tables.prepared.keys {
-            transactions.tables.prepared.modify(id) { $0.version = CacheVersion(index: index.rawValue, minor: 1) }
+            transactions.tables.prepared.modify(id) {
+                for piece in $0.pieces.indices {
+                    $0.pieces[piece].version = CacheVersion(index: index.rawValue, minor: 1)
+                }
+            }
         }
     }
 

@@ -59,7 +59,7 @@ package struct CacheState: Sendable {
     /// Whether a copy of the state would show a key outside database 0.
     package var hasDatabases: Bool {
         guard store.usedDatabases.isSubset(of: .zero) else { return true }
-        let prepared = transactions.tables.prepared.flatMap { $0.value.changes.map(\.key) }
+        let prepared = transactions.tables.prepared.flatMap { $0.value.keys }
         return (prepared + fences.keys + (history?.keys ?? [])).contains { $0.database != .zero }
     }
 

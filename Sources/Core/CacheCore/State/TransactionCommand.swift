@@ -6,6 +6,8 @@ package enum TransactionCommand: Sendable, Equatable {
     case commit(TransactionPart)
     case prepare(TransactionID, decider: ShardID, TransactionPart)
     case decide(TransactionID, others: [ShardID], TransactionPart)
+    case piece(TransactionID, TransactionPiece, TransactionPart)
+    /// Applies or drops the first piece that is left. The first such entry settles which of the two all pieces get.
     case finish(TransactionID, isCommitted: Bool)
     /// Unless the transaction is decided, it can never be from here on.
     case abandon(TransactionID)
@@ -18,7 +20,7 @@ package enum TransactionCommand: Sendable, Equatable {
     /// A full disk takes what ends a transaction, and transactions that only read or remove.
     var needsRoom: Bool {
         switch self {
-        case .commit(let part), .prepare(_, _, let part), .decide(_, _, let part):
+        case .commit(let part), .prepare(_, _, let part), .decide(_, _, let part), .piece(_, _, let part):
             part.steps.contains { $0.operations.contains(where: \.needsRoom) }
         case .finish, .abandon, .forget, .refuse: false
         }

@@ -3,14 +3,6 @@ package import SynclinePrimitives
 
 /// What a shard's replicas know of transactions that span shards and have not ended.
 package struct TransactionLedger: Sendable {
-    struct Prepared: Sendable {
-        var decider: ShardID
-        /// The keys get the version of the entry that prepared them, which their caller has been told.
-        var version: CacheVersion
-        /// Keys that are only read are here too, without an effect.
-        var changes: [KeyChange]
-    }
-
     /// No transaction of an origin up to this number can be decided here any more.
     struct Bar: Sendable {
         var number: UInt64
@@ -18,10 +10,11 @@ package struct TransactionLedger: Sendable {
     }
 
     struct Tables: Sendable {
-        var prepared = OrderedMap<TransactionID, Prepared>()
+        var prepared = OrderedMap<TransactionID, PreparedTransaction>()
         /// The transactions that are done, each with the shards that may not have finished them yet.
         var decided = OrderedMap<TransactionID, [ShardID]>()
         var barred = OrderedMap<UInt64, Bar>()
+        var growth = 0
     }
 
     /// A bar lasts so many milliseconds of cluster time, which is far longer than any request travels.
@@ -49,7 +42,10 @@ package struct TransactionLedger: Sendable {
     package var preparedCount: Int { tables.prepared.count }
 
     /// The index of the first entry whose transaction is still prepared.
-    package var oldestPrepared: UInt64? { tables.prepared.values.lazy.map(\.version.index).min() }
+    package var oldestPrepared: UInt64? { tables.prepared.values.lazy.map(\.pieces[0].version.index).min() }
+
+    /// The bytes that the prepared transactions will add to the store.
+    var growth: Int { isUnused ? 0 : storage[0].growth }
 
     package var decidedCount: Int { tables.decided.count }
 
@@ -59,7 +55,7 @@ package struct TransactionLedger: Sendable {
 
     /// Whether keys will get this version once their transaction is finished.
     package func isPending(_ version: CacheVersion) -> Bool {
-        !isUnused && tables.prepared.contains { $0.value.version == version }
+        !isUnused && tables.prepared.contains { $0.value.pieces.contains { $0.version == version } }
     }
 
     /// The most prepared transactions among which a peek looks for its key.
@@ -68,21 +64,7 @@ package struct TransactionLedger: Sendable {
     /// Returns what a prepared transaction would make of the key.
     package func preparedChange(of key: CacheKey, in store: CacheStore) -> (id: TransactionID, value: CacheCurrent)? {
         for (id, prepared) in tables.prepared.prefix(Self.peekedTransactions) {
-            let place = partitionPoint(from: 0, to: prepared.changes.count) { prepared.changes[$0].key < key }
-            guard place < prepared.changes.count, prepared.changes[place].key == key else { continue }
-            switch prepared.changes[place].effect {
-            case .none: return nil
-            case .edit(let change):
-                return change.outcome(on: store.current(key)?.collection).map {
-                    (
-                        id,
-                        CacheCurrent(value: [], version: prepared.version, expiresAt: change.expiresAt, collection: $0)
-                    )
-                }
-            case .remove: return (id, CacheCurrent(value: nil, version: prepared.version))
-            case .store(let value, let end):
-                return (id, CacheCurrent(value: value, version: prepared.version, expiresAt: end))
-            }
+            if let value = prepared.value(of: key, in: store) { return (id, value) }
         }
         return nil
     }
@@ -101,7 +83,7 @@ package struct TransactionLedger: Sendable {
         func add(_ one: UInt64, _ other: UInt64) { hash = StableHash.combine(hash, StableHash.combine(one, other)) }
         for (id, prepared) in tables.prepared {
             add(id.origin, id.number)
-            add(prepared.version.index, UInt64(prepared.changes.count))
+            for piece in prepared.pieces { add(piece.version.index, UInt64(piece.changes.count)) }
         }
         for (id, others) in tables.decided { add(id.origin, id.number &+ UInt64(others.count) << 48) }
         for (origin, bar) in tables.barred { add(origin, bar.number) }
@@ -112,7 +94,7 @@ package struct TransactionLedger: Sendable {
 extension TransactionLedger: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         writer.varint(UInt64(preparedCount))
-        for (id, prepared) in tables.prepared { writer.put(id, prepared.decider, prepared.version, prepared.changes) }
+        for (id, prepared) in tables.prepared { writer.put(id, prepared) }
         writer.varint(UInt64(decidedCount))
         for (id, others) in tables.decided { writer.put(id, others) }
         writer.varint(UInt64(tables.barred.count))
@@ -120,9 +102,7 @@ extension TransactionLedger: ByteCodable {
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        tables.prepared = try reader.table { reader throws(DecodingError) in
-            try Prepared(decider: reader.read(), version: reader.read(), changes: reader.ascending(\.key))
-        }
+        tables.prepared = try reader.table { reader throws(DecodingError) in try reader.read() }
         tables.decided = try reader.table { reader throws(DecodingError) in try reader.perKey() }
         tables.barred = try reader.table { reader throws(DecodingError) in
             try Bar(number: reader.read(), stamp: reader.read())

@@ -36,8 +36,10 @@ package struct TransactionRepair: Sendable {
         lacksHistory = lacksHistory || state.history == nil
         hasTransactions = hasTransactions || !state.transactions.isUnused
         for (_, record) in history.records { add(record, isPrepared: false) }
-        for (id, prepared) in state.transactions.tables.prepared {
-            let keys = prepared.changes.map { KeyChange(key: $0.key, effect: .none) }
+        // What lacks a piece counts as missing, and what has its outcome as carried out.
+        for (id, prepared) in state.transactions.tables.prepared
+        where prepared.progress.map({ $0.isWhole && $0.outcome == nil }) ?? true {
+            let keys = prepared.keys.map { KeyChange(key: $0, effect: .none) }
             add(TransactionHistory.Record(id: id, partners: [prepared.decider], undo: keys), isPrepared: true)
         }
         histories.append((history, stamp))

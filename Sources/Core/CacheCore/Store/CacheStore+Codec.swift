@@ -47,6 +47,7 @@ extension CacheStore {
             }
             last = entry
             _ = put(entry)
+            reader.release()
         }
         self.floor = CacheVersion(index: floor)
         guard try reader.u64() == digest else { throw .invalidValue(what: "digest of cache entries") }

@@ -77,7 +77,10 @@ package struct CacheStore: Sendable {
         }
     }
 
-    func cost(of key: CacheKey) -> Int? { find(key, key.hash).map { look(at: $0) { $0.cost } } }
+    /// Returns what the key's value counts for, without the key and the entry.
+    func valueCost(of key: CacheKey) -> Int? {
+        find(key, key.hash).map { look(at: $0) { $0.cost } - key.bytes.count - CacheEntry.overhead }
+    }
 
     /// Nil when nothing is held of the key: it is absent, or Redis has it.
     package func entry(_ key: CacheKey, hash: UInt64) -> CacheEntry? {

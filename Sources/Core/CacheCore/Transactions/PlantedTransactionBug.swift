@@ -44,6 +44,10 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     case readersWait
     /// Whoever was told to release a line for a transaction is no holder any more, even without an answer.
     case holdersForgotten
+    /// A full store refuses a script that begins by removing.
+    case noOverdraft
+    /// A home takes its shard's share of the store for the limit.
+    case shareForEachShard
 
     // The leader.
     /// The decider says that a transaction is abandoned without logging it.
@@ -59,4 +63,8 @@ package enum PlantedTransactionBug: String, Sendable, CaseIterable {
     /// A transaction's repetition is carried out again.
     case repeatedCommit
     case conditionsIgnored
+    /// A key that goes on in the next piece begins there with its stored value.
+    case pieceBeginsAnew
+    /// Only the first piece of a transaction is finished.
+    case laterPiecesLost
 }

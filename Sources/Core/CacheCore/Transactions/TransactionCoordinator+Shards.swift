@@ -120,6 +120,8 @@ extension TransactionCoordinator {
     ) -> TransactionResult? {
         if case .sharing(let inOrder) = job.phase { return shared(&job, part, reply, inOrder: inOrder, now, &effects) }
         if case .confirming = job.phase { return confirmed(&job, reply, now, &effects) }
+        if case .piecing(let waits) = job.phase { return pieceAnswered(&job, reply, waits: waits, now, &effects) }
+        if job.isLarge { return decided(&job, reply, now, &effects) }
         var reply = reply
         let (shard, places) = (job.parts[part].shard, job.parts[part].places)
         switch reply {
@@ -210,7 +212,7 @@ extension TransactionCoordinator {
         switch reply {
         case .answer(.conflict(let key)) where job.isCommit: .conflict(key)
         case .answer(.refused(let refusal)): .refused(refusal)
-        case .answer: order(&job, now, &effects)
+        case .answer: job.isLarge ? repeatPieces(&job, now, &effects) : order(&job, now, &effects)
         case .failed(.unknown(let reason)): .failed(.unavailable(reason: reason))
         case .failed(let failure): .failed(failure)
         }

@@ -19,6 +19,15 @@ package struct TransactionConfiguration: Sendable {
     package var levelWait: Interval = .milliseconds(2_000)
     /// The router tries so long to give keys back. After that the homes free them by themselves.
     package var cleanupTimeout: Interval = .milliseconds(5_000)
+    /// The size above which a transaction goes in pieces, and the size of those.
+    package var entry = EntrySize.largest
+    package var piece = EntrySize.piece
+    /// The most keys of a transaction in pieces.
+    package var maxKeys = TransactionLimits.keys
+    /// Whether a key's operations may span pieces. With a backing Redis each piece would need its value again.
+    package var cutsSteps = true
+    /// The time between two renewals of holds and pieces.
+    package var renewalInterval: Interval = .milliseconds(250)
 
     #if PLANTED_BUGS
         package var plantedTransactionBug: PlantedTransactionBug?
@@ -48,11 +57,13 @@ package struct TransactionCoordinator: Sendable {
 
     package let configuration: TransactionConfiguration
     package var reach: Reach = .full
+    /// Whether all nodes know pieces, renewals and overdrafts.
+    package var hasPieces = true
     package internal(set) var statistics = TransactionStatistics()
     private var jobs = LookupTable<UInt64, TransactionJob>()
     private var awaited = LookupTable<UInt64, Awaited>()
-    /// No answer will come for these jobs, so their time is watched here.
-    private var resting = OrderedMap<UInt64, Instant>()
+    /// The jobs that have something to do at a time, whether or not an answer comes.
+    var resting = OrderedMap<UInt64, Instant>()
     private var turns = TransactionTurns()
     var crowded = CrowdedKeys()
     private var woken: [UInt64] = []
@@ -86,14 +97,22 @@ package struct TransactionCoordinator: Sendable {
                 (job.phase, job.round, job.id, job.held) = (.lent, lent.round, lent.id, lent.held)
             }
             if let patience = commit.patience, commit.steps.count > 1 { job.deadline = min(deadline, now + patience) }
-            refusal = commit.validate(shardCount: configuration.shardCount)
+            refusal = commit.validate()
+            job.isLarge = !commit.fitsEntries(
+                of: hasPieces ? configuration.entry : .largest,
+                shardCount: configuration.shardCount
+            )
+            if job.isLarge, !hasPieces { refusal = refusal ?? .needsUpgrade }
             (job.goal, job.steps, job.keys) = (.commit(durability), commit.steps, commit.steps.map(\.key))
+            for place in job.steps.indices where commit.beginsByRemoving && hasPieces {
+                job.steps[place].mayOverdraw = true
+            }
         case .consistentRead(let keys): job.read(keys)
         case .hold(let keys, let isClusterWide):
             job.goal = .hold(isClusterWide: isClusterWide)
             job.read(keys)
         }
-        if job.keys.count > TransactionLimits.keys { refusal = .tooLarge }
+        if job.keys.count > (job.isCommit ? configuration.maxKeys : EntrySize.largest.keys) { refusal = .tooLarge }
         if job.keys.contains(where: \.isTooLong) { refusal = .keyTooLong }
         let isFull = jobs.count >= configuration.maxJobs
         jobs[job.number] = job
@@ -132,6 +151,25 @@ package struct TransactionCoordinator: Sendable {
         wake(now, &effects)
     }
 
+    /// The caller is still at work with the hold, and keeps it until the new deadline.
+    package mutating func renew(
+        _ hold: TransactionHold,
+        deadline: Instant,
+        now: Instant,
+        into effects: inout TransactionEffects
+    ) {
+        guard case .lent? = jobs[hold.number]?.phase else { return }
+        resting[hold.number] = deadline
+        keepAlive(hold.number, now, &effects)
+    }
+
+    private mutating func keepAlive(_ number: UInt64, _ now: Instant, _ effects: inout TransactionEffects) {
+        step(number, now, &effects) { coordinator, job, effects in
+            coordinator.renew(&job, now, &effects)
+            return nil
+        }
+    }
+
     /// Must be called every few tens of milliseconds while the coordinator is not idle.
     package mutating func tick(now: Instant, into effects: inout TransactionEffects) {
         for (number, end) in resting where end <= now || reach != .starting {
@@ -142,6 +180,7 @@ package struct TransactionCoordinator: Sendable {
                 }
             case .awaitingTurn where end <= now: step(number, now, &effects) { _, _, _ in Self.late }
             case .lent where end <= now: release(TransactionHold(number: number), now: now, into: &effects)
+            case .piecing, .deciding: keepAlive(number, now, &effects)
             default: break
             }
         }
@@ -211,7 +250,7 @@ package struct TransactionCoordinator: Sendable {
         }
         let needsTurn =
             switch job.goal {
-            case .commit: job.writes && job.singleWrite == nil
+            case .commit: job.writes && !job.isLarge && job.singleWrite == nil
             case .consistentRead: false
             case .hold: true
             }
@@ -227,6 +266,7 @@ package struct TransactionCoordinator: Sendable {
     {
         guard !job.keys.isEmpty else { return seen(&job, now, &effects) }
         switch job.goal {
+        case .commit where job.isLarge: return beginPieces(&job, now, &effects)
         case .commit where !job.held.isEmpty: return attempt(&job, now, &effects)
         case .commit where job.keys.count > 1 && job.writes:
             let shards = crowded.takeShards(of: job.keys, count: configuration.shardCount)

@@ -24,6 +24,8 @@ struct TransactionJob: Sendable {
         /// The caller has the keys.
         case lent
         case preparing
+        /// It waits for the answer to a piece.
+        case piecing(waits: Bool)
         /// It waits for the one entry that carries out the transaction.
         case deciding
     }
@@ -75,6 +77,10 @@ struct TransactionJob: Sendable {
     var outcomes: [StepOutcome] = []
     /// Why the attempt cannot be decided.
     var setback: TransactionReply?
+    /// Whether no entry could take a shard's steps, and the pieces of its attempt if so.
+    var isLarge = false
+    var pieces: TransactionPieces?
+    var renewsAt = Instant.zero
 
     init(number: UInt64, token: UInt64, deadline: Instant, now: Instant) {
         (self.number, self.token, self.deadline) = (number, token, deadline)

@@ -15,6 +15,8 @@ extension TransactionRequest: ByteCodable {
         case .release(let id): writer.put(Byte(7), id)
         case .share(let id, let keys, let waits): writer.put(Byte(8), id, keys, waits)
         case .confirm(let id, let stamp): writer.put(Byte(9), id, stamp)
+        case .piece(let id, let piece, let steps, let waits): writer.put(Byte(10), id, piece, steps, waits)
+        case .renew(let id): writer.put(Byte(11), id)
         }
     }
 
@@ -29,6 +31,8 @@ extension TransactionRequest: ByteCodable {
         case 7: self = try .release(reader.read())
         case 8: self = try .share(reader.read(), reader.ascending { $0 }, waits: reader.read())
         case 9: self = try .confirm(reader.read(), reader.read())
+        case 10: self = try .piece(reader.read(), reader.read(), reader.ascending(\.key), waits: reader.read())
+        case 11: self = try .renew(reader.read())
         case let tag: throw .unknownTag(what: "commit request", value: UInt64(tag))
         }
     }
@@ -75,6 +79,14 @@ extension HoldStamp: ByteCodable {
     }
 }
 
+extension TransactionPiece: ByteCodable {
+    package func encode(into writer: inout ByteWriter) { writer.put(decider, number, isLast) }
+
+    package init(decoding reader: inout ByteReader) throws(DecodingError) {
+        try self.init(decider: reader.read(), number: reader.read(), isLast: reader.read())
+    }
+}
+
 extension HeldKey: ByteCodable {
     package func encode(into writer: inout ByteWriter) { writer.put(key, isWritten) }
 
@@ -84,10 +96,20 @@ extension HeldKey: ByteCodable {
 }
 
 extension TransactionStep: ByteCodable {
-    package func encode(into writer: inout ByteWriter) { writer.put(key, condition, operations) }
+    /// It stands before the condition, whose tags are lower.
+    private static let overdraftMark: UInt8 = 255
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.put(key)
+        if mayOverdraw { writer.u8(Self.overdraftMark) }
+        writer.put(condition, operations)
+    }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        try self.init(reader.read(), if: reader.read(), reader.list(limit: TransactionLimits.operations, "operations"))
+        try self.init(reader.read())
+        mayOverdraw = try reader.skip(byte: Self.overdraftMark)
+        condition = try reader.read()
+        operations = try reader.list(limit: EntrySize.largest.operations, "operations")
     }
 }
 
@@ -95,7 +117,7 @@ extension StepOutcome: ByteCodable {
     package func encode(into writer: inout ByteWriter) { writer.put(answers, version) }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
-        try self.init(reader.list(limit: TransactionLimits.operations, "answers"), reader.read())
+        try self.init(reader.list(limit: EntrySize.largest.operations, "answers"), reader.read())
     }
 }
 
@@ -110,7 +132,7 @@ extension TransactionPart: ByteCodable {
 extension ByteReader {
     /// Reads a list that has at most one element for each key of a transaction.
     mutating func perKey<Element: ByteCodable>() throws(DecodingError) -> [Element] {
-        try list(limit: TransactionLimits.keys, "keys of a commit")
+        try list(limit: EntrySize.largest.keys, "keys of a commit")
     }
 
     /// A home takes keys in this order, so any other could make transactions wait for each other for ever.

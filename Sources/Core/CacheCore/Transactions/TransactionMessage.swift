@@ -22,6 +22,19 @@ package struct HoldStamp: Sendable, Equatable {
     let number: UInt64
 }
 
+/// The place of a piece among those that a shard prepares for one transaction.
+package struct TransactionPiece: Sendable, Equatable {
+    package var decider: ShardID
+    package var number: UInt64
+    package var isLast: Bool
+
+    package init(decider: ShardID, number: UInt64, isLast: Bool) {
+        self.decider = decider
+        self.number = number
+        self.isLast = isLast
+    }
+}
+
 /// What a node asks of a shard's leader for a transaction (docs/COHERENCE.md). Keys and steps are in ascending order.
 package enum TransactionRequest: Sendable, Equatable {
     /// Keeps others from the keys until the next request with this id takes them over. Unless it `waits`, it is
@@ -42,11 +55,16 @@ package enum TransactionRequest: Sendable, Equatable {
     case share(TransactionID, [CacheKey], waits: Bool)
     /// Ends a shared hold. The answer is `confirmed` if it has stood until now, and otherwise `crowded`.
     case confirm(TransactionID, HoldStamp)
+    /// Prepares further keys, from feature level 7 on. The first may be the last of the piece before.
+    case piece(TransactionID, TransactionPiece, [TransactionStep], waits: Bool)
+    /// Prolongs a hold, and puts off the question for the outcome. Its answer is `ended`.
+    case renew(TransactionID)
 
     package var id: TransactionID {
         switch self {
         case .hold(let id, _, _, _), .commit(let id, _, _), .prepare(let id, _, _), .decide(let id, _, _),
-            .finish(let id, _), .outcome(let id), .release(let id), .share(let id, _, _), .confirm(let id, _):
+            .finish(let id, _), .outcome(let id), .release(let id), .share(let id, _, _), .confirm(let id, _),
+            .piece(let id, _, _, _), .renew(let id):
             id
         }
     }
@@ -54,16 +72,17 @@ package enum TransactionRequest: Sendable, Equatable {
     /// The steps that it carries, if any.
     package var steps: [TransactionStep] {
         switch self {
-        case .commit(_, let steps, _), .prepare(_, _, let steps), .decide(_, _, let steps): steps
-        case .hold, .finish, .outcome, .release, .share, .confirm: []
+        case .commit(_, let steps, _), .prepare(_, _, let steps), .decide(_, _, let steps), .piece(_, _, let steps, _):
+            steps
+        case .hold, .finish, .outcome, .release, .share, .confirm, .renew: []
         }
     }
 
     /// Whether it may go into the log, where the request table has it carried out once.
     package var isLogged: Bool {
         switch self {
-        case .hold, .release, .share, .confirm: false
-        case .commit, .prepare, .decide, .finish, .outcome: true
+        case .hold, .release, .share, .confirm, .renew: false
+        case .commit, .prepare, .decide, .finish, .outcome, .piece: true
         }
     }
 
@@ -73,7 +92,7 @@ package enum TransactionRequest: Sendable, Equatable {
         switch self {
         case .finish(let id, let isCommitted): .finish(id, isCommitted: isCommitted)
         case .outcome(let id): .abandon(id)
-        case .hold, .commit, .prepare, .decide, .release, .share, .confirm: nil
+        case .hold, .commit, .prepare, .decide, .release, .share, .confirm, .piece, .renew: nil
         }
     }
 }

@@ -15,6 +15,7 @@ package struct TransactionResolver: Sendable {
     }
 
     private let delay: Interval
+    private let pieceDelay: Interval
     /// When to ask for the outcome of each prepared transaction. It is never while a question is under way.
     private var questions = OrderedMap<TransactionID, Instant>()
     /// The shards that have not confirmed each decision.
@@ -29,6 +30,7 @@ package struct TransactionResolver: Sendable {
 
     package init(configuration: HomeConfiguration) {
         delay = configuration.outcomeDelay
+        pieceDelay = max(delay, configuration.pieceDelay)
         #if PLANTED_BUGS
             plantedBug = configuration.plantedTransactionBug
         #endif
@@ -38,7 +40,7 @@ package struct TransactionResolver: Sendable {
 
     /// Takes up what earlier leaders have left. Must be called once, on a fresh resolver.
     package mutating func lead(_ ledger: TransactionLedger, now: Instant) {
-        for id in ledger.tables.prepared.keys { questions[id] = now + delay }
+        for (id, prepared) in ledger.tables.prepared { questions[id] = now + delay(for: prepared) }
         for (id, others) in ledger.tables.decided {
             unconfirmed[id] = others
             failed += others.map { ($0, .finish(id, isCommitted: true)) }
@@ -52,10 +54,30 @@ package struct TransactionResolver: Sendable {
         now: Instant,
         into effects: inout Effects
     ) {
-        questions[id] = ledger.isPrepared(id) ? now + delay : nil
+        questions[id] = ledger.tables.prepared[id].map { now + delay(for: $0) }
+        if let outcome = ledger.tables.prepared[id]?.progress?.outcome { finishPiece(of: id, outcome, now, &effects) }
         guard let others = ledger.tables.decided[id], unconfirmed[id] == nil, confirmed[id] == nil else { return }
         effects.outgoingRequests += others.map { ($0, .finish(id, isCommitted: true)) }
         if others.isEmpty || leavesOut(.forgetEarly) { confirmed[id] = now } else { unconfirmed[id] = others }
+    }
+
+    /// The transaction's coordinator is still at work.
+    package mutating func renew(_ id: TransactionID, now: Instant) {
+        questions.modify(id) { $0 = max($0, now + pieceDelay) }
+    }
+
+    private func delay(for prepared: PreparedTransaction) -> Interval {
+        prepared.progress.map { $0.outcome == nil ? pieceDelay : .zero } ?? delay
+    }
+
+    private mutating func finishPiece(
+        of id: TransactionID,
+        _ isCommitted: Bool,
+        _ now: Instant,
+        _ effects: inout Effects
+    ) {
+        questions[id] = now + Self.proposalPause
+        effects.proposals.append(.finish(id, isCommitted: isCommitted))
     }
 
     package mutating func tick(_ ledger: TransactionLedger, now: Instant, into effects: inout Effects) {
@@ -63,7 +85,9 @@ package struct TransactionResolver: Sendable {
         for (id, due) in questions where due <= now {
             guard let prepared = ledger.tables.prepared[id] else { continue }
             questions[id] = .distantFuture
-            if leavesOut(.presumedCommit) {
+            if let outcome = prepared.progress?.outcome {
+                finishPiece(of: id, outcome, now, &effects)
+            } else if leavesOut(.presumedCommit) {
                 answered(prepared.decider, .outcome(id), .answer(.committed), now: now, into: &effects)
             } else {
                 effects.outgoingRequests.append((prepared.decider, .outcome(id)))
@@ -94,9 +118,8 @@ package struct TransactionResolver: Sendable {
     ) {
         switch request {
         case .outcome(let id) where questions[id] != nil:
-            let isKnown = reply == .answer(.committed) || reply == .answer(.abandoned)
-            questions[id] = isKnown ? now + Self.proposalPause : now
-            if isKnown { effects.proposals.append(.finish(id, isCommitted: reply == .answer(.committed))) }
+            guard reply == .answer(.committed) || reply == .answer(.abandoned) else { return questions[id] = now }
+            finishPiece(of: id, reply == .answer(.committed), now, &effects)
         case .finish(let id, _):
             guard let left = unconfirmed[id], left.contains(shard) else { return }
             guard reply == .answer(.ended) else { return failed.append((shard, request)) }

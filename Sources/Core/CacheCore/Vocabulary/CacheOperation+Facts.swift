@@ -49,6 +49,8 @@ extension CacheOperation {
     /// Whether its answer or its effect depends on the bytes of a string.
     package var readsString: Bool { facts.reads }
     package var returnsString: Bool { facts.returns }
+    /// Whether nothing of the old value is left afterwards.
+    var replacesValue: Bool { if case .setCollection = self { true } else { facts.replaces } }
     var expiryChange: ExpiryChange { facts.expiry }
 
     /// Whether it is not enough to know the key's existence, version and expiry.

@@ -136,7 +136,7 @@ package enum CacheRefusal: UInt8, Sendable, Equatable, CaseIterable {
     /// "string exceeds maximum allowed size"
     case tooLong = 5
     case keyTooLong = 6
-    /// The shard's store holds as much as it may.
+    /// The store holds as much as it may.
     case outOfMemory = 7
     /// The lock's token is not, or is no longer, its current one.
     case fenced = 8

@@ -9,33 +9,42 @@ package struct CacheTransaction: Sendable, Equatable {
     package var steps: [TransactionStep]
     /// The time for all that comes before the decision, if that is to be less than the whole timeout.
     package var patience: Interval?
+    /// Whether its first write needs no room, so that it may finish in a full store.
+    package var beginsByRemoving = false
 
     package init(_ steps: [TransactionStep]) { self.steps = steps }
 
     /// Returns why the transaction cannot be carried out whatever stands under its keys, or nil if it may be.
-    package func validate(shardCount: Int) -> TransactionRefusal? {
+    package func validate() -> TransactionRefusal? {
         guard steps.count <= TransactionLimits.keys else { return .tooLarge }
-        guard
-            steps.reduce(0, { $1.operations.reduce($0) { $0 + 1 + $1.furtherMembers } }) <= TransactionLimits.operations
-        else { return steps.contains { $0.operations.contains { $0.isOfCollection } } ? .tooManyMembers : .tooLarge }
-        var bytes = OrderedMap<ShardID, Int>()
-        var members = OrderedMap<ShardID, Int>()
+        var operations = 0
+        var members = 0
+        var bytes = 0
         for step in steps {
             guard !step.key.isTooLong else { return .keyTooLong }
-            let shard = CacheKey.shard(hash: step.key.hash, count: shardCount)
-            bytes[shard] = (bytes[shard] ?? 0) + step.bytes
-            let searched = step.operations.reduce(0) { $0 + $1.searchedMembers }
-            guard searched > 0 else { continue }
-            let total = (members[shard] ?? 0) + searched
-            guard total <= CollectionLimits.handledMembers else { return .tooManyMembers }
-            members[shard] = total
+            guard step.hasValidArguments else { return .tooLarge }
+            operations += step.operations.count
+            for operation in step.operations {
+                if operation.isOfCollection { members += 1 + operation.furtherMembers }
+                bytes += operation.arguments.value + operation.arguments.compared
+            }
         }
-        guard bytes.allSatisfy({ $0.value <= TransactionLimits.shardBytes }), steps.allSatisfy(\.hasValidArguments)
-        else {
-            return .tooLarge
-        }
-        let keys = steps.map(\.key).sorted()
-        return zip(keys, keys.dropFirst()).contains { $0 == $1 } ? .repeatedKey : nil
+        guard members <= TransactionLimits.members else { return .tooManyMembers }
+        guard operations <= TransactionLimits.operations, bytes <= TransactionLimits.bytes else { return .tooLarge }
+        return steps.map(\.key).distinct.count < steps.count ? .repeatedKey : nil
+    }
+
+    /// Whether each shard can take its steps in one entry.
+    package func fitsEntries(of size: EntrySize, shardCount: Int) -> Bool {
+        guard steps.count <= size.keys else { return false }
+        let total = EntrySize(of: steps)
+        guard total.operations <= size.operations,
+            !steps.contains(where: { $0.operations.contains(where: \.needsPieces) })
+        else { return false }
+        if total.fits(size) { return true }
+        var sizes = Array(repeating: EntrySize(), count: shardCount)
+        for step in steps { sizes[Int(CacheKey.shard(hash: step.key.hash, count: shardCount).rawValue)].add(step) }
+        return sizes.allSatisfy { $0.fits(size) }
     }
 }
 
@@ -47,6 +56,8 @@ package struct TransactionStep: Sendable, Equatable {
     /// The operations, in the order in which they are carried out. One that is refused, such as INCR of a text, does
     /// not stop the others.
     package var operations: [CacheOperation]
+    /// Whether a full store takes it as far as its overdraft goes, from feature level 7 on.
+    package var mayOverdraw = false
 
     package init(_ key: CacheKey, if condition: CacheCondition = .always, _ operations: [CacheOperation] = []) {
         self.key = key
@@ -67,11 +78,12 @@ package struct TransactionStep: Sendable, Equatable {
         }
     }
 
-    private static let overhead = 32
+    static let overhead = 32
 
-    /// No replica would decode a longer value.
+    /// No replica would decode a longer value, nor a piece with all the reads that precede a key's first write.
     fileprivate var hasValidArguments: Bool {
         condition.comparedBytes <= CacheLimits.valueBytes
+            && operations.lazy.prefix { $0 == .get }.count < EntrySize.largest.operations
             && operations.allSatisfy {
                 $0.isOfCollection || max($0.arguments.value, $0.arguments.compared) <= CacheLimits.valueBytes
             }
@@ -108,19 +120,16 @@ package enum TransactionRefusal: UInt8, Sendable, CaseIterable {
     case outOfMemory = 5
     case tooDirty = 6
     case backingStoreDown = 7
-    /// More members for one shard than a command may name, or more in all than `TransactionLimits.operations`.
+    /// More members than `TransactionLimits.members`.
     case tooManyMembers = 8
 }
 
-/// Bounds that are the same on every node, because replicas apply them.
+/// What a command, transaction or script may use, with any number of shards.
 package enum TransactionLimits {
-    package static let keys: Int = 4_096
-    package static let operations: Int = 65_536
-    /// The bound on the steps of one shard, and likewise on the values that they read. It leaves room for the longest
-    /// value with its key.
-    package static let shardBytes: Int = CacheLimits.valueBytes + 64 << 10
-    /// The most bytes that the operations of one shard may produce in all, since each APPEND copies its whole value.
-    package static let producedBytes: Int = 256 << 20
+    package static let keys: Int = 100_000
+    package static let members: Int = 1 << 20
+    package static let operations: Int = 1 << 20
+    package static let bytes: Int = 128 << 20
     /// The most bytes that the values of a consistent read may have.
     package static let consistentReadBytes: Int = 64 << 20
 }

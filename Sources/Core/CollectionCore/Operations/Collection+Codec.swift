@@ -41,6 +41,7 @@ extension CollectionOperation.Action: ByteCodable {
         case .append(let fields, let id, let trim, let creates): writer.put(Byte(21), Blob(fields), id, trim, creates)
         case .shorten(let trim): writer.put(Byte(22), trim)
         case .lastID: writer.u8(23)
+        case .extend(let slice): writer.put(Byte(24), slice)
         }
     }
 
@@ -75,6 +76,7 @@ extension CollectionOperation.Action: ByteCodable {
             self = try .append(fields: reader.blob(), id: reader.read(), trims: reader.read(), creates: reader.read())
         case 22: self = try .shorten(reader.read())
         case 23: self = .lastID
+        case 24: self = try .extend(reader.read())
         case let tag: throw .unknownTag(what: "collection operation", value: UInt64(tag))
         }
     }

@@ -53,12 +53,14 @@ package struct CollectionLimits: Sendable {
     static let smallBytes = 16 << 10
     static let pageMembers = 10_000
     static let pageBytes = 1 << 20
-    /// The most members that one command names, draws or combines one by one, so that it does not hold up its loop.
+    /// The most members that one entry of the log names or draws, so that it does not hold up its loop.
     package static let handledMembers = 8_192
     /// The number of pushed elements that count as one of those, because they need no search.
     package static let pushesPerMember = 4
     /// The most members of sets that are combined in one pass.
-    package static let mergedMembers = 262_144
+    package static let mergedMembers = 2 << 20
+    /// The most members that are combined one by one. It must take less than an election's timeout.
+    package static let combinedMembers = 1 << 17
     /// The most bytes of names that one command looks up, since each source hashes them anew.
     package static let searchedBytes = 256 << 20
     /// The most comparisons of bytes for the pattern of one page.
@@ -68,7 +70,7 @@ package struct CollectionLimits: Sendable {
     package var memberBytes = 8 << 20
     package var collectionBytes = 512 << 20
     package var readBytes = 64 << 20
-    /// The length of a write's answer, and of a result that is stored. The longest member fits.
+    /// The length of a write's answer, and of what one entry stores. The longest member fits.
     package var writeBytes = 8 << 20 + 1 << 10
 
     package init() {}

@@ -9,6 +9,7 @@ extension CollectionOperation {
         case .push(let elements, _, _): 1 + (elements.count - 1) / CollectionLimits.pushesPerMember
         case .values(let names), .lengths(let names), .delete(let names): names.count
         case .put(let members, _), .score(let members, _): members.count
+        case .extend(let slice): slice.count
         case .sample(let count, _, _): max(1, min(count, CollectionLimits.handledMembers))
         default: 1
         }
@@ -30,6 +31,7 @@ extension CollectionOperation {
             case .ranks: 0
             case .keys(let start, let end), .names(let start, let end): (start?.count ?? 0) + (end?.count ?? 0)
             }
+        case .extend(let slice): slice.bytes
         case .scan(_, _, let pattern): pattern?.bytes.count ?? 0
         case .sample, .count, .trim, .shorten, .lastID: 0
         }
@@ -45,7 +47,7 @@ extension CollectionOperation {
 
     package var addsContent: Bool {
         switch action {
-        case .put, .add, .addDecimal, .score, .push, .replace, .insert, .append: true
+        case .put, .add, .addDecimal, .score, .push, .replace, .insert, .append, .extend: true
         default: false
         }
     }

@@ -10,6 +10,8 @@ package struct CollectionOperation: Sendable, Equatable {
         case countSelected(Selection)
         /// A removal that answers with the members or with their number.
         case remove(Selection, returnsMembers: Bool)
+        /// The next `slice` of a collection that is being copied, from feature level 7 on.
+        case extend(CollectionValue)
 
         // Of members with names.
         case values(of: [[UInt8]])
@@ -59,7 +61,7 @@ package struct CollectionOperation: Sendable, Equatable {
         case .count, .read, .countSelected, .values, .lengths, .scan, .rank, .positions, .lastID: false
         case .sample(_, let sampling, _): sampling == .removing
         case .remove, .delete, .put, .add, .addDecimal, .score, .push, .trim, .replace, .insert, .removeEqual, .append,
-            .shorten:
+            .shorten, .extend:
             true
         }
     }
@@ -68,6 +70,7 @@ package struct CollectionOperation: Sendable, Equatable {
     var isValid: Bool {
         switch action {
         case .count: true
+        case .extend(let slice): slice.type == type && slice.count > 0
         case .read(let selection), .countSelected(let selection), .remove(let selection, _): selection.suits(type)
         case .values(let names), .lengths(let names), .delete(let names):
             type == .stream ? names.allSatisfy { $0.count == 16 } : type != .list

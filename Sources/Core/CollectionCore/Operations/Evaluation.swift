@@ -79,6 +79,7 @@ struct Evaluation {
             value.exists || creates ? try append(fields, as: id, trim: trim) : .nothing
         case .shorten(let trim): .count(shorten(by: trim, after: nil))
         case .lastID: .id(value.lastID)
+        case .extend(let slice): try extend(by: slice)
         }
     }
 
@@ -101,6 +102,13 @@ struct Evaluation {
         let ranks = ranks(of: selection)
         remove(ranks)
         return returnsMembers ? members(at: ranks, isReversed: selection.isReversed) : .count(ranks.count)
+    }
+
+    private mutating func extend(by slice: CollectionValue) throws(CollectionRefusal) -> CollectionAnswer {
+        guard value.precedes(slice) else { throw .invalid }
+        growth += slice.bytes
+        edits.append(.splice(value.count..<value.count, slice.items))
+        return .done
     }
 
     private func ranks(of selection: Selection) -> Range<Int> {

@@ -41,17 +41,19 @@ package struct Combination: Sendable, Equatable {
         if kind != .difference { sources.sort { ($0.count, $0.place) < ($1.count, $1.place) } }
         let lookups =
             kind == .union ? sources.reduce(0) { $0 + $1.count } : (sources.first?.count ?? 0) * (sources.count - 1)
-        let isFew = max(lookups, sources.first?.count ?? 0) <= CollectionLimits.handledMembers
-        guard isFew || type == .set else { throw .tooMuchToCombine }
+        let work = max(lookups, sources.first?.count ?? 0)
+        let merges =
+            type == .set && work > CollectionLimits.handledMembers
+            && sources.reduce(0) { $0 + $1.count } <= CollectionLimits.mergedMembers
+        guard merges || work <= CollectionLimits.combinedMembers else { throw .tooMuchToCombine }
         var result = CollectionValue(type)
-        if isFew { result = try lookUp(sources, of: &keys, limits: limits) }
-        let items = try isFew ? result.items : merge(sources, of: &keys, limits: limits)
+        if !merges { result = try lookUp(sources, of: &keys, limits: limits) }
+        let items = try merges ? merge(sources, of: &keys, limits: limits) : result.items
         switch goal {
         case .members: return .members(Members(layout: type.layout, items: items))
         case .count(let limit): return .count(min(limit, items.count))
         case .store:
-            if !isFew { result.apply(.splice(0..<0, items)) }
-            guard result.bytes <= limits.writeBytes else { throw .writeTooLong }
+            if merges { result.apply(.splice(0..<0, items)) }
             keys.store(result, at: keys.count - 1)
             return .count(result.count)
         }
@@ -66,7 +68,7 @@ package struct Combination: Sendable, Equatable {
         for source in kind == .union ? sources[...] : sources.prefix(1) {
             let found = try read(source, of: &keys)
             bytes += found.bytes
-            guard bytes <= limits.readBytes else { throw goal == .store ? .writeTooLong : .readTooLong }
+            guard bytes <= limits.readBytes else { throw .readTooLong }
             var members = found.all.map {
                 Member(name: $0.name, value: merge($0.value, of: source, into: result.value(of: $0.name)))
             }
@@ -84,7 +86,6 @@ package struct Combination: Sendable, Equatable {
     private func merge(_ sources: [Source], of keys: inout some CollectionKeys, limits: CollectionLimits)
         throws(CollectionRefusal) -> ItemTree
     {
-        guard sources.reduce(0, { $0 + $1.count }) <= CollectionLimits.mergedMembers else { throw .tooMuchToCombine }
         var trees: ArraySlice<ItemTree> = []
         var bytes = 0
         for source in sources {

@@ -155,18 +155,21 @@ extension ItemTree: ByteCodable, Equatable {
     init(decoding reader: inout ByteReader, shape: TreeShape) throws(DecodingError) {
         var leaves: [TreeNode] = []
         let total = try reader.count(limit: reader.remaining, "members")
-        var leaf = reader
+        var leaf = reader.offset
         var items = 0
         for _ in 0..<total {
             let start = reader.offset
             try reader.skip(reader.count(limit: reader.remaining, "member"))
-            if items > 0, reader.offset - leaf.offset > shape.leafBytes {
-                leaves.append(TreeNode(packed: try leaf.raw(start - leaf.offset), count: items))
+            if items > 0, reader.offset - leaf > shape.leafBytes {
+                leaves.append(TreeNode(packed: reader.copy(leaf..<start), count: items))
+                let length = reader.offset - start
+                reader.release(keeping: length)
+                leaf = reader.offset - length
                 items = 0
             }
             items += 1
         }
-        leaves.append(TreeNode(packed: try leaf.raw(reader.offset - leaf.offset), count: items))
+        leaves.append(TreeNode(packed: reader.copy(leaf..<reader.offset), count: items))
         self.init(leaves: leaves, shape: shape)
     }
 

@@ -17,18 +17,19 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package static let databaseLevel: UInt64 = 5
     /// The feature level from which on the cache has collections and grants can name channels.
     package static let collectionLevel: UInt64 = 6
-    package static let newestLevel: UInt64 = collectionLevel
+    /// The feature level from which on a transaction can be logged in pieces.
+    package static let pieceLevel: UInt64 = 7
+    package static let newestLevel: UInt64 = pieceLevel
 
     /// Returns the highest feature level that a node understands if its links have this version.
     package static func level(ofPeerVersion version: UInt16) -> UInt64 {
-        1
-            + UInt64(
-                [PeerFeature.growth, .transactions, .zones, .databases, .collections].count { $0.version <= version }
-            )
+        let added: [PeerFeature] = [.growth, .transactions, .zones, .databases, .collections, .pieces]
+        return 1 + UInt64(added.count { $0.version <= version })
     }
 
     /// What a node must support to read this map and to understand its feature level.
     package var requiredFeature: PeerFeature {
+        if level >= Self.pieceLevel { return .pieces }
         if level >= Self.collectionLevel { return .collections }
         if level >= Self.databaseLevel { return .databases }
         if level >= Self.zoneLevel { return .zones }

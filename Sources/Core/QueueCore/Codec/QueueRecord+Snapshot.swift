@@ -82,7 +82,10 @@ extension DedupWindow: ByteCodable {
 
     init(decoding reader: inout ByteReader) throws(DecodingError) {
         self.init()
-        for _ in 0..<(try reader.varint()) { insert(try reader.read()) }
+        for _ in 0..<(try reader.varint()) {
+            insert(try reader.read())
+            reader.release()
+        }
     }
 }
 

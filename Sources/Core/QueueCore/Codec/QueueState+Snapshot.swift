@@ -136,6 +136,7 @@ extension QueueState {
         for slot in 0..<store.extras.end where store.extras.contains(slot) {
             try reader.amount(&store.extras[slot].firstDelivered)
             if let origin = try MessageOrigin?(decoding: &reader) { setOrigin(origin, of: slot) }
+            reader.release()
         }
         for _ in 0..<(try reader.varint()) {
             let result: TransferResult = try reader.read()

@@ -394,6 +394,7 @@ extension MessageTable {
         var last: (id: UInt64, published: UInt64) = (0, 0)
         for _ in 0..<(try reader.varint()) {
             let bytes = try reader.blob(limit: PackedRecords.byteLimit, "packed chunk")
+            reader.release()
             guard bytes.withUnsafeBytes({ PackedRecords.isSound($0) }) else {
                 throw .invalidValue(what: "queue snapshot: packed chunk")
             }

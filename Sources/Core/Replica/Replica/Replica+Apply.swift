@@ -59,7 +59,8 @@ extension Replica {
     private var isSnapshotDue: Bool {
         let isLong =
             raft.bytesSinceSnapshot > configuration.snapshotLogBytes
-            || snapshots.cacheLogBytes > max(SnapshotSchedule.copyBytes, configuration.maxCacheBytes / 2)
+            || snapshots.cacheLogBytes
+                > max(SnapshotSchedule.copyBytes, configuration.maxCacheBytes / configuration.home.shardCount / 2)
         return isLong && raft.bytesSinceSnapshot > raft.snapshotStateBytes / 2
     }
 
@@ -122,42 +123,6 @@ extension Replica {
         #else
             false
         #endif
-    }
-
-    mutating func install(
-        _ metadata: SnapshotMetadata,
-        _ bytes: [UInt8],
-        from: NodeID,
-        _ now: Instant,
-        _ effects: inout ReplicaEffects
-    ) {
-        // A job of this turn would look for its messages among this snapshot's, which lack those that have gone since.
-        if let job = effects.snapshotJob, job.index < metadata.index {
-            effects.snapshotJob = nil
-            snapshots.dropped()
-        }
-        // A snapshot may arrive after the log itself has got as far: then the state is ahead of it already, or gets
-        // there by the entries that the snapshot commits.
-        if metadata.index > state.applied, raft.term(at: metadata.index) != metadata.term {
-            // There may be no room for both states, and a replica that cannot read the new one halts.
-            state = ShardState(shard: configuration.shard, limits: configuration.limits)
-            do throws(DecodingError) {
-                let restored = try ShardState(
-                    decoding: bytes,
-                    shard: configuration.shard,
-                    limits: configuration.limits,
-                    index: configuration.index
-                )
-                guard restored.applied == metadata.index else { throw .invalidValue(what: "snapshot position") }
-                state = restored
-                replay.queueTotals = restored.queues.totals
-                snapshots.installed(restored)
-            } catch {
-                halt("the leader's snapshot of \(shard) cannot be understood (\(error)); \(error.remedy)", &effects)
-                return
-            }
-        }
-        drive(.snapshotInstalled(from: from, metadata), now, &effects)
     }
 
     // MARK: Comparing replicas

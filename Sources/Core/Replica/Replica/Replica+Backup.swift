@@ -33,7 +33,7 @@ extension Replica {
     /// Returns the state at the end of this replica's log. Without a quorum nobody can tell which of the last entries
     /// were committed, and leaving them out could lose acknowledged writes.
     package func salvage() -> SnapshotJob? {
-        guard halted == nil else { return nil }
+        guard hasState else { return nil }
         var (copy, effects) = (state, ShardEffects())
         for entry in raft.entries(after: state.applied, through: raft.lastIndex) {
             do { _ = try copy.apply(entry, into: &effects) } catch { return nil }

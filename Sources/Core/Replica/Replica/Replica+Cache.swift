@@ -12,6 +12,7 @@ extension Replica {
             now: now,
             stamp: clock.stamp(at: now),
             maxBytes: configuration.maxCacheBytes,
+            room: storeRoom,
             maxDirtyBytes: configuration.maxDirtyCacheBytes,
             sharesEntries: nextRules >= .fourth,
             knowsEviction: nextRules >= .fifth,
@@ -20,8 +21,13 @@ extension Replica {
         )
     }
 
-    /// Tells the home what the node's other replicas leave of their shares of the store.
-    package mutating func lend(spareBytes: Int) { leadership.home.spareBytes = spareBytes }
+    /// Returns the shard's figures for its node's census. It is mutating only so that the replica is not copied.
+    package mutating func storeFigures() -> (report: StoreReport, admittedBytes: Int, hasState: Bool) {
+        let report = leadership.home.report(of: state.cache, in: shard, at: state.applied.rawValue)
+        return (report, leadership.home.admittedBytes(), hasState)
+    }
+
+    package mutating func waitsForRoom() -> Bool { leadership.home.waitsForRoom() }
 
     mutating func cache(_ input: CacheInput, _ now: Instant, _ effects: inout ReplicaEffects) {
         switch input {
@@ -49,6 +55,7 @@ extension Replica {
             leadership.home.receive(from, request, homeContext(now), into: &leadership.homeEffects)
         case .filled(let key, let number, let current):
             leadership.home.filled(key, number: number, current, homeContext(now), into: &leadership.homeEffects)
+        case .room: leadership.home.watchRoom(homeContext(now), into: &leadership.homeEffects)
         case .backingStore(let input):
             guard isLeading else { return }
             backingStore(input, now, &effects)
@@ -296,6 +303,8 @@ package enum CacheInput: Sendable {
     /// From the backing store; nil: it cannot be reached.
     case filled(CacheKey, number: UInt64, CacheCurrent?)
     case backingStore(BackingStoreInput)
+    /// `Replica.storeRoom` may give the home something to do.
+    case room
     /// The reply to one of `ReplicaEffects.transactionRequests`.
     indirect case outgoing(ShardID, TransactionRequest, TransactionReply)
 }

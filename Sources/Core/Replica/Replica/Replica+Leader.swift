@@ -17,7 +17,7 @@ extension Replica {
     ///
     /// This is mutating only in name, as `reply` is.
     package mutating func nextTick(now: Instant) -> Instant {
-        guard halted == nil else { return replacement.due ?? .distantFuture }
+        guard hasState else { return replacement.due ?? .distantFuture }
         guard raft.role == .leader else { return min(raft.nextDeadline, lastTick + Self.followerRest) }
         let isBusy =
             shard == .system || leadership.home.wantsConfirmation(now: now)

@@ -54,6 +54,11 @@ extension Replica {
         _ now: Instant,
         _ effects: inout ReplicaEffects
     ) {
+        if case .renew(let id) = request {
+            leadership.home.renewHold(id, now: now)
+            leadership.resolver.renew(id, now: now)
+            return reply(.answer(.cache(.commit(.ended))), routed.id, to: from, &effects)
+        }
         if case .confirm(let id, let stamp) = request {
             let hasStood = leadership.home.endShare(id, stamp: stamp, homeContext(now), into: &leadership.homeEffects)
             emitHome(now, &effects)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import SynclineCacheCore
+package import SynclineCacheCore
 import SynclineLockCore
 import SynclinePlacementCore
 package import SynclinePrimitives
@@ -21,6 +21,8 @@ package struct Replica: Sendable {
     var scratch = ByteWriter()
 
     package internal(set) var leadership: LeaderState
+    /// What the other shards take of the store, which the node keeps up to date.
+    package var storeRoom = StoreRoom()
     var time = TermTime()
 
     /// The newest peer protocol version of each node that this one has met since its start.
@@ -34,6 +36,7 @@ package struct Replica: Sendable {
     var fitness = Fitness()
     var digests = DigestHistory()
     package internal(set) var halted: String?
+    var loading: Loading?
     var replacement: Replacement
     var replay: Replay
     /// Counts since the process started; never read by the replica itself.
@@ -44,7 +47,7 @@ package struct Replica: Sendable {
     package init(
         configuration: ReplicaConfiguration,
         recovered: RecoveredLog,
-        snapshot: [UInt8]?,
+        snapshot: ByteSource?,
         seed: UInt64,
         now: Instant
     ) throws(DecodingError) {
@@ -53,12 +56,7 @@ package struct Replica: Sendable {
         replay = Replay(began: now)
         leadership = LeaderState(configuration)
         if let snapshot {
-            state = try ShardState(
-                decoding: snapshot,
-                shard: configuration.shard,
-                limits: configuration.limits,
-                index: configuration.index
-            )
+            state = try SnapshotLoad(snapshot, for: configuration).decode().get()
         } else {
             state = ShardState(
                 shard: configuration.shard,
@@ -89,6 +87,7 @@ package struct Replica: Sendable {
 
     package mutating func step(_ input: ReplicaInput, now: Instant, into effects: inout ReplicaEffects) {
         guard halted == nil else { return stepHalted(input, now, &effects) }
+        guard loading == nil else { return stepLoading(input, now, &effects) }
         switch input {
         case .tick:
             lastTick = now
@@ -142,20 +141,24 @@ package struct Replica: Sendable {
             )
         case .snapshotChunkStored(let from, let metadata, let next):
             drive(.snapshotChunkStored(from: from, metadata, nextOffset: next), now, &effects)
-        case .snapshotInstalled(let from, let metadata, let bytes):
-            install(metadata, bytes, from: from, now, &effects)
+        case .snapshotInstalled(let from, let metadata, let source):
+            install(metadata, source, from: from, now, &effects)
+        case .snapshotLoaded: invariantFailure("a snapshot was loaded that no replica had asked for")
         case .bodiesDamaged(let reason): haltUntilReplaced(reason, now, &effects)
         case .snapshotDamaged: renewSnapshot(now, &effects)
         case .ownerWaits, .waitsConfirmed, .confirmWaits, .abortWait: detect(input, now, &effects)
         case .transferAnswered(let call, let response): answered(call, response, now, &effects)
         case .cache(let input): cache(input, now, &effects)
         case .cluster(let input): cluster(input, now, &effects)
-        case .paused:
-            leadership.home.membership(CacheView(), own: nil, leaseEnd: .zero, now: now, into: &leadership.homeEffects)
-            // The others' clocks have gone on. A leader's time counts, so they must be set back to it.
-            if time.isSettled { time.nextQuestion = .zero } else { clock.term = .zero }
-            drive(.paused, now, &effects)
+        case .paused: wakeFromPause(now, &effects)
         }
+    }
+
+    private mutating func wakeFromPause(_ now: Instant, _ effects: inout ReplicaEffects) {
+        leadership.home.membership(CacheView(), own: nil, leaseEnd: .zero, now: now, into: &leadership.homeEffects)
+        // The others' clocks have gone on. A leader's time counts, so they must be set back to it.
+        if time.isSettled { time.nextQuestion = .zero } else { clock.term = .zero }
+        drive(.paused, now, &effects)
     }
 
     private mutating func connected(to node: NodeID, version: UInt16, _ now: Instant, _ effects: inout ReplicaEffects) {

@@ -18,7 +18,7 @@ package struct ReplicaConfiguration: Sendable {
     /// its shard goes on serving the others.
     package var maxUncommittedBytesPerQueue = 16 << 20
     package var home = HomeConfiguration()
-    /// What the shard's part of the cache's backing store may hold in bytes; more is refused.
+    /// The bytes that the store may hold in all replicas of a node.
     package var maxCacheBytes = Int.max
     /// With Redis as backing store: what may wait to be written back.
     package var maxDirtyCacheBytes = Int.max

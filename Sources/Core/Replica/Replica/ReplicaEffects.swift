@@ -34,7 +34,9 @@ package enum ReplicaInput: Sendable {
     case snapshotChunkRead(to: NodeID, SnapshotMetadata, offset: UInt64, bytes: [UInt8], checksum: UInt32)
     case snapshotChunkStored(from: NodeID, SnapshotMetadata, nextOffset: UInt64)
     /// A received snapshot is checked, durable and installed on disk; these are its bytes.
-    case snapshotInstalled(from: NodeID, SnapshotMetadata, bytes: [UInt8])
+    case snapshotInstalled(from: NodeID, SnapshotMetadata, ByteSource)
+    /// The result of the `SnapshotLoad`.
+    indirect case snapshotLoaded(Result<ShardState, DecodingError>)
     /// What the node lacks for another log segment, or nil once it has it again: what needs more room is refused
     /// meanwhile, what gives room back goes on.
     case storageShort(Shortage?)
@@ -55,6 +57,15 @@ package enum ReplicaInput: Sendable {
     indirect case cluster(ClusterInput)
     /// The machine has, and the clock with it: what a lease allowed may be over.
     case paused
+
+    /// Whether it brings the home writes to judge.
+    package var mayAdmitWrites: Bool {
+        switch self {
+        case .cache(.request(_, _, .write)), .cache(.request(_, _, .sets)), .cache(.room): true
+        case .request(_, let routed): if case .commit = routed.request { true } else { false }
+        default: false
+        }
+    }
 }
 
 package struct ReplyEnvelope: Sendable, Equatable {
@@ -165,6 +176,8 @@ package struct ReplicaEffects: Sendable {
     /// Tell every other replica of this shard.
     package var digests: [(index: LogIndex, hash: UInt64)] = []
     package var snapshotJob: SnapshotJob?
+    /// To be decoded away from the loop, after `discarded` is freed.
+    package var snapshotLoad: SnapshotLoad?
     package var snapshotReads: [SnapshotRead] = []
     package var snapshotChunks: [SnapshotStore] = []
     /// For the system shard's leader: the waits of declared owners on this shard, when they changed.
@@ -211,6 +224,7 @@ package struct ReplicaEffects: Sendable {
         roleChange = nil
         digests.clear()
         snapshotJob = nil
+        snapshotLoad = nil
         snapshotReads.clear()
         snapshotChunks.clear()
         ownerWaits = nil

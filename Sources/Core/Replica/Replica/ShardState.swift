@@ -245,6 +245,12 @@ package struct ShardState: Sendable {
         return copy
     }
 
+    /// Gives up the large parts, which a snapshot is about to replace. Nothing may be applied afterwards.
+    mutating func shed(of shard: ShardID, limits: ShardLimits) -> [any Sendable] {
+        let empty = ShardState(shard: shard, limits: limits)
+        return [exchange(&queues, with: empty.queues), exchange(&cache, with: empty.cache)]
+    }
+
     /// The nodes of this view stay in the map.
     var leaseholders: CacheView {
         #if PLANTED_BUGS
@@ -311,7 +317,13 @@ extension ShardState {
         limits: ShardLimits,
         index: IndexLayout = IndexLayout()
     ) throws(DecodingError) {
-        var reader = ByteReader(bytes)
+        try self.init(reading: ByteReader(bytes), shard: shard, limits: limits, index: index)
+    }
+
+    init(reading source: consuming ByteReader, shard: ShardID, limits: ShardLimits, index: IndexLayout)
+        throws(DecodingError)
+    {
+        var reader = source
         let version = try reader.u8()
         guard (Self.plainVersion...Self.version).contains(version) else {
             throw .otherVersion(what: "snapshot", found: version, known: Self.version)

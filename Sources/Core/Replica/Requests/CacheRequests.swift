@@ -98,7 +98,7 @@ extension CacheQuery: ByteCodable {
         case 8: self = try .count(reader.read())
         case 10: self = try .removeAll(reader.read())
         case 11: self = try .naming(reader.read(), isCandidate: reader.read())
-        case 12: self = try .peek(reader.list(limit: TransactionLimits.keys, "keys"), maxBytes: reader.read())
+        case 12: self = try .peek(reader.list(limit: EntrySize.largest.keys, "keys"), maxBytes: reader.read())
         case 13: self = try .consult(reader.read(), isBehind: reader.read())
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
@@ -127,7 +127,7 @@ extension CacheInformation: ByteCodable {
         case 4: self = .done
         case 5: self = try .commit(reader.read())
         case 6: self = try .naming(reader.read(), version: reader.read())
-        case 7: self = try .peeked(reader.list(limit: TransactionLimits.keys, "keys"))
+        case 7: self = try .peeked(reader.list(limit: EntrySize.largest.keys, "keys"))
         case 8: self = try .consulted(reader.read())
         case let tag: throw .unknownTag(what: "cache information", value: UInt64(tag))
         }

@@ -73,10 +73,11 @@ package enum Request: Sendable, Equatable {
         case .access(let command) where command.needsDatabases: .databases
         case .access, .accessTable: .principals
         // An older leader would call the upgrade finished, although it is among the nodes that lack it.
-        case .cluster(.finishUpgrade): .collections
+        case .cluster(.finishUpgrade): .pieces
         case .cache(let query) where query.needsDatabases: .databases
         case .cluster: .growth
         case .commit(.share), .commit(.confirm): .sharedHolds
+        case .commit(.piece), .commit(.renew): .pieces
         case .cache(.peek): .peeks
         case .commit: .transactions
         case .queue(let command): .rules(command.rules)
@@ -312,4 +313,6 @@ package enum PeerMessage: Sendable, Equatable {
     indirect case health(HealthReport)
     case sealing([EncryptionClaim])
     indirect case pulse(Pulse)
+    /// A leader's word on its shard's part of the store. It needs `.storeReports`.
+    indirect case store(StoreReport)
 }

@@ -3,7 +3,7 @@
 /// What one script may use. Its time is bounded by whoever steps it.
 package enum ScriptLimits {
     /// The bytes that the strings, tables, functions and stack of a run may take.
-    package static let memory = 64 << 20
+    package static let memory = 256 << 20
     /// The bytes of a script's text. It is compiled in one piece, which must be far shorter than an election timeout.
     package static let source = 256 << 10
     /// The bytes of a string, which is as many as a value of the cache may have. It is copied and hashed in one piece.
@@ -13,7 +13,7 @@ package enum ScriptLimits {
     /// How deep the arrays of a reply may be nested. Replies are written and freed by recursion.
     package static let replyDepth = 128
     /// How many values a reply may have, with those in nested arrays. It is written and freed in one piece.
-    package static let replyValues = 250_000
+    package static let replyValues = 1_250_000
 
     /// The bytes of a status, an error or a line of the log. The rest is cut off.
     static let message = 1 << 16

@@ -89,7 +89,7 @@ enum TransactionOperations {
 
     private static let stepList: FieldType<[Step]> = {
         let step = FieldType.group("CommitStep", parts, Self.step)
-        var list = step.list(1...TransactionLimits.keys)
+        var list = step.list(1...EntrySize.largest.keys)
         list.decode = { [ofJSON = list.decode] argument, field in
             guard case .list(let words) = argument else { return try ofJSON(argument, field) }
             return try read(words[...], field)
@@ -100,8 +100,8 @@ enum TransactionOperations {
     private static func read(_ words: ArraySlice<Argument>, _ field: FieldInfo) throws -> [Step] {
         var (words, steps) = (words, [Step]())
         while let word = words.popFirst() {
-            guard steps.count < TransactionLimits.keys else {
-                throw BadRequest.tooMany(field, limit: TransactionLimits.keys)
+            guard steps.count < EntrySize.largest.keys else {
+                throw BadRequest.tooMany(field, limit: EntrySize.largest.keys)
             }
             var given = Arguments(.resp)
             func take(_ field: FieldInfo) throws {

@@ -111,9 +111,8 @@ enum ServerInfo {
         let peak = max(used, Int(usage.ru_maxrss) * 1_024)
         let system = Int(sysconf(Int32(_SC_PHYS_PAGES))) * Int(sysconf(Int32(_SC_PAGESIZE)))
         let figures = services.configuration.memory.figures()
-        // Like `maxmemory` it stands for all shards, of which this node may have only some. Tools divide by it.
-        let share = Double(figures.storeBytes) / Double(max(1, figures.storeLimit))
-        let stored = max(1, Int(share * Double(services.configuration.store.bytes)))
+        // Tools divide by it.
+        let stored = max(1, figures.storeBytes)
         let parts = MemoryPart.allCases.map { ("syncline_memory_\($0.rawValue)", figures[$0]) }
         let sizes = [
             ("used_memory", stored), ("used_memory_rss", used), ("used_memory_peak", peak),

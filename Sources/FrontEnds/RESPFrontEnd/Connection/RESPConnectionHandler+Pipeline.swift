@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Logging
 import NIOCore
 import Synchronization
 import SynclineCatalogue
@@ -9,6 +10,7 @@ import SynclineRESP
 import SynclineRedisCommands
 import SynclineReplica
 import SynclineServices
+import SynclineTelemetry
 
 extension RESPConnectionHandler {
     // MARK: The queue
@@ -114,8 +116,15 @@ extension RESPConnectionHandler {
         do { try form.write(result, into: &writer) } catch { writeError(error.respLine) }
     }
 
+    /// A library may hide the error from its user, while the same work is refused again and again.
+    private func logRefusal(_ line: String) {
+        guard let count = services.limitLines.pass() else { return }
+        services.logger.warning("a request is beyond a limit", metadata: ["error": "\(line)", "count": "\(count)"])
+    }
+
     func writeError(_ line: String) {
         writer.error(line)
+        if line.hasPrefix("LIMIT ") { logRefusal(line) }
         services.observer.errorReplied(
             .resp,
             code: line.split(separator: " ", maxSplits: 1).first.map(String.init) ?? "ERR"

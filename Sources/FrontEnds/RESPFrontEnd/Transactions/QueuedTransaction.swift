@@ -9,8 +9,9 @@ import SynclineServices
 
 /// What a connection has received since MULTI.
 final class QueuedTransaction {
-    static let maxCommands = 65_536
-    static let maxBytes = 64 << 20
+    static let maxCommands = TransactionLimits.operations
+    /// The names of commands and keys count here too.
+    static let maxBytes = 2 * TransactionLimits.bytes
     /// An argument is taken to cost this many bytes beyond its own.
     static let argumentBytes = 32
 
@@ -57,7 +58,7 @@ extension RESPCommand {
 
 /// What a connection watches until its next EXEC.
 struct WatchedKeys {
-    static let maxKeys = TransactionLimits.keys
+    static let maxKeys = EntrySize.largest.keys
 
     private(set) var checks: [CacheCheck] = []
     /// A WATCH has failed. Its client may have sent the EXEC already, which must then not go ahead unguarded.

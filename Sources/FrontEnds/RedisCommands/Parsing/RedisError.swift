@@ -47,12 +47,12 @@ extension RedisError {
                 "a collection may have \(limits.collectionBytes >> 20) MiB, so use several keys; nothing was done"
             case .readTooLong: "a read may return \(limits.readBytes >> 20) MiB, so ask for fewer members"
             case .writeTooLong:
-                "a write may return or store \(limits.writeBytes >> 20) MiB, so do it in parts; nothing was done"
+                "a write may return \(limits.writeBytes >> 20) MiB, so do it in parts; nothing was done"
             case .sampleTooLarge:
                 "a command may draw \(CollectionLimits.handledMembers) members, so ask for fewer; nothing was done"
             case .tooMuchToCombine:
                 "a command may combine \(CollectionLimits.mergedMembers) members of sets or "
-                    + "\(CollectionLimits.handledMembers) of sorted sets, and look up "
+                    + "\(CollectionLimits.combinedMembers) of sorted sets, and look up "
                     + "\(CollectionLimits.searchedBytes >> 20) MiB of them, so scan them instead; nothing was done"
             case .tooMuchToMatch: "the pattern takes more than 16 million comparisons, so use a shorter one"
             case .invalid: "the operation does not suit the type of its collection"

@@ -33,6 +33,21 @@ extension MachineChecks {
         }
     }
 
+    var limits: [Finding] {
+        judge(.limits, "count of errors") { node in
+            node.metrics["gateway_errors_total{code=\"LIMIT\"}"].map { Int($0) }
+        } problem: { name, count in
+            guard count > 0 else { return nil }
+            return (
+                .warning,
+                "Since its start, \(name) has refused \(counted(count, "request")) beyond a limit.",
+                "Its log names the limits. A library that repeats such a request never gets its work done."
+            )
+        } summary: { _ in
+            "No request was beyond a limit."
+        }
+    }
+
     var store: [Finding] {
         let findings = judge(.store, "figures of the store") {
             node -> (fullest: Double, bytes: Double, limit: Double)? in
@@ -43,7 +58,7 @@ extension MachineChecks {
             guard store.fullest >= Self.storeShare else { return nil }
             return (
                 .warning,
-                "Keys that cannot be evicted fill \(Int(min(1, store.fullest) * 100)) % of a shard's store at \(name).",
+                "Keys that cannot be evicted fill \(Int(min(1, store.fullest) * 100)) % of the store at \(name).",
                 "Raise cache-store-bytes, delete keys, or let cache-store-policy evict more of them."
             )
         } summary: {

@@ -20,7 +20,7 @@ struct MachineChecks {
     let earlier: ClusterSurvey
 
     var all: [Finding] {
-        [clocks, sync, space, memory, store, threads, damage, certificates, sealing, versions].flatMap { $0 }
+        [clocks, sync, space, memory, store, limits, threads, damage, certificates, sealing, versions].flatMap { $0 }
     }
 
     /// Judges a figure of every node. A node that does not report it is named, so that it does not pass unseen.

@@ -38,8 +38,8 @@ struct ExtraKeys {
     /// Adds those that will stay, in all databases.
     func weigh(into room: inout RoomEstimate, afterRemoval: Bool) async throws {
         for database in CacheDatabase.all where !(afterRemoval && source.includes(database: database.number)) {
-            try await ask(["MEMORY USAGE", "TYPE"], in: database) { key, answers in
-                room.add(key, bytes: Int(answers[0].int ?? 0), isCollection: answers[1].string != "string")
+            try await ask(["MEMORY USAGE"], in: database) { _, answers in
+                room.add(bytes: Int(answers[0].int ?? 0))
             }
         }
     }

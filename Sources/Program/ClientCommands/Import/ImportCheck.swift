@@ -14,7 +14,7 @@ struct ImportCheck {
         try await KeyPass(source: source, target: target, work: { try await $0.check() }).run { key, verdict in
             report.count(key, as: verdict)
             guard case .success(let summary?) = verdict else { return }
-            room?.add(key, bytes: summary.storeBytes, isCollection: summary.isCollection, overlap: summary.overlap)
+            room?.add(bytes: summary.storeBytes, overlap: summary.overlap)
             if summary.isHyperLogLog { counter = key }
         }
         report.judgeDatabases(of: source)

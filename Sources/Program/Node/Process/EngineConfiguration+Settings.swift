@@ -35,7 +35,8 @@ extension EngineConfiguration {
             max(1 << 20, settings.snapshotLogBytes / 4)
         )
         replica.limits = ShardLimits(settings)
-        replica.maxCacheBytes = settings.cacheStoreBytes / settings.shards
+        replica.maxCacheBytes = settings.cacheStoreBytes
+        replica.home.shardCount = settings.shards
         replica.maxDirtyCacheBytes = settings.cacheDirtyBytes / settings.shards
         replica.snapshotLogBytes = settings.snapshotLogBytes
         if directory.storedMap == nil { replica.proposedPlacement = try PlacementTable(settings) }
@@ -43,11 +44,11 @@ extension EngineConfiguration {
 
         cache.rules = settings.cacheRules
         cache.limitBytes = settings.cacheBytes
-        cache.heldBytes = replica.maxCacheBytes
+        cache.heldBytes = replica.maxCacheBytes / settings.shards
         cache.storePolicyText = settings.cacheStorePolicy
         cache.requestor.policy = settings.cacheEviction
         cache.requestor.storePolicies = settings.cacheStorePolicies
-        if !settings.redis.isBackingStore { cache.requestor.storeBytes = replica.maxCacheBytes }
+        if !settings.redis.isBackingStore { cache.requestor.storeBytes = replica.maxCacheBytes / settings.shards }
         cache.requestor.flushInterval = settings.cacheFlush
 
         log.segmentBytes = settings.walSegmentBytes

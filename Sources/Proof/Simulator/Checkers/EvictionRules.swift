@@ -16,10 +16,12 @@ struct EvictionRules {
     }
 
     /// Writes that were under way together may take a store above its limit with keys that must stay.
-    static func owesEviction(_ state: ShardState, limit: Int) -> Bool {
+    static func owesEviction(_ states: [ShardState], limit: Int) -> Bool {
         var hasVictim = false
-        state.cache.store.forEach { hasVictim = hasVictim || allows($0) }
-        return hasVictim && state.cache.store.bytes > limit && state.rules >= .fifth
+        for state in states where state.rules >= .fifth {
+            state.cache.store.forEach { hasVictim = hasVictim || allows($0) }
+        }
+        return hasVictim && states.reduce(0) { $0 + $1.cache.store.bytes } > limit
     }
 
     mutating func apply(

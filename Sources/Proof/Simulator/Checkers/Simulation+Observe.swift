@@ -241,10 +241,14 @@ extension Simulation {
         checkUnheardDeliveries(outcome, shard)
         if shard == 0 { observeMap(after: outcome.envelope.command) }
         if case .cache(.remove(let member)) = outcome.envelope.command { cacheMemberRemoved(member) }
+        if case .cache(.commit(.piece(_, let piece, _))) = outcome.envelope.command, piece.number > 0 {
+            probes.hit(.pieceFollowed)
+        }
         if !outcome.evicted.isEmpty { probes.hit(.storeEvicted) }
         if swarm.cache.storeBytes != nil {
             checkers.evictions.apply(outcome, checkers.witnesses[shard], now: now, &violations)
         }
+        if case .cache = outcome.envelope.command { storeUser?.observe(outcome) }
         observeCommits(outcome, shard)
         application?.noteGrants(of: outcome)
         guard case .lock = outcome.envelope.command else { return }

@@ -2,6 +2,7 @@
 import Synchronization
 import SynclineCacheCore
 import SynclineEngine
+import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
@@ -258,13 +259,22 @@ extension Simulation {
 
     private var overfullStores: [String] {
         guard let limit = swarm.cache.storeBytes else { return [] }
-        return checkers.witnesses.filter { EvictionRules.owesEviction($0.state, limit: limit) }.map {
-            "the store of shard \($0.shard) is above its limit"
+        return storesOfNodes.filter { EvictionRules.owesEviction($0, limit: limit) }.map { _ in
+            "the store of a node is above its limit"
+        }
+    }
+
+    /// The committed states of the shards that each node is to hold.
+    private var storesOfNodes: [[ShardState]] {
+        guard let map = committedMap else { return [checkers.witnesses.map(\.state)] }
+        return map.nodes.map { node in
+            checkers.witnesses.filter { map.shards[$0.shard].holders.contains(node.id) }.map(\.state)
         }
     }
 
     var whatIsMissingInCache: [String] {
         var missing = whatIsMissingInCommits + overfullStores + wrongNames
+        if storeUser?.hasFinished == false { missing.append("the store cannot be filled and worked off") }
         for client in cacheClients {
             if let call = client.call {
                 let asked = cacheCalls[call]

@@ -49,7 +49,7 @@ extension Simulation {
                 engine.cache.requestor.storePolicies = all
                 engine.replica.maxCacheBytes /= 2
             }
-            engine.cache.requestor.storeBytes = engine.replica.maxCacheBytes
+            engine.cache.requestor.storeBytes = engine.replica.maxCacheBytes / swarm.shards
         }
         options.plant(in: &engine)
         return engine
@@ -90,10 +90,12 @@ extension Simulation {
         replica.digestInterval = swarm.digestInterval
         replica.cacheLease = swarm.cache.lease
         if let bytes = swarm.cache.storeBytes { replica.maxCacheBytes = bytes }
+        replica.home.shardCount = swarm.shards
         replica.home.connectedPatience = swarm.patience
         if let transactions = swarm.transactions {
             replica.home.holdTime = transactions.holdTime
             replica.home.outcomeDelay = transactions.outcomeDelay
+            replica.home.pieceDelay = transactions.outcomeDelay * 2
         }
         if let growth = swarm.growth {
             replica.upgradeDelay = growth.upgradeDelay
@@ -105,7 +107,13 @@ extension Simulation {
         let modes = transactions?.keys.map { (prefix: Array($0.key.name), durability: $0.durability) } ?? []
         cache.rules = DurabilityRules(namespaces: modes.sorted { $0.prefix.count > $1.prefix.count })
         cache.limitBytes = swarm.cache.limitBytes
-        cache.patience = swarm.transactions?.collects
+        if let collects = swarm.transactions?.collects { cache.transactions.patience = collects }
+        // A run would take too long to reach the real limit.
+        cache.transactions.maxKeys = EntrySize.largest.keys
+        if let piece = swarm.piece {
+            cache.transactions.entry = piece
+            cache.transactions.piece = piece
+        }
         // The state releases at once what Redis has, so that most requests need it.
         cache.heldBytes = 0
         cache.countedLease = swarm.cache.keeper

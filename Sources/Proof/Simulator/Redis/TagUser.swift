@@ -26,9 +26,9 @@ final class TagUser {
 
     private var world: Simulation { users.world }
     private var tag: String { "tag\(round)" }
-    private var names: [String] { (0...TransactionLimits.keys).map { "\(round).\($0)" } }
+    private var names: [String] { (0...EntrySize.largest.keys).map { "\(round).\($0)" } }
     /// The keys that exist, which are few so that the run stays short.
-    private var stored: [String] { stride(from: 0, through: TransactionLimits.keys, by: 512).map { "\(round).\($0)" } }
+    private var stored: [String] { stride(from: 0, through: EntrySize.largest.keys, by: 512).map { "\(round).\($0)" } }
 
     var whatIsMissing: String? { isRemoving ? "the keys of a tag cannot be removed" : nil }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclinePrimitives
 
 /// A run whose clients use several keys at a time has these settings.
@@ -148,6 +149,18 @@ extension Scenario {
             swarm.ioThreads = Int(random.below(2))
             swarm.chaos = .milliseconds(4_000)
         },
+        transactions("pieces", "commits go in tiny pieces, between which faults strike") {
+            swarm,
+            transactions,
+            random in
+            if random.chance(1, in: 2) { transactions.useCollections(&random) }
+            transactions.clients = min(transactions.clients, 4)
+            transactions.outcomeDelay = max(transactions.outcomeDelay, .milliseconds(30))
+            swarm.hasRedis = !transactions.hasCollections && random.chance(1, in: 3)
+            swarm.useTinyPieces(&random)
+            swarm.snapshotLogBytes = 2048
+            swarm.chaos = .milliseconds(5_000)
+        },
         growth("collections-moving", "shards with lists move while their edits are prepared") { swarm, growth, random in
             var transactions = TransactionSwarm.mixed(&random)
             transactions.useCollections(&random)
@@ -157,6 +170,20 @@ extension Scenario {
             swarm.faults += [.moveShard, .moveShard, .wipeNode]
             swarm.calmMax = .milliseconds(1_000)
             growth.script = [.joinNode]
+        },
+        growth("one-store", "pages and jobs fill the store, which workers drain, while nodes join") {
+            swarm,
+            growth,
+            random in
+            swarm.hasStoreUser = true
+            swarm.cache.storeBytes = StoreUser.limit
+            swarm.cache.clients = 0
+            swarm.queues.clients = 0
+            swarm.nodes = 3
+            swarm.shards = [1, 4, 8][Int(random.below(3))]
+            swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
+            if random.chance(1, in: 2) { swarm.faults = [] }
+            growth.script = random.chance(1, in: 2) ? [] : [.joinNode, .joinNode]
         },
         growth("commits-moving", "shards move while commits are prepared in them") { swarm, growth, random in
             var transactions = TransactionSwarm.mixed(&random)
@@ -202,6 +229,11 @@ extension Scenario {
 }
 
 extension Swarm {
+    mutating func useTinyPieces(_ random: inout SeededRandom) {
+        let members = 1 + Int(random.below(3))
+        piece = EntrySize(keys: 1 + Int(random.below(2)), operations: members, members: members, bytes: 4 << 10)
+    }
+
     /// The other clients of the cache would be surprised by FLUSHALL, and queues would only cost time.
     fileprivate mutating func makeRoom(for transactions: TransactionSwarm, _ random: inout SeededRandom) {
         self.transactions = transactions
@@ -209,6 +241,6 @@ extension Swarm {
         (clients, queues.clients, cache.clients) = (1, 0, 0)
         cache.limitBytes = max(cache.limitBytes, 2 << 10)
         // All keys fit only while their lists are short.
-        if transactions.evicts { cache.storeBytes = (transactions.keys + shards - 1) / shards * 70 }
+        if transactions.evicts { cache.storeBytes = (transactions.keys + shards - 1) / shards * 70 * shards }
     }
 }

@@ -173,6 +173,16 @@ package struct PlantedBug: Sendable {
             seeds: 20,
             others: [.exactlyOnce, .commitOrder]
         ),
+        PlantedBug(
+            name: "later-pieces-lost",
+            scenario: "pieces",
+            checker: .commitAtomicity,
+            seeds: 20,
+            others: [.commitOrder, .liveness]
+        ),
+        PlantedBug(name: "piece-begins-anew", scenario: "commands-in-pieces", checker: .commandReplies, seeds: 10),
+        PlantedBug(name: "no-overdraft", scenario: "one-store", checker: .eviction, seeds: 10),
+        PlantedBug(name: "share-for-each-shard", scenario: "one-store", checker: .eviction, seeds: 10),
         PlantedBug(name: "holders-forgotten", scenario: "commits-lag", checker: .commitOrder, seeds: 30),
         PlantedBug(name: "answered-after-conflict", scenario: "convoys", checker: .commitAtomicity, seeds: 10),
         PlantedBug(name: "repeated-after-unknown", scenario: "convoys", checker: .commitAtomicity, seeds: 100),

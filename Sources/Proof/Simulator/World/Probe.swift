@@ -24,14 +24,14 @@ package enum Probe: Int, Sendable, CaseIterable {
     case bodyReadFromDisk, messageDrained, publishGathered, runSplit, overloadEnded
     case cacheHit, cacheFilled, cacheWritten, cacheConditionFailed, cacheSilentWrite, cacheExpired
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether
-    case cacheSetsShared, storeEvicted
+    case cacheSetsShared, storeEvicted, storeDrained
     /// The histories of keys in which an order was searched, and those among them on which the search gave up.
     case historySearched, historyTooLarge
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
     case commitNeedsUpgrade, redisFetched, convoyShared, convoyRidden, homePeeked, scriptOnLines, shareConfirmed
     case draftAtHome, draftLost, popWaited, popAbandoned, everyCommandServed, doubtResolved, subscriberClosed
-    case tagRemoved
+    case tagRemoved, pieceFollowed
     case principalChanged, principalsRead
 
     case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung

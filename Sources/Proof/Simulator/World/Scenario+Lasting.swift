@@ -76,22 +76,11 @@ extension Scenario {
             swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
         },
         steady("commands", "clients with a model send all of Redis' commands, in calm or under short faults") {
-            swarm,
-            random in
-            let faults: [FaultKind] = [
-                .connectionReset, .transferLeadership, .kill, .pause, .slowLinks, .slowDisk, .delay, .duplication,
-            ]
-            swarm.faults = random.chance(1, in: 3) ? [] : faults.filter { _ in random.chance(1, in: 2) }
-            swarm.faultMax = .milliseconds(1_500)
-            if !swarm.faults.isEmpty { swarm.chaos = .milliseconds(15_000) }
-            swarm.calmMax = .milliseconds(1_000)
-            swarm.modelClients = swarm.faults.isEmpty ? 1 : 2
-            swarm.modelThinkMax = .milliseconds(10)
-            swarm.prefersFirstLevel = false
-            swarm.clients = 1
-            swarm.queues.clients = 0
-            swarm.cache.clients = 0
-            swarm.ioThreads = Int(random.below(3))
+            $0.sendAllCommands(&$1)
+        },
+        steady("commands-in-pieces", "the same, and transactions go in tiny pieces") { swarm, random in
+            swarm.sendAllCommands(&random)
+            swarm.useTinyPieces(&random)
         },
         steady("dead-waits", "nodes die while receives with long leases wait at them") { swarm, _ in
             (swarm.faults, swarm.checksDeadWaits) = ([.kill], true)
@@ -115,5 +104,24 @@ extension Scenario {
             (swarm.latencyMax, swarm.leaveMinorityDead) = (min(swarm.latencyMax, .milliseconds(2)), false)
             tune(&swarm, &random)
         }
+    }
+}
+
+extension Swarm {
+    fileprivate mutating func sendAllCommands(_ random: inout SeededRandom) {
+        let short: [FaultKind] = [
+            .connectionReset, .transferLeadership, .kill, .pause, .slowLinks, .slowDisk, .delay, .duplication,
+        ]
+        faults = random.chance(1, in: 3) ? [] : short.filter { _ in random.chance(1, in: 2) }
+        faultMax = .milliseconds(1_500)
+        if !faults.isEmpty { chaos = .milliseconds(15_000) }
+        calmMax = .milliseconds(1_000)
+        modelClients = faults.isEmpty ? 1 : 2
+        modelThinkMax = .milliseconds(10)
+        prefersFirstLevel = false
+        clients = 1
+        queues.clients = 0
+        cache.clients = 0
+        ioThreads = Int(random.below(3))
     }
 }

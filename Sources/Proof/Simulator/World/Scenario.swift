@@ -274,7 +274,7 @@ package struct Scenario: Sendable {
         cache("cache-eviction", "a tiny store evicts by mixed policies under all kinds of fault") { swarm, random in
             (swarm.nodes, swarm.shards) = (3, 1 + Int(random.below(2)))
             (swarm.cache.texts, swarm.cache.numbers, swarm.cache.mortals, swarm.cache.hot) = (6, 1, 3, 10)
-            swarm.cache.storeBytes = (450 + Int(random.below(300))) / swarm.shards
+            swarm.cache.storeBytes = 450 + Int(random.below(300))
             swarm.cache.volatile = random.chance(1, in: 2) ? 50 : 0
             swarm.cache.workload.set = 40
         },

@@ -79,6 +79,7 @@ package final class Simulation {
     private(set) var sqsUsers: SQSUsers?
     private(set) var listWorkers: ListWorkers?
     private(set) var redisUsers: RedisUsers?
+    private(set) var storeUser: StoreUser?
     var serviceCheck: ServiceCheck?
     /// Whether the witnesses know the history, which they do until the disks of all nodes go back.
     var isWitnessed = true
@@ -134,6 +135,7 @@ package final class Simulation {
         for index in 0..<swarm.nodes { addFounder(SimNode.firstID(at: index)) }
         if swarm.hasApplication { application = Application(in: self, seed: StableHash.combine(options.seed, 9)) }
         if swarm.hasSQSUsers { sqsUsers = SQSUsers(in: self, seed: StableHash.combine(options.seed, 10)) }
+        if swarm.hasStoreUser { storeUser = StoreUser(in: self, seed: StableHash.combine(options.seed, 13)) }
         if swarm.hasListWorkers { listWorkers = ListWorkers(in: self, seed: StableHash.combine(options.seed, 11)) }
         if swarm.modelClients > 0 { redisUsers = RedisUsers(in: self, seed: StableHash.combine(options.seed, 12)) }
         for index in 0..<swarm.clients {
@@ -218,6 +220,7 @@ package final class Simulation {
         sqsUsers?.act()
         listWorkers?.begin()
         redisUsers?.begin()
+        storeUser?.begin()
         beginChaos()
         while violations.isClean, phase != .finished, let (time, event) = queue.next() {
             eventTime = time

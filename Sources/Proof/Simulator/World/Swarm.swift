@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 import SynclineLockCore
 package import SynclinePrimitives
 import SynclineRaftCore
@@ -40,6 +41,8 @@ package struct Swarm: Sendable {
     /// Whether each start draws its own loops, sizes and times.
     var hasUnequalSettings = false
     var hasLongTurns = false
+    /// The size above which transactions go in pieces, if it is not the usual one.
+    var piece: EntrySize?
     /// Whether Redis is the backing store.
     package var hasRedis = false
     /// Whether an `Application` runs, with which the run also checks that the cluster serves while trouble lasts.
@@ -49,6 +52,7 @@ package struct Swarm: Sendable {
     /// Whether `SQSUsers` use the queues. `SQSRules` then take the place of the model of native queues.
     var hasSQSUsers = false
     var hasListWorkers = false
+    var hasStoreUser = false
     /// The number of `ModelClient`s, which is two at most. With any, channels are used too.
     var modelClients = 0
     var modelThinkMax = Interval.milliseconds(100)

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-import Synchronization
 import SynclineCacheCore
 import SynclinePrimitives
 import SynclineQueueCore
@@ -15,6 +14,8 @@ struct ShardExport: Sendable {
     private(set) var nextPart: UInt64 = 0
     /// The segments, kept readable even if later snapshots remove their files.
     private let segments: BodyStore
+    /// The rest of the state, while it is being encoded.
+    private var pieces: StatePieces?
     private var unsentState: ArraySlice<UInt8> = []
     private var unsentEntries: ArraySlice<Entry>
     private var nextID: UInt64 = 0
@@ -27,8 +28,11 @@ struct ShardExport: Sendable {
 
     /// Encodes and reads from the disk, so it must not run on a loop.
     mutating func next() throws(StorageError) -> BackupRecord {
-        if nextPart == 0 { unsentState = encodeState()[...] }
+        if nextPart == 0 { pieces = StatePieces(of: copy) }
         nextPart += 1
+        while unsentState.count < BackupRecord.usualBytes, pieces != nil {
+            if let piece = pieces?.next() { unsentState += piece } else { pieces = nil }
+        }
         guard unsentState.isEmpty else {
             defer { unsentState = unsentState.dropFirst(BackupRecord.usualBytes) }
             return .state(Array(unsentState.prefix(BackupRecord.usualBytes)))
@@ -40,15 +44,6 @@ struct ShardExport: Sendable {
         }
         guard bodies.isEmpty else { return .bodies(bodies) }
         return .end(keys: UInt64(copy.state.cache.store.count), messages: UInt64(copy.state.queues.messageCount))
-    }
-
-    /// Measures first, because an array that doubles would need more than the room that the node keeps for a snapshot.
-    private func encodeState() -> [UInt8] {
-        let size = Atomic(0)
-        ByteWriter.stream(to: ByteSink { size.add($0.count, ordering: .relaxed) }, copy.state.encode)
-        var writer = ByteWriter(capacity: size.load(ordering: .relaxed))
-        copy.state.encode(into: &writer)
-        return writer.bytes
     }
 
     /// Returns nil when the remaining messages are in the log.

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import NIOCore
-import Synchronization
 import SynclineCacheCore
 import SynclineCollectionCore
 import SynclinePlacementCore
@@ -51,23 +50,21 @@ extension LoopCache {
     private func askHome(
         _ question: Consultation,
         isBehind: Bool = false,
-        after earlier: Members? = nil,
+        after earlier: HomeFinding? = nil,
         until deadline: Instant,
         completion: @escaping (Finding?) -> Void
     ) {
         loop.context.metrics.cache.collections.homeLooks.increment()
         let shard = cache.stripe(question.key.hash).shard
         loop.submit(.cache(.consult(question, isBehind: isBehind)), to: shard, timeout: deadline.since(clock.now())) {
-            guard case .cache(.consulted(var found?)) = $0 else { return completion(nil) }
-            guard case .members(let page) = found.answer else { return completion(.fromHome(found)) }
-            var members = earlier ?? page
-            if earlier != nil { members.append(page) }
-            found.answer = .members(members)
+            guard case .cache(.consulted(let page?)) = $0 else { return completion(nil) }
+            var found = earlier ?? page
+            if earlier != nil { found.append(page) }
             guard found.hasMore else { return completion(.fromHome(found)) }
             var next = question
             next.copy = found.copy
-            next.skipped = members.count
-            self.askHome(next, after: members, until: deadline, completion: completion)
+            next.skipped = found.memberCount
+            self.askHome(next, after: found, until: deadline, completion: completion)
         }
     }
 
@@ -77,21 +74,6 @@ extension LoopCache {
         loop.submit(.cache(.peek([key], maxBytes: 64 << 10)), to: cache.stripe(key.hash).shard, timeout: timeout) {
             guard case .cache(.peeked(let found)) = $0 else { return completion(nil) }
             completion(found.first??.collection?.stub)
-        }
-    }
-
-    /// Tells each replica what the node's others leave of their shares of the store.
-    func lendSpareRoom() {
-        for stripe in cache.stripes where owner(stripe.shard) === loop {
-            let spare = loop.hosted[Int(stripe.shard.rawValue)].map {
-                loop.storeShare(of: $0) - $0.replica.state.cache.store.bytes
-            }
-            stripe.spareBytes.store(spare ?? 0, ordering: .relaxed)
-        }
-        let total = cache.stripes.reduce(0) { $0 + $1.spareBytes.load(ordering: .relaxed) }
-        for case let hosted? in loop.hosted {
-            let own = cache.stripes[Int(hosted.shard.rawValue)].spareBytes.load(ordering: .relaxed)
-            hosted.replica.lend(spareBytes: max(0, total - own))
         }
     }
 }

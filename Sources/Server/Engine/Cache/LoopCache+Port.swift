@@ -278,13 +278,6 @@ extension LoopCache: CachePort {
 extension CacheFailure {
     static let noDatabases = needsUpgrade(for: "databases other than 0")
 
-    static func needsUpgrade(for things: String) -> CacheFailure {
-        unavailable(
-            reason: "\(things) need all nodes at this version (syncline cluster upgrade), and in a new "
-                + "cluster all founders must have started once"
-        )
-    }
-
     init(_ failure: CacheCallFailure) {
         switch failure {
         case .busy(let reason): self = .busy(reason: reason)

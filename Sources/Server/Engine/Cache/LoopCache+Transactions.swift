@@ -64,6 +64,14 @@ extension LoopCache {
 
     func release(_ hold: TransactionHold) { coordinate { $0.release(hold, now: $1, into: &$2) } }
 
+    func renew(_ hold: TransactionHold, for time: Interval) {
+        coordinate { $0.renew(hold, deadline: $1 + time, now: $1, into: &$2) }
+    }
+
+    var maxTransactionKeys: Int { hasPieces ? coordinator.configuration.maxKeys : EntrySize.largest.keys }
+
+    private var hasPieces: Bool { has(.pieces, from: ClusterMap.pieceLevel) }
+
     func isLogged(_ key: CacheKey) -> Bool { cache.durability(nil, of: key).isLogged }
 
     func waitsForRedis(_ key: CacheKey) -> Bool {
@@ -134,6 +142,7 @@ extension LoopCache {
     ) {
         let token = transactionCallers.insert(completion)
         coordinator.reach = reach
+        coordinator.hasPieces = hasPieces
         coordinate { $0.begin(task, token: token, deadline: deadline, now: $1, into: &$2) }
     }
 

@@ -59,11 +59,10 @@ package final class LoopCache {
         clock = loop.clock
         gathered = GatheredWrites(shards: cache.stripes.count)
         tracking = TrackerTable(shards: cache.stripes.count)
-        var transactions = TransactionConfiguration(
-            origin: loop.router.configuration.origin,
-            shardCount: cache.stripes.count
-        )
-        transactions.patience = loop.context.configuration.cache.patience ?? transactions.patience
+        var transactions = loop.context.configuration.cache.transactions
+        transactions.origin = loop.router.configuration.origin
+        transactions.shardCount = cache.stripes.count
+        transactions.cutsSteps = !loop.context.configuration.replica.limits.isCacheWrittenBack
         transactions.consistentReadBytes = min(transactions.consistentReadBytes, loop.context.budget.limit)
         #if PLANTED_BUGS
             transactions.plantedTransactionBug = loop.context.configuration.replica.home.plantedTransactionBug
@@ -204,7 +203,6 @@ package final class LoopCache {
         tickLease(now)
         if now >= restsUntil {
             restsUntil = now + loop.context.configuration.tickInterval * 4
-            lendSpareRoom()
             for stripe in cache.stripes where owner(stripe.shard) === loop {
                 guard !stripe.requestor.withLock({ $0.isIdle }) else { continue }
                 restsUntil = .zero

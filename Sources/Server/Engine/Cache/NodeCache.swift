@@ -9,8 +9,6 @@ import SynclinePrimitives
 package final class CacheStripe: Sendable {
     let shard: ShardID
     package let requestor: Mutex<CacheRequestor>
-    /// What the node's replica leaves of its share of the store, which is negative if it has more.
-    let spareBytes = Atomic(0)
 
     init(shard: ShardID, configuration: RequestorConfiguration) {
         self.shard = shard
@@ -28,6 +26,7 @@ package final class NodeCache: Sendable {
     /// Counts uses of lines: decides which was used least recently, over all stripes.
     let uses = Atomic<UInt64>(1)
     let planner: Mutex<EvictionPlanner>
+    let census: Mutex<StoreCensus>
     /// Connections that keep copies, on all loops.
     let trackers = Atomic<Int>(0)
     /// The prefixes that the connections of each loop follow.
@@ -45,6 +44,7 @@ package final class NodeCache: Sendable {
         var requestor = configuration.requestor
         requestor.origin = origin
         stripes = (0..<shards).map { CacheStripe(shard: ShardID(UInt16($0)), configuration: requestor) }
+        census = Mutex(StoreCensus(holders: Array(repeating: [], count: shards)))
         planner = Mutex(EvictionPlanner(policy: requestor.policy, tables: shards, limitBytes: limitBytes))
     }
 

@@ -104,7 +104,7 @@ extension NodeAdministrator {
         case .streamBytes: UInt64(memory.types[.stream].bytes)
         case .waitingClients: UInt64(clamping: context.metrics.cache.collections.waiting.value)
         case .channelMessages: context.metrics.cache.collections.published.value
-        case .storeFull: UInt64(memory.fullestShare * 100)
+        case .storeFull: UInt64(memory.keptShare * 100)
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCacheCore
 package import SynclinePrimitives
 import SynclineQueueCore
 package import SynclineRaftCore
@@ -29,6 +30,7 @@ package final class HostedReplica {
     var queueTotals: QueueTotals
     var queueAge = QueueAgeScan()
     var commits = CommitTimer()
+    var store = StoreStanding()
     /// The replica was elected then, and its home of lines does not serve yet.
     var electedAt: Instant?
     /// The pieces of a snapshot that wait for their turn to be sent to a learner.

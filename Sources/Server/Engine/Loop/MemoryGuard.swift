@@ -36,15 +36,13 @@ package final class MemoryGuard: Sendable {
     func look() -> Bool {
         guard let limit, let used = process.usedMemory() else { return false }
         let figures = account.figures(used: used)
-        // A node that could not load its own snapshot would be killed at each start.
-        let needed = used + max(0, figures.largestSnapshot - Self.reserve(of: limit))
         // Leaders go on filling this node until it names replicated data, so those parts count together.
         let data = MemoryPart.allCases.filter(\.isReplicated)
         let isData = data.reduce(0) { $0 + figures[$1] } >= figures[figures.largest]
         let largest = isData ? data.max { figures[$0] < figures[$1] } : nil
         cause.withLock { if pressure != .work || isData && !$0.isReplicated { $0 = largest ?? figures.largest } }
-        level.store(Self.pressure(used: needed, of: limit, before: pressure), ordering: .relaxed)
-        return limit - needed < 2 * Self.reserve(of: limit) + (1 << 30)
+        level.store(Self.pressure(used: used, of: limit, before: pressure), ordering: .relaxed)
+        return limit - used < 2 * Self.reserve(of: limit) + (1 << 30)
     }
 
     /// Whether the process holds so much more than its parts that the allocator may have some to give back.

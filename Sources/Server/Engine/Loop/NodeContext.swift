@@ -141,8 +141,7 @@ package final class NodeContext: @unchecked Sendable {
     func loop(for message: PeerMessage) -> ShardLoop? {
         switch message {
         case .cacheView, .inspectLine, .flushLines, .question, .answer, .map, .report, .scripts, .channels, .health,
-            .sealing,
-            .pulse:
+            .sealing, .pulse, .store:
             loops.first
         case .lineInspected(let ticket, _), .linesFlushed(let ticket, _): loops[Int(ticket & 0xffff) % loops.count]
         case .raft(let shard, _), .digest(let shard, _, _), .confirmWaits(let shard, _, _),

@@ -13,16 +13,10 @@ extension ShardLoop {
     /// The memory of an idle connection without TLS. Its large requests and replies count in the budget.
     private static let connectionBytes = 8 << 10
 
-    /// Without a limit, the sum of the shares must still be a number.
-    func storeShare(of hosted: HostedReplica) -> Int {
-        min(hosted.replica.leadership.home.agreedLimit ?? context.configuration.replica.maxCacheBytes, 1 << 46)
-    }
-
     /// This loop's part of the node's account. The first loop also counts what all share.
     var memoryFigures: MemoryFigures {
         var figures = MemoryFigures()
         for case let hosted? in hosted {
-            let share = storeShare(of: hosted)
             let store = hosted.replica.state.cache.store
             let home = hosted.replica.leadership.home.memoryBytes
             let queues = hosted.replica.state.queues.memoryBytes
@@ -33,20 +27,16 @@ extension ShardLoop {
             figures[.queues] += queues
             figures[.locks] += locks
             figures.storeBytes += store.bytes
-            figures.storeLimit += share
+            if hosted.isLeader { figures.storeLimit = max(figures.storeLimit, storeLimit(of: hosted)) }
             figures.types.add(store.figuresByType)
             figures[.requests] += hosted.replica.leadership.drafts.bytes
-            // A snapshot has neither indexes nor padding.
-            figures.largestSnapshot = max(figures.largestSnapshot, store.bytes + (queues + locks) * 2 / 3)
-            guard !store.isWrittenBack else { continue }
-            figures.fullestShare = max(
-                figures.fullestShare,
-                Double(store.bytes - store.evictableBytes)
-                    / Double(max(1, share + (store.hasCollections ? hosted.replica.leadership.home.spareBytes : 0)))
-            )
+            if !store.isWrittenBack { figures.keptStoreBytes += store.bytes - store.evictableBytes }
         }
         figures[.queues] += bodyCache.bytes
         guard index == 0 else { return figures }
+        if figures.storeLimit == 0 {
+            figures.storeLimit = min(context.configuration.replica.maxCacheBytes, StoreRoom.maxBytes)
+        }
         let frontEnds = context.metrics.frontEnds
         figures[.copies] += context.cache.planner.withLock { $0.bytes }
         figures[.connections] =

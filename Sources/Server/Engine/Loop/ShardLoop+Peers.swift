@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Synchronization
 import SynclineCacheCore
 import SynclineLockCore
 package import SynclinePrimitives
@@ -37,6 +38,8 @@ extension ShardLoop {
         case .note(let shard, let note): step(shard, .note(from: node, note))
         case .health(let report): upkeep?.health.heard(report, from: node)
         case .pulse(let pulse): upkeep?.receive(pulse, from: node)
+        case .store(let report):
+            context.cache.census.withLock { [now = clock.now()] in $0.note(report, isOfLeader: true, now: now) }
         case .sealing(let claims): context.noteSeals(claims, of: node)
         case .request(let request): accept(request, from: node)
         case .reply(let shard, let id, let reply):

@@ -9,7 +9,7 @@ package import SynclineReplica
 import SynclineStorage
 import SynclineTelemetry
 
-/// Snapshot files. Writing and installing wait for the disk, so they run on the helper thread; reading a chunk and
+/// Snapshot files. Writing, installing and loading take long, so they run on the helper thread; reading a chunk and
 /// storing one are a single call on a file in the page cache and stay on the loop.
 extension ShardLoop {
     /// The length of the log that even the smallest state is allowed.
@@ -165,7 +165,7 @@ extension ShardLoop {
                 post(
                     .perform {
                         $0.hosted[Int(shard.rawValue)]?.adopt(installed.bodies, at: metadata.index)
-                        $0.step(shard, .snapshotInstalled(from: store.from, metadata, bytes: installed.state))
+                        $0.step(shard, .snapshotInstalled(from: store.from, metadata, installed.state))
                     }
                 )
             } catch {
@@ -173,6 +173,17 @@ extension ShardLoop {
                 log.warning("a received snapshot was refused", metadata: .failure(error, in: shard))
                 post(.perform { $0.step(shard, .snapshotChunkStored(from: store.from, metadata, nextOffset: 0)) })
             }
+        }
+    }
+
+    func loadSnapshot(_ load: SnapshotLoad, into replica: HostedReplica) {
+        let memoryGuard = context.memoryGuard
+        inBackground {
+            // The allocator would keep the old state's memory for the thread that had taken it.
+            memoryGuard.trim()
+            return load.decode()
+        } then: { [self] state in
+            if hosted[Int(replica.shard.rawValue)] === replica { step(replica.shard, .snapshotLoaded(state)) }
         }
     }
 }

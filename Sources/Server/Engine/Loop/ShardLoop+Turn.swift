@@ -61,6 +61,7 @@ extension ShardLoop {
             }
             hosted.isDirty = false
             hosted.replica.flush(now: now, into: &hosted.gathered)
+            countStore(of: hosted, now: now)
             observer?.flushed(hosted)
             hosted.commits.observe(&hosted.replica, now: now, context)
             // Carrying out may step the same shard: what comes of that is for the next round.
@@ -146,6 +147,7 @@ extension ShardLoop {
         if !hosted.effects.uninformed.isEmpty { upkeep?.membership.sendMap(to: hosted.effects.uninformed) }
         if !hosted.effects.discarded.isEmpty { context.discard(&hosted.effects.discarded) }
         if let job = hosted.effects.snapshotJob { takeSnapshot(job, shard) }
+        if let load = hosted.effects.snapshotLoad { loadSnapshot(load, into: hosted) }
         for read in hosted.effects.snapshotReads { readSnapshot(read, shard) }
         for store in hosted.effects.snapshotChunks { storeSnapshot(store, shard) }
         if hosted.effects.ownerWaits != nil || !hosted.effects.detector.isEmpty

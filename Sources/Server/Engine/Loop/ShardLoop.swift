@@ -33,7 +33,7 @@ package final class ShardLoop: @unchecked Sendable {
     /// By shard number; nil for shards of other loops or other nodes.
     var hosted: [HostedReplica?]
     var dirty: [HostedReplica] = []
-    package var map: ClusterMap
+    package var map: ClusterMap { didSet { if index == 0 { placeStore() } } }
     var copies = ReplicaTable()
     /// The whole node's work, which only the first loop has.
     package private(set) var upkeep: NodeUpkeep?
@@ -112,6 +112,7 @@ package final class ShardLoop: @unchecked Sendable {
     package func start() {
         loop.preconditionInEventLoop()
         upkeep?.membership.start()
+        if index == 0 { placeStore() }
         if map.canGrow { follow(map) }
         let interval = TimeAmount.nanoseconds(Int64(context.configuration.tickInterval.nanoseconds))
         ticks = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in self.tick() }
@@ -154,7 +155,10 @@ package final class ShardLoop: @unchecked Sendable {
     func step(_ shard: ShardID, _ input: ReplicaInput) {
         guard Int(shard.rawValue) < hosted.count, let replica = hosted[Int(shard.rawValue)] else { return }
         let now = arrival ?? leaseTime()
+        let mayAdmit = replica.isLeader && input.mayAdmitWrites
+        if mayAdmit { tellRoom(to: replica) }
         replica.replica.step(input, now: now, into: &replica.gathered)
+        if mayAdmit { countStore(of: replica, now: now) }
         observer?.stepped(replica)
         replica.restsUntil = .zero
         markDirty(replica)
@@ -201,6 +205,7 @@ package final class ShardLoop: @unchecked Sendable {
                 continue
             }
             let moment = clock.now()
+            if replica.isLeader { tellRoom(to: replica) }
             replica.replica.step(.date(date), now: moment, into: &replica.gathered)
             replica.replica.step(.tick, now: moment, into: &replica.gathered)
             observer?.stepped(replica)
@@ -211,6 +216,7 @@ package final class ShardLoop: @unchecked Sendable {
         if !copies.moving.isEmpty { shareMoves() }
         upkeep?.membership.tick(clock.now())
         cache.tick(clock.now())
+        watchStore(now)
         backingStore?.tick(clock.now())
         upkeep?.watchMemory(clock.now())
         watchShortage()

@@ -23,8 +23,8 @@ package struct EngineConfiguration: Sendable {
         /// The part of its lease on which the node counts. Clocks that NTP disciplines drift by less than one permille.
         package var countedLease: Interval
         package var renewalInterval = LeaseKeeper.interval
-        /// A replacement for `TransactionConfiguration.patience`.
-        package var patience: Int?
+        /// The model of each loop's coordinator, which gets its origin and the number of shards.
+        package var transactions = TransactionConfiguration(origin: 0, shardCount: 1)
         package var journalSegmentBytes = JournalSettings.usualSegmentBytes
     }
 

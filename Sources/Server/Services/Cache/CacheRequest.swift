@@ -44,7 +44,9 @@ package enum CacheRequest: Sendable, Equatable {
     /// It may look at or change more than the keys it names, so nothing of the same client may be in flight beside it.
     package var isAboutAll: Bool {
         switch self {
-        case .read, .readMany, .watch, .write, .writeMany, .setAll, .publish: false
+        case .read, .readMany, .watch, .writeMany, .setAll, .publish: false
+        // Only the writes that go through a key's line keep their order there.
+        case .write(_, let operation, _): operation.needsPieces
         case .collections(let request): request.loneRead == nil
         case .move, .script, .transaction, .subscriptions: true
         case .scan, .keys, .randomKey, .count, .removeAll, .clear, .replicate, .inspect, .statistics, .flush, .evict,

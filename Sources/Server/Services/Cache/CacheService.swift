@@ -111,7 +111,28 @@ package final class CacheService {
     ) {
         var options = options
         options.timeout = options.timeout ?? timeout
+        guard !operation.needsPieces else { return writeInPieces(key, operation, options, completion) }
         port.write(key, operation, options, completion: completion)
+    }
+
+    @inline(never) private func writeInPieces(
+        _ key: CacheKey,
+        _ operation: CacheOperation,
+        _ options: CacheWriteOptions,
+        _ completion: @escaping (CacheWriteResult) -> Void
+    ) {
+        let refuse = { completion(.answered(.refused($0), version: .zero)) }
+        if encryption?.covers(key) == true, operation.addsMembers { return refuse(.encrypted) }
+        if let refusal = operation.validateInPieces(key: key) { return refuse(refusal) }
+        port.commit(CacheTransaction([TransactionStep(key, [operation])]), through: nil, options) { result in
+            switch result {
+            case .committed(let outcomes): completion(.answered(outcomes[0].answers[0], version: outcomes[0].version))
+            case .refused(.outOfMemory): refuse(.outOfMemory)
+            case .refused(.needsUpgrade): completion(.failed(.needsUpgrade(for: "commands of this size")))
+            case .refused, .conflict: refuse(.operationTooLong)
+            case .failed(let failure): completion(.failed(failure))
+            }
+        }
     }
 
     func run(
@@ -127,7 +148,7 @@ package final class CacheService {
     /// transactions.
     private func consistentRead(_ keys: [CacheKey], _ keepsValues: Bool, _ completion: @escaping (CacheResult) -> Void)
     {
-        guard (2...TransactionLimits.keys).contains(keys.count) else {
+        guard (2...EntrySize.largest.keys).contains(keys.count) else {
             return ReadBatch(self, keys, keepsValues: keepsValues, completion).begin()
         }
         port.consistentRead(keys, timeout: timeout) { [self] result in
@@ -145,9 +166,8 @@ package final class CacheService {
 
     private func setAll(_ writes: [KeyWrite], _ completion: @escaping (CacheResult) -> Void) {
         var keys = KeyIndex()
-        if writes.count > TransactionLimits.keys,
-            writes.contains(where: { keys.insert($0.key) == TransactionLimits.keys })
-        {
+        let limit = port.maxTransactionKeys
+        if writes.count > limit, writes.contains(where: { keys.insert($0.key) == limit }) {
             return CacheWriteBatch(writes, self, completion).begin()
         }
         run(RequestTransaction(requests: [.setAll(writes, onlyIfNew: false)]), nil) { [self] result in

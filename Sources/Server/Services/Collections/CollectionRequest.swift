@@ -100,7 +100,7 @@ extension CacheService {
         }
         guard let operation = request.loneRead else { return transact() }
         let key = request.keys[0]
-        if let refusal = CacheOperation.collection(operation).validate(key: key) {
+        if let refusal = CacheOperation.collection(operation).validateInPieces(key: key) {
             return completion(.failed(Problem(refusal)))
         }
         let answer = { [budget] (found: CollectionAnswer) in
@@ -120,6 +120,7 @@ extension CacheService {
                 case .whole(let whole): answer(operation.evaluate(on: whole.value).answer)
                 case .fromHome(let found): answer(found.answer)
                 // The key keeps changing, so the read takes its turn among the writes at the home.
+                case nil where CacheOperation.collection(operation).needsPieces: transact()
                 case nil:
                     write(key, .collection(operation), CacheWriteOptions()) {
                         switch $0 {

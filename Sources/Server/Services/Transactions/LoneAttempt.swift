@@ -17,14 +17,19 @@ final class LoneAttempt {
     private let body: TransactionBody
     private let service: CacheService
     private let runner: TransactionRunner
+    private let maxKeys: Int
     /// All that was read is known to have been so at one moment.
     private var isOneMoment = true
     private var pausesSinceConfirmation = 0
+    /// The body's progress at the last pause.
+    private var progress: Int
 
     init(of run: TransactionRun) {
         self.run = run
         body = run.body
         service = run.service
+        progress = run.body.progress
+        maxKeys = service.port.maxTransactionKeys
         runner = TransactionRunner(port: service.port, encryption: service.encryption)
         if run.isSweeping { runner.overlay.sweep = KeySweep(coversAll: run.listings == 0) }
         runner.overlay.forward(body.plan.forwarded)
@@ -32,13 +37,22 @@ final class LoneAttempt {
 
     func begin() {
         guard !body.plan.read.isEmpty else { return check() }
-        runner.read(body.plan.read, timeout: run.stepTime) { if self.hasRead($0) { self.check() } }
+        // The watched keys come first, and those must not be peeked at.
+        let many = max(body.transaction.checks.count, LoopTurns.items)
+        let first =
+            body.plan.read.count > EntrySize.largest.keys
+            ? Array(body.plan.read.prefix(min(many, EntrySize.largest.keys))) : body.plan.read
+        runner.read(first, timeout: run.stepTime) { [self] in
+            if hasRead($0) { fetch(body.plan.read.dropFirst(first.count), then: check) }
+        }
     }
 
     /// - Parameter isClusterWide: Whether the homes hold the keys, which they may stop doing unnoticed.
     func begin(holding keys: [CacheKey], isClusterWide: Bool) {
         isOneMoment = !isClusterWide
-        runner.hold(keys, isClusterWide: isClusterWide, timeout: run.stepTime) { if self.hasRead($0) { self.check() } }
+        runner.hold(keys, isClusterWide: isClusterWide, timeout: run.stepTime) { [self] in
+            if hasRead($0) { fetch(body.plan.read.filter { !runner.overlay.knows($0) }[...], then: check) }
+        }
     }
 
     /// Ends the attempt if the read has failed.
@@ -61,7 +75,7 @@ final class LoneAttempt {
     private var heldBytes: Int { runner.overlay.bytes + body.resultBytes + (runner.overlay.sweep?.bytes ?? 0) }
 
     private var excess: Problem? {
-        guard runner.overlay.lines.count <= TransactionLimits.keys else { return .tooLargeTransaction }
+        guard runner.overlay.lines.count <= maxKeys else { return .tooLargeTransaction }
         return heldBytes > TransactionRun.maxBytes ? .tooManyValues : nil
     }
 
@@ -70,13 +84,35 @@ final class LoneAttempt {
         let stop = runner.perform(body) { excess == nil && (body.work < ScriptLimits.stepsPerSlice || !mayPause) }
         if let excess { return end(.failed(excess)) }
         if case .done = stop { return commit() }
-        do { try run.prepareToWait(keeping: heldBytes) } catch { return end(.failed(error)) }
+        guard mayWait() else { return }
         switch stop {
         case .done, .interrupted: pause()
-        case .needs(let keys): fetch(keys)
+        case .needs(let keys) where runner.overlay.lines.count + keys.count > maxKeys:
+            end(.failed(.tooLargeTransaction))
+        case .needs(let keys): fetch(keys[...], then: perform)
         case .asks(let request): ask(request)
         case .consults(let question): consult(question)
         }
+    }
+
+    /// Ends the attempt unless it has time and room left. A large one that lacks only room begins anew later.
+    private func mayWait() -> Bool {
+        let bytes = heldBytes + runner.overlay.lineBytes
+        do {
+            try run.prepareToWait(keeping: bytes)
+            return true
+        } catch  where error.kind == .busy && bytes >= TransactionRun.patientBytes {
+            abandon()
+            run.awaitRoom(else: error)
+        } catch {
+            end(.failed(error))
+        }
+        return false
+    }
+
+    private func advance() {
+        run.extendDeadline()
+        runner.renew(for: run.stepTime)
     }
 
     private func consult(_ question: Consultation) {
@@ -87,26 +123,41 @@ final class LoneAttempt {
         }
     }
 
-    private func fetch(_ keys: [CacheKey]) {
-        guard runner.overlay.lines.count + keys.count <= TransactionLimits.keys else {
-            return end(.failed(.tooLargeTransaction))
-        }
-        // A short script that only reads is better off with lines, which make its next calls hits.
-        let isLong = runner.overlay.lines.count >= ConvoyLimits.memberKeys
-        guard runner.isHolding || runner.overlay.hasBeenWritten || isLong, keys.count <= ConvoyLimits.keys,
-            keys.allSatisfy(service.port.suitsPeek)
-        else { return readFurther(keys) }
-        runner.peek(keys, maxBytes: ConvoyLimits.bytes, timeout: run.stepTime) { [self] missing in
-            isOneMoment = false
-            if missing.isEmpty { perform() } else { readFurther(missing) }
+    /// Lets the overlay learn the keys, many of them slice by slice.
+    private func fetch(_ keys: ArraySlice<CacheKey>, then next: @escaping () -> Void) {
+        guard !keys.isEmpty else { return next() }
+        let slice = Array(keys.prefix(ConvoyLimits.keys))
+        let rest = keys.dropFirst(slice.count)
+        guard !rest.isEmpty else { return fetch(slice: slice, then: next) }
+        fetch(slice: slice) { [self] in
+            advance()
+            if let excess { return end(.failed(excess)) }
+            if mayWait() { service.turns.take { self.fetch(rest, then: next) } }
         }
     }
 
-    private func readFurther(_ keys: [CacheKey]) {
+    private func fetch(slice keys: [CacheKey], then next: @escaping () -> Void) {
+        // A short script that only reads is better off with lines, which make its next calls hits.
+        let isLong = runner.overlay.lines.count >= ConvoyLimits.memberKeys
+        guard runner.isHolding || runner.overlay.hasBeenWritten || isLong, keys.allSatisfy(service.port.suitsPeek)
+        else { return readFurther(keys, then: next) }
+        runner.peek(keys, maxBytes: ConvoyLimits.bytes, timeout: run.stepTime) { [self] missing in
+            isOneMoment = false
+            guard !missing.isEmpty else { return next() }
+            // The peek may only have run out of room.
+            guard missing.count < keys.count, keys.count > ConvoyLimits.memberKeys else {
+                return readFurther(missing, then: next)
+            }
+            if let excess { return end(.failed(excess)) }
+            if mayWait() { service.turns.take { self.fetch(slice: missing, then: next) } }
+        }
+    }
+
+    private func readFurther(_ keys: [CacheKey], then next: @escaping () -> Void) {
         // Whoever holds these keys may be waiting for ours. The next attempt holds them all, in their order.
         runner.release()
         isOneMoment = runner.overlay.lines.isEmpty
-        runner.read(keys, timeout: run.stepTime) { if self.hasRead($0) { self.perform() } }
+        runner.read(keys, timeout: run.stepTime) { if self.hasRead($0) { next() } }
     }
 
     private func ask(_ request: CacheRequest) {
@@ -130,6 +181,7 @@ final class LoneAttempt {
     private func pause() {
         run.convoys = nil
         body.pause()
+        if exchange(&progress, with: body.progress) != body.progress { advance() }
         service.turns.take { [self] in
             if body.isKilled { return perform() }
             // A script that has seen keys of different moments may be in a loop that it would never enter otherwise.
@@ -205,13 +257,14 @@ final class LoneAttempt {
         guard !steps.isEmpty else { return next([]) }
         runner.commit(CacheTransaction(steps), timeout: run.stepTime) { [self] result in
             if let key { run.convoys?.depart(key, service, isBehindMessages: runner.overlay.hasPublished) }
+            if body.hasPaused { run.extendDeadline() }
             switch result {
             case .committed(let outcomes): next(outcomes)
             case .conflict(let key): beginAgain(lostAt: key)
             case .refused(.needsUpgrade) where !steps.contains(where: \.isWrite): beginAgain()
             // A home copies the whole value for each APPEND, and bounds that work.
             case .refused(.tooLarge)
-            where !body.plan.forwarded.isEmpty && CacheTransaction(steps).validate(shardCount: 1) != .tooLarge:
+            where !body.plan.forwarded.isEmpty && CacheTransaction(steps).validate() == nil:
                 body.plan.stopForwarding()
                 beginAgain()
             case .refused(let refusal): end(.failed(Problem(refusal)))
@@ -223,10 +276,14 @@ final class LoneAttempt {
 
     // MARK: Ending
 
-    private func beginAgain(lostAt key: CacheKey? = nil) {
+    private func abandon() {
         body.endScript()
         runner.release()
         run.usedKeys = runner.overlay.keys
+    }
+
+    private func beginAgain(lostAt key: CacheKey? = nil) {
+        abandon()
         guard let key else { return run.attempt() }
         run.convoys?.noteLoss(of: body, at: key, service)
         run.tryAgain(after: key)

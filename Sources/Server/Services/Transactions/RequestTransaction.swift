@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclineCacheCore
-import SynclineCollectionCore
 import SynclineLoopSupport
 package import SynclinePorts
 
@@ -28,7 +27,7 @@ extension CacheRequest {
     package var mayRide: Bool {
         switch self {
         case .read, .readMany, .writeMany, .setAll, .move: true
-        case .write: !hasWriteOptions && !isPop
+        case .write: !hasWriteOptions && !isPop && !isAboutAll
         case .collections(let request): request.timeout == nil && !isPop
         default: false
         }
@@ -108,16 +107,17 @@ package struct CacheTransacted: Sendable, Equatable {
 extension Problem {
     static let tooLargeTransaction = Problem(
         .tooLarge,
-        "a transaction may have \(TransactionLimits.keys) keys and 8 MiB for each shard, so split it; nothing was done"
+        "a transaction may have \(TransactionLimits.keys) keys, or \(EntrySize.largest.keys) beside older nodes, and "
+            + "\(TransactionLimits.bytes >> 20) MiB, and its writes may return 8 MiB; nothing was done"
     ).asOwnLimit
     static let tooManyValues = Problem(
         .tooLarge,
-        "a transaction may read and change \(TransactionRun.maxBytes) bytes of values, so split it; nothing was done"
+        "a transaction may read and change \(TransactionRun.maxBytes) bytes of values; nothing was done"
     ).asOwnLimit
     static let lateTransaction = Problem(CacheFailure.unavailable(reason: "the keys could not be held in time"))
     static func tooManyReadValues(_ budget: RequestBudget) -> Problem {
         let limit = min(TransactionLimits.consistentReadBytes, budget.limit)
-        let text = "a transaction may read \(limit) bytes of values at once, so split it; nothing was done"
+        let text = "a transaction may read \(limit) bytes of values at once; nothing was done"
         return Problem(.tooLarge, text).asOwnLimit
     }
 
@@ -132,15 +132,11 @@ extension Problem {
         switch refusal {
         case .tooLarge: self = .tooLargeTransaction
         case .tooManyMembers:
-            self.init(
-                .limit,
-                "a transaction may change \(CollectionLimits.handledMembers) members by name in each shard, "
-                    + "and \(TransactionLimits.operations) in all, so split it; nothing was done"
-            )
+            self.init(.limit, "a transaction may change \(TransactionLimits.members) members; nothing was done")
         case .needsUpgrade:
             let text =
-                "several keys need all nodes at this version (syncline cluster upgrade), and in a new cluster all "
-                + "founders must have started once; nothing was done"
+                "several keys, and large transactions, need all nodes at this version (syncline cluster upgrade), and "
+                + "in a new cluster all founders must have started once; nothing was done"
             self.init(.upgradeFirst, text)
         case .repeatedKey: self.init(.invalid, "a commit names a key twice; nothing was done")
         case .keyTooLong: self.init(CacheRefusal.keyTooLong)

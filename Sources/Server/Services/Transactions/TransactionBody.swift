@@ -38,6 +38,9 @@ final class TransactionBody {
 
     var isDone: Bool { results.count == transaction.requests.count }
 
+    /// A number that changes with each command.
+    var progress: Int { results.count + calls + (runningScript?.calls ?? 0) }
+
     /// Its script, if it is nothing else.
     var script: ScriptProgram? { programs.count == 1 ? try? programs[0]?.get() : nil }
 

@@ -65,6 +65,11 @@ package struct TransactionOverlay {
     private var earlier = (keys: 0, bytes: 0)
     /// Whether any request has written.
     private(set) var hasBeenWritten = false
+    /// Whether the transaction or the convoy's running member has written, and whether any began by needing room.
+    private var hasMemberWritten = false
+    private var beginsByAdding = false
+    /// The bytes that the lines take beside their values.
+    private(set) var lineBytes = 0
     private let encryption: EncryptingCachePort?
     /// The messages that leave after the commit, and their number at the savepoint.
     private var messages: [ChannelMessage] = []
@@ -101,7 +106,9 @@ package struct TransactionOverlay {
 
     private mutating func place(_ key: CacheKey) -> Int {
         let place = places.insert(key)
-        if place == lines.count { lines.append(Line(key: key)) }
+        guard place == lines.count else { return place }
+        lines.append(Line(key: key))
+        lineBytes += key.bytes.count + MemoryLayout<Line>.stride
         return place
     }
 
@@ -163,7 +170,7 @@ package struct TransactionOverlay {
     @inline(never) private func firstQuestion(of request: CacheRequest) -> Consultation? {
         if let (key, operation) = request.loneCollectionOperation {
             guard consultations.findings.isEmpty, let place = places[key], lines[place].forwarded == nil,
-                CacheOperation.collection(operation).validate(key: key) == nil,
+                CacheOperation.collection(operation).validateInPieces(key: key) == nil,
                 encryption?.covers(key) != true || !operation.addsContent
             else { return nil }
             return lines[place].draft.consultation(for: operation, of: key)
@@ -240,6 +247,7 @@ package struct TransactionOverlay {
 
     mutating func beginMember() {
         journal = []
+        hasMemberWritten = false
         messages = []
         consultations.findings = []
     }
@@ -306,8 +314,11 @@ package struct TransactionOverlay {
 
     /// Returns why one of the writes would be refused, so that none of them is begun.
     private func refusal(of writes: [KeyWrite]) -> CacheResult? {
-        let isTooLong = writes.contains { $0.operation.storedBytes > valueBytes($0.key) }
-        return isTooLong ? .failed(Problem(CacheRefusal.tooLong)) : nil
+        writes.contains { isTooLong($0.operation, for: $0.key) } ? .failed(Problem(CacheRefusal.tooLong)) : nil
+    }
+
+    private func isTooLong(_ operation: CacheOperation, for key: CacheKey) -> Bool {
+        !operation.isOfCollection && operation.storedBytes > valueBytes(key)
     }
 
     private mutating func perform(_ move: CacheMove) -> CacheResult {
@@ -322,7 +333,7 @@ package struct TransactionOverlay {
         var operation = CacheOperation.set(value: value, expiry: expiry, condition: .always, wantsOld: false)
         guard move.replacesTarget || look(move.target).value == nil else { return .written(.notDone, version: .zero) }
         if let collection = source.collection {
-            guard collection.bytes <= CollectionLimits().writeBytes else {
+            guard collection.bytes <= TransactionLimits.bytes else {
                 return .failed(Problem(CacheRefusal.operationTooLong))
             }
             let place = touch(move.source)
@@ -330,7 +341,9 @@ package struct TransactionOverlay {
             guard let whole = lines[place].draft.current.collection, !whole.isStub else { return .failed(.unanswered) }
             operation = .setCollection(whole.value, expiry: expiry)
         }
+        let wasAdding = beginsByAdding
         let written = write(move.target, operation)
+        if !move.keepsSource { beginsByAdding = wasAdding }
         if written.answer == .done, !move.keepsSource {
             _ = write(move.source, .remove(condition: .always, wantsOld: false))
         }
@@ -379,7 +392,7 @@ package struct TransactionOverlay {
 
     mutating func write(_ key: CacheKey, _ operation: CacheOperation) -> CacheWritten {
         if encryption?.covers(key) == true, operation.addsMembers { return CacheWritten(.refused(.encrypted), .zero) }
-        if let refusal = operation.validate(key: key) ?? (operation.storedBytes > valueBytes(key) ? .tooLong : nil) {
+        if let refusal = operation.validateInPieces(key: key) ?? (isTooLong(operation, for: key) ? .tooLong : nil) {
             return CacheWritten(.refused(refusal), .zero)
         }
         if sweep?.isListed(key) == true, operation == .delete, !knows(key), let answer = sweep?.remove(key) {
@@ -387,7 +400,7 @@ package struct TransactionOverlay {
         }
         let place = touch(key)
         let inner = if case .collection(let inner) = operation { inner } else { CollectionOperation?.none }
-        if inner?.isWrite == false { lines[place].isShown = true } else { hasBeenWritten = true }
+        if inner?.isWrite == false { lines[place].isShown = true } else { noteWrite(needsRoom: operation.storesValue) }
         if isUse { lines[place].isUsed = true }
         guard lines[place].forwarded == nil else { return forward(operation, place) }
         let before = lines[place].draft.changedBytes
@@ -409,6 +422,12 @@ package struct TransactionOverlay {
         return CacheWritten(answer, lines[place].draft.current.version)
     }
 
+    private mutating func noteWrite(needsRoom: @autoclosure () -> Bool) {
+        hasBeenWritten = true
+        // Only a script has a savepoint.
+        if !exchange(&hasMemberWritten, with: true) || saved == nil, needsRoom() { beginsByAdding = true }
+    }
+
     private mutating func forward(_ operation: CacheOperation, _ place: Int) -> CacheWritten {
         if let answer = lines[place].outcome?.answers.popFirst(), let version = lines[place].outcome?.version {
             return CacheWritten(answer, version)
@@ -421,6 +440,9 @@ package struct TransactionOverlay {
     }
 
     // MARK: Committing
+
+    /// As in Redis, a script that has begun by removing may finish in a full store, so that workers can drain it.
+    var beginsByRemoving: Bool { hasBeenWritten && !beginsByAdding }
 
     var hasWrites: Bool { hasBeenWritten && lines.contains { !$0.operations.isEmpty } }
 

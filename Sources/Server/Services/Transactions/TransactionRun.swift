@@ -16,13 +16,22 @@ import SynclineTelemetry
 /// makes these attempts in a convoy, and so does a first attempt on a crowded key.
 final class TransactionRun {
     /// The most bytes that the values that were read and changed, and the results, may have together.
-    static let maxBytes = 2 * CacheService.readBytes
+    /// A script's replies and conditions come on top of what it writes.
+    static let maxBytes = TransactionLimits.bytes + 16 << 20
     static let maxAttempts = 256
+    /// The number of timeouts that a transaction may take as long as it advances.
+    private static let longRun: Int64 = 12
+    /// The bytes from which a transaction waits for room in the budget, and the time between two looks.
+    static let patientBytes = 1 << 20
+    private static let roomPause = TimeAmount.milliseconds(100)
+    /// The keys at either end of a long transaction that are held for it. Its hot keys are mostly among those.
+    private static let heldEnds = 256
 
     let service: CacheService
     let body: TransactionBody
     private let completion: (CacheResult) -> Void
     private(set) var deadline: NIODeadline
+    private let latestDeadline: NIODeadline
     private var programBytes = 0
     private var reservation = Reservation()
     private var attempts = 0
@@ -35,8 +44,8 @@ final class TransactionRun {
     /// The keys that its last attempt has used, and those that a convoy could not peek at.
     var usedKeys: [CacheKey] = []
     var unpeeked: [CacheKey] = []
-    /// The key at which it was last overtaken.
-    private var lost: CacheKey?
+    /// The keys at which it was overtaken, in that order.
+    private var lost: [CacheKey] = []
     /// The number of times that a script has listed keys, and whether it has then begun anew with a `KeySweep`.
     var listings = 0
     private(set) var isSweeping = false
@@ -53,10 +62,13 @@ final class TransactionRun {
         body = TransactionBody(transaction, host: host, isUse: isUse)
         self.service = service
         self.completion = completion
-        deadline = service.loop.now + .nanoseconds(Int64(clamping: service.timeout.nanoseconds))
+        let now = service.loop.now
+        let timeout = TimeAmount.nanoseconds(Int64(clamping: service.timeout.nanoseconds))
+        deadline = now + timeout
+        latestDeadline = now + timeout * Self.longRun
     }
 
-    deinit { if reservation.bytes > 0 { host?.store.runningBytes.subtract(reservation.bytes, ordering: .relaxed) } }
+    deinit { if reservation.bytes > 0 { giveUpRoom() } }
 
     /// - Parameter mayMove: Whether it goes on at another loop if that has the convoys of its keys.
     func begin(mayMove: Bool = true) {
@@ -77,7 +89,7 @@ final class TransactionRun {
             return service.turns.take { [found = copy found] in self.survey(from: last, found) }
         }
         body.plan = TransactionPlan(found, body.transaction)
-        guard body.plan.named.count <= TransactionLimits.keys || body.transaction.isPipelined else {
+        guard body.plan.named.count <= service.port.maxTransactionKeys || body.transaction.isPipelined else {
             return answer(.failed(.tooLargeTransaction))
         }
         if let host, !host.needsVersions,
@@ -132,13 +144,26 @@ final class TransactionRun {
         guard !joinConvoy() else { return }
         guard !body.transaction.isPipelined else { return completion(.convoyed([])) }
         guard attempts > 1 else { return LoneAttempt(of: self).begin() }
-        let keys = Array((body.plan.named + usedKeys).distinct.prefix(TransactionLimits.keys))
-        LoneAttempt(of: self).begin(holding: keys, isClusterWide: attempts >= ConvoyTable.heldAttempt)
+        // A long attempt is too costly to be lost once more.
+        LoneAttempt(of: self).begin(
+            holding: keysToHold,
+            isClusterWide: attempts >= ConvoyTable.heldAttempt || body.hasPaused
+        )
+    }
+
+    private var keysToHold: [CacheKey] {
+        let most = EntrySize.largest.keys
+        func ends(of keys: [CacheKey]) -> [CacheKey] {
+            keys.count <= most ? keys : Array(keys.prefix(Self.heldEnds) + keys.suffix(Self.heldEnds))
+        }
+        let lostOfMany = usedKeys.count > most ? lost : []
+        let keys = body.transaction.checks.map(\.key) + lostOfMany + ends(of: body.plan.named) + ends(of: usedKeys)
+        return Array(keys.distinct.prefix(most))
     }
 
     /// - Parameter counts: Whether the last attempt was in vain, and has not merely found no room.
     func tryAgain(after key: CacheKey, counts: Bool = true) {
-        lost = key
+        lost.append(key)
         if !counts {
             attempts -= 1
         } else if body.programs.contains(where: { $0 != nil }) {
@@ -157,18 +182,43 @@ final class TransactionRun {
         guard let host else { return }
         let script = body.runningScript
         guard service.loop.now < deadline else {
-            let limit = "\(service.timeout.nanoseconds / 1_000_000) ms (request-timeout-ms)"
+            let limit =
+                "\(service.timeout.milliseconds) ms (request-timeout-ms) without a command, "
+                + "or \(Self.longRun) times as long in all"
             if script != nil { host.store.metrics.failures.increment() }
             let what = script == nil ? "transaction" : "script"
             throw Problem(.invalid, "the \(what) ran for more than \(limit); nothing was done").asOwnLimit
         }
+        do { try reserve(bytes + programBytes + (script?.usedMemory ?? 0)) } catch { throw Problem(error) }
+    }
+
+    private func reserve(_ bytes: Int) throws(Shortfall) {
         let before = reservation.bytes
-        do {
-            try reservation.grow(to: bytes + programBytes + (script?.usedMemory ?? 0), from: service.budget)
-        } catch {
-            throw Problem(error)
+        try reservation.grow(to: bytes, from: service.budget)
+        if reservation.bytes > before { host?.store.runningBytes.add(reservation.bytes - before, ordering: .relaxed) }
+    }
+
+    private func giveUpRoom() {
+        host?.store.runningBytes.subtract(exchange(&reservation, with: Reservation()).bytes, ordering: .relaxed)
+    }
+
+    /// Begins anew when there is room for twice what it had. It keeps nothing meanwhile, so that the others can end.
+    func awaitRoom(for bytes: Int? = nil, else problem: Problem) {
+        let wanted = bytes ?? min(2 * reservation.bytes + Self.patientBytes, service.budget.limit * 3 / 4)
+        giveUpRoom()
+        service.loop.assumeIsolated().scheduleTask(in: Self.roomPause) { [self] in
+            guard service.loop.now < latestDeadline else { return answer(.failed(problem)) }
+            guard (try? reserve(wanted)) != nil else { return awaitRoom(for: wanted, else: problem) }
+            extendDeadline()
+            attempt()
         }
-        if reservation.bytes > before { host.store.runningBytes.add(reservation.bytes - before, ordering: .relaxed) }
+    }
+
+    /// The transaction has advanced.
+    func extendDeadline() { deadline = max(deadline, min(freshDeadline, latestDeadline)) }
+
+    private var freshDeadline: NIODeadline {
+        service.loop.now + .nanoseconds(Int64(clamping: service.timeout.nanoseconds))
     }
 
     /// The messages leave from here, where commits have their order, and before the client can act on the answer.
@@ -202,9 +252,7 @@ final class TransactionRun {
         renewDeadline()
     }
 
-    private func renewDeadline() {
-        deadline = service.loop.now + .nanoseconds(Int64(clamping: service.timeout.nanoseconds))
-    }
+    private func renewDeadline() { deadline = freshDeadline }
 
     // MARK: Convoys
 
@@ -213,7 +261,7 @@ final class TransactionRun {
         // Beside older nodes no home holds keys, and what the homes can answer need not lose for ever.
         if attempts > ConvoyTable.heldAttempt, !body.plan.forwarded.isEmpty { convoys = nil }
         guard let convoys else { return false }
-        let admission = convoys.admit(self, ticket(for: convoys), lost: lost)
+        let admission = convoys.admit(self, ticket(for: convoys), lost: lost.last)
         if admission == .outside { self.convoys = nil }
         if case .departs(let key) = admission { convoys.depart(key, service) }
         return admission != .outside && admission != .uncontended

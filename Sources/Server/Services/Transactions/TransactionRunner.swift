@@ -109,10 +109,14 @@ final class TransactionRunner {
         timeout: Interval,
         then next: @escaping (CacheTransactionResult) -> Void
     ) {
+        var transaction = transaction
+        transaction.beginsByRemoving = overlay.beginsByRemoving
         port.commit(transaction, through: hold.take(), CacheWriteOptions(timeout: timeout)) { result in
             self.resume(with: result, next)
         }
     }
+
+    func renew(for time: Interval) { if let hold { port.renew(hold, for: time) } }
 
     func release() { if let held = hold.take() { port.release(held) } }
 }

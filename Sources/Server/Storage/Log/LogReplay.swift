@@ -92,7 +92,7 @@ package struct RecoveredShard: Sendable {
     /// The log's last record about which replica the node has.
     package var replica: ReplicaRecord?
     /// The state of `log.snapshot`, checked; nil when there is none, or before it was loaded.
-    package var snapshotBytes: [UInt8]?
+    package var snapshotBytes: ByteSource?
     /// Where the bodies of the messages in that state are.
     package var bodies = BodyManifest.empty
     /// The snapshot cannot be read, so the log is of no use either.

@@ -63,7 +63,7 @@ extension SnapshotDirectory {
     package func install(
         _ shard: ShardID,
         _ metadata: SnapshotMetadata
-    ) throws(StorageError) -> (state: [UInt8], bodies: BodyManifest) {
+    ) throws(StorageError) -> (state: ByteSource, bodies: BodyManifest) {
         let folder = folder(shard)
         do throws(StorageError) {
             guard let reception = try SnapshotReception.resume(metadata, folder, bodies), reception.isWhole,
@@ -74,7 +74,7 @@ extension SnapshotDirectory {
             for part in parts { segments.append(try check(part, folder)) }
             try place(folder, metadata, parts)
             for segment in segments { bodies.register(segment) }
-            return (state, BodyManifest(segments: segments))
+            return (try SnapshotReader(self, shard, metadata).source(of: state), BodyManifest(segments: segments))
         } catch {
             try activity(shard).state.withLock { (state) throws(StorageError) in
                 state.reception = nil
@@ -94,17 +94,15 @@ extension SnapshotDirectory {
         }
     }
 
-    /// Checks the state section and adds its table; durable on return.
-    private func complete(_ folder: ShardFolder, _ metadata: SnapshotMetadata) throws(StorageError) -> [UInt8] {
+    /// Checks the state section and adds its table durably. Returns the place of the state.
+    private func complete(_ folder: ShardFolder, _ metadata: SnapshotMetadata) throws(StorageError) -> Range<Int> {
         let outcome = try io { () throws(FileFailure) in
             let file = try File(folder.partial, O_RDWR, calls: folder.files.calls)
-            let outcome = try SnapshotFile.read(file, metadata, isComplete: false)
+            let outcome = try SnapshotFile.check(file, metadata, isComplete: false)
             if case .success(let content) = outcome {
-                let manifest = BodyManifestCodec.encode(content.infos)
-                let table = SnapshotFile.table(manifest, content.state)
                 let end = SnapshotFile.headerBytes + Int(metadata.stateBytes)
-                try file.write(table, at: end)
-                try file.truncate(to: end + table.count)
+                try file.write(content.table, at: end)
+                try file.truncate(to: end + content.table.count)
                 try sync(file, folder)
             }
             return outcome

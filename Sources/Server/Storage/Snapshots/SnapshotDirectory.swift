@@ -62,7 +62,7 @@ package final class SnapshotDirectory: Sendable {
     package func load(
         _ shard: ShardID,
         _ metadata: SnapshotMetadata
-    ) throws(StorageError) -> (state: [UInt8], bodies: BodyManifest) {
+    ) throws(StorageError) -> (state: ByteSource, bodies: BodyManifest) {
         let folder = folder(shard)
         let path = folder.snapshot(metadata)
         let outcome: Result<SnapshotFile.Content, SnapshotFile.Fault>
@@ -72,7 +72,7 @@ package final class SnapshotDirectory: Sendable {
             if let found = SnapshotFile.metadata(header, shard: shard) {
                 outcome =
                     found == metadata
-                    ? try SnapshotFile.read(file, metadata, isComplete: true)
+                    ? try SnapshotFile.check(file, metadata, isComplete: true)
                     : .failure(SnapshotFile.Fault(reason: "it is not the snapshot that the log names"))
             } else {
                 outcome = .failure(SnapshotFile.Fault(reason: "its header is not valid"))
@@ -83,7 +83,9 @@ package final class SnapshotDirectory: Sendable {
         }
         switch outcome {
         case .failure(let fault): throw .damagedSnapshot(path: path, shard: shard, reason: fault.reason)
-        case .success(let content): return (content.state, try manifest(folder, content.infos))
+        case .success(let content):
+            let bodies = try manifest(folder, content.infos)
+            return (try SnapshotReader(self, shard, metadata).source(of: content.state), bodies)
         }
     }
 

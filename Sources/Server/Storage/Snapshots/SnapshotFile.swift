@@ -28,7 +28,9 @@ enum SnapshotFile {
     /// What a state section holds.
     struct Content {
         var infos: [BodySegmentInfo]
-        var state: [UInt8]
+        /// The place of the state, behind the manifest.
+        var state: Range<Int>
+        var table: [UInt8]
     }
 
     // MARK: Header
@@ -57,15 +59,10 @@ enum SnapshotFile {
 
     // MARK: Checksums
 
-    static func checksum(_ manifest: [UInt8], _ state: [UInt8]) -> UInt32 {
-        Checksum.crc32c(state, seed: Checksum.crc32c(manifest))
-    }
-
-    /// One checksum for each chunk of the two arrays, one behind the other.
-    static func table(_ manifest: [UInt8], _ state: [UInt8] = []) -> [UInt8] {
+    /// One checksum for each chunk of the bytes.
+    static func table(_ bytes: [UInt8]) -> [UInt8] {
         var chunks = ChunkChecksums()
-        chunks.add(manifest)
-        chunks.add(state)
+        chunks.add(bytes)
         return chunks.table
     }
 
@@ -103,10 +100,10 @@ enum SnapshotFile {
         return total == metadata.size ? (infos, prefix + manifest) : nil
     }
 
-    /// The state section, checked, without ever holding it twice.
+    /// Checks the state section, chunk by chunk.
     ///
     /// - Parameter isComplete: the table is there and must be right.
-    static func read(
+    static func check(
         _ file: borrowing File,
         _ metadata: SnapshotMetadata,
         isComplete: Bool
@@ -120,14 +117,18 @@ enum SnapshotFile {
         }
         let stateStart = headerBytes + manifest.count
         let stateEnd = headerBytes + Int(metadata.stateBytes)
-        let state = try file.read(stateEnd - stateStart, at: stateStart)
-        guard checksum(manifest, state) == metadata.checksum else {
-            return .failure(Fault(reason: "its checksum is wrong"))
+        var checksum = Checksum.crc32c(manifest)
+        var chunks = ChunkChecksums()
+        chunks.add(manifest)
+        for start in stride(from: stateStart, to: stateEnd, by: chunkBytes) {
+            let piece = try file.read(min(chunkBytes, stateEnd - start), at: start)
+            checksum = Checksum.crc32c(piece, seed: checksum)
+            chunks.add(piece)
         }
-        if isComplete, try file.read(expected - stateEnd, at: stateEnd) != table(manifest, state) {
+        guard checksum == metadata.checksum else { return .failure(Fault(reason: "its checksum is wrong")) }
+        if isComplete, try file.read(expected - stateEnd, at: stateEnd) != chunks.table {
             return .failure(Fault(reason: "its chunks' checksums are wrong"))
         }
-        return .success(Content(infos: infos, state: state))
+        return .success(Content(infos: infos, state: manifest.count..<Int(metadata.stateBytes), table: chunks.table))
     }
-
 }

@@ -57,6 +57,15 @@ final class SnapshotReader: Sendable {
         return bytes
     }
 
+    /// Returns this part of the state section in pieces, which end where its chunks do.
+    func source(of range: Range<Int>) -> ByteSource {
+        ByteSource(count: range.count) { offset throws(DecodingError) in
+            let start = range.lowerBound + offset
+            let end = min(range.upperBound, (start / SnapshotFile.chunkBytes + 1) * SnapshotFile.chunkBytes)
+            do { return try self.readState(start..<end) } catch { throw .unreadable(reason: "\(error)") }
+        }
+    }
+
     private func readState(_ range: Range<Int>) throws(StorageError) -> [UInt8] {
         let firstChunk = range.lowerBound / SnapshotFile.chunkBytes
         let start = firstChunk * SnapshotFile.chunkBytes

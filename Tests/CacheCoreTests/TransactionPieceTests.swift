@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
+import Testing
+
+@testable import SynclineCacheCore
+@testable import SynclineCollectionCore
+
+@Suite("Cutting a transaction into pieces")
+struct TransactionPieceTests {
+    private static let size = EntrySize(keys: 2, operations: 3, members: 3, bytes: 1_000)
+    private static let names = (0..<40).map { Array("member \($0 % 30)".utf8) }
+
+    private static func collection(_ type: CollectionType) -> CollectionValue {
+        var value = CollectionValue(type)
+        let actions: [CollectionOperation.Action] =
+            switch type {
+            case .hash: [.put(names.map { Member(name: $0, value: $0) }, replaces: true)]
+            case .set: [.put(names.map { Member(name: $0) }, replaces: false)]
+            case .sortedSet: [.score(names.map { Member(name: $0, value: Score.zero.bytes) }, [])]
+            case .list: [.push(names, atHead: true, creates: true)]
+            case .stream:
+                names.map { .append(fields: $0, id: .next(now: 1), trims: nil, creates: true) }
+                    + [.remove(Selection(isReversed: true, limit: 1), returnsMembers: false)]
+            }
+        for action in actions {
+            for edit in CollectionOperation(type, action).evaluate(on: value).edits { value.apply(edit) }
+        }
+        return value
+    }
+
+    /// Returns the outcomes, or nil if the pieces' answers cannot be joined.
+    private func carryOut(_ steps: [TransactionStep], on state: inout CacheState) -> [StepOutcome]? {
+        let id = TransactionID(origin: 1, number: 1)
+        let places = Array(steps.indices)
+        var pieces = TransactionPieces(size: Self.size, cutsSteps: true)
+        var outcomes = steps.map { _ in StepOutcome([], .zero) }
+        var effects = CacheEffects()
+        while !pieces.hasEnded(places) {
+            let (cut, number) = pieces.next(of: steps, at: places)
+            #expect(EntrySize(of: cut).fits(Self.size) || cut.flatMap(\.operations).count == 1)
+            let piece = TransactionPiece(decider: .system, number: number, isLast: pieces.hasEnded(places))
+            let entry = CacheCommand.commit(.piece(id, piece, TransactionPart(cut)))
+            let answer = state.apply(entry, index: LogIndex(number + 1), stamp: 1, into: &effects).commitAnswer
+            guard case .done(let done) = answer, pieces.join(done, to: &outcomes, of: steps) else { return nil }
+        }
+        while state.transactions.preparedCount > 0 {
+            _ = state.apply(.commit(.finish(id, isCommitted: true)), index: LogIndex(999), stamp: 1, into: &effects)
+        }
+        #expect(state.transactions.growth == 0)
+        return outcomes
+    }
+
+    @Test("pieces give the answers and the values of one entry", arguments: CollectionType.allCases)
+    func sameAsWhole(copied: CollectionType) throws {
+        let members = Self.names.map { Member(name: $0, value: Score.zero.bytes) }
+        func on(_ type: CollectionType, _ actions: CollectionOperation.Action...) -> [CacheOperation] {
+            actions.map { .collection(CollectionOperation(type, $0)) }
+        }
+        let steps = [
+            TransactionStep(CacheKey("a"), if: .absent),
+            TransactionStep(CacheKey("b"), [.setCollection(Self.collection(copied), expiry: .after(9))]),
+            TransactionStep(
+                CacheKey("c"),
+                on(
+                    .hash,
+                    .put(members, replaces: true),
+                    .delete(Self.names.suffix(15)),
+                    .values(of: Self.names),
+                    .lengths(of: Self.names)
+                )
+            ),
+            TransactionStep(CacheKey("d"), if: .absent, on(.list, .push(Self.names, atHead: true, creates: true))),
+            TransactionStep(CacheKey("e"), on(.sortedSet, .score(members, .countsChanged))),
+            TransactionStep(CacheKey("f"), Array(repeating: .add(1), count: 9) + on(.hash, .delete(Self.names))),
+        ]
+        var whole = CacheState(isWrittenBack: false)
+        var effects = CacheEffects()
+        let answer = whole.apply(.commit(.commit(TransactionPart(steps))), index: LogIndex(1), stamp: 1, into: &effects)
+        var cut = CacheState(isWrittenBack: false)
+        let joined = carryOut(steps, on: &cut)
+        let outcomes = try #require(joined)
+        let versions = outcomes.map { StepOutcome($0.answers, CacheVersion(index: min(1, $0.version.index))) }
+        #expect(answer.commitAnswer == .done(versions))
+        for (step, outcome) in zip(steps, outcomes) {
+            var expected = whole.current(step.key)
+            expected?.version = outcome.version
+            #expect(cut.current(step.key) == expected, "\(step.key)")
+        }
+    }
+
+    @Test("a command of which only a later part is refused fails its transaction")
+    func refusedInPart() {
+        let elements = Self.names + [Array(repeating: 0, count: CollectionLimits().memberBytes + 1)]
+        let push = CollectionOperation(.list, .push(elements, atHead: false, creates: true))
+        var state = CacheState(isWrittenBack: false)
+        #expect(carryOut([TransactionStep(CacheKey("a"), [.collection(push)])], on: &state) == nil)
+    }
+
+    @Test(
+        "a slice is taken only behind the members that precede it",
+        arguments: [CollectionType.set, .sortedSet, .stream]
+    )
+    func foreignSlice(type: CollectionType) {
+        let whole = Self.collection(type)
+        let again = CollectionOperation(type, .extend(whole.slice(from: 5, maxMembers: 3, maxBytes: 1_000)))
+        #expect(again.evaluate(on: whole).answer == .refused(.invalid))
+    }
+}
