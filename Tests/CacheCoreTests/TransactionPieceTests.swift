@@ -50,6 +50,20 @@ struct TransactionPieceTests {
         return outcomes
     }
 
+    @Test("a draft keeps many operations in their order, and its copy gets none of the later ones")
+    func longDraft() {
+        let pushes = (0..<100 as Range<UInt8>).map {
+            CacheOperation.collection(CollectionOperation(.list, .push([[$0]], atHead: false, creates: true)))
+        }
+        var draft = KeyDraft()
+        var copies: [KeyDraft] = []
+        for push in pushes {
+            _ = draft.carryOut(push, valueBytes: .max)
+            copies.append(draft)
+        }
+        #expect(copies.map(\.operations) == pushes.indices.map { Array(pushes[...$0]) })
+    }
+
     @Test("pieces give the answers and the values of one entry", arguments: CollectionType.allCases)
     func sameAsWhole(copied: CollectionType) throws {
         let members = Self.names.map { Member(name: $0, value: Score.zero.bytes) }

@@ -10,7 +10,7 @@ package struct KeyDraft {
     /// Only the home knows the exact moment of expiry, so it is told the change and not the result.
     private var expiry = ExpiryChange.keep
     /// The operations that have made the key's collection, which are sent in place of a summary, and their bytes.
-    private var log: [CacheOperation] = []
+    private var log = OperationLog()
     private var logBytes = 0
     /// The home's copy with those operations, while the draft has only a stub.
     private var copy: DraftTicket?
@@ -28,7 +28,7 @@ package struct KeyDraft {
     /// The bytes that its change sends to the home.
     package var changedBytes: Int { !isChanged ? 0 : current.collection == nil ? current.value?.count ?? 0 : logBytes }
 
-    package var operations: [CacheOperation] { current.collection == nil ? [summary(if: .always)] : log }
+    package var operations: [CacheOperation] { current.collection == nil ? [summary(if: .always)] : log.operations }
 
     /// Also returns whether the operation has changed the key.
     package mutating func carryOut(_ operation: CacheOperation, valueBytes: Int) -> (
@@ -38,7 +38,8 @@ package struct KeyDraft {
         switch change.effect {
         case .edit(let edit):
             if edit.base != nil {
-                log = isChanged ? [.delete] : []
+                log = OperationLog()
+                if isChanged { log.append(.delete) }
                 logBytes = 0
             }
             current.apply(edit)
@@ -103,7 +104,7 @@ extension KeyDraft {
     package mutating func take(_ finding: Finding, for operation: CollectionOperation?) -> CacheAnswer? {
         switch finding {
         case .whole(var collection):
-            for case .collection(let earlier) in log {
+            for case .collection(let earlier) in log.operations {
                 for edit in earlier.evaluate(on: collection.value).edits { _ = collection.apply(edit) }
             }
             current.collection = collection
