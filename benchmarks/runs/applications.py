@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable
 
 from .cache_figures import redis, syncline
-from .workers import FOLDER, JOBS, PHP_CLIENTS, PYTHON, programs, run_jobs
+from .workers import FOLDER, JOBS, PHP_CLIENTS, PYTHON, programs, run_jobs, run_large_day
 
 # It takes three ports, and fails by an assertion.
 Application = Callable[[list[int]], object]
@@ -28,6 +28,8 @@ def program(*command: object, **variables: object) -> Application:
 
 APPLICATIONS: dict[str, Application] = {
     **{name: functools.partial(run_jobs, name) for name in JOBS},
+    **{f"large-{name}": functools.partial(run_large_day, name)
+       for name in JOBS if name.startswith(("bullmq", "rq", "sidekiq", "celery", "laravel"))},
     "channels": program(*PYTHON, FOLDER / "channel_layers.py"),
     "actioncable": program("ruby", FOLDER / "action_cable.rb"),
     "cacheops-small": program(*PYTHON, FOLDER / "cached_queries.py", 20),
@@ -51,7 +53,7 @@ def attempt(name: str, server: str, ports: list[int]) -> bool:
     if (name, server) in REFUSED:
         outcome = "is refused, as expected"
         failure = "" if "UNSUPPORTED" in failure else f"It was not refused with UNSUPPORTED. {failure}"
-    print(f"{name:24} {server:9} {time.monotonic() - began:5.1f} s  {'FAILS' if failure else outcome}", flush=True)
+    print(f"{name:28} {server:9} {time.monotonic() - began:5.1f} s  {'FAILS' if failure else outcome}", flush=True)
     if failure:
         print(textwrap.indent(failure, "    "), flush=True)
     return not failure

@@ -6,6 +6,7 @@ A program takes its server from the variable PORT, and its part from ROLE:
     work    runs jobs. Each appends its number to the file NOTES, and then waits while the file `gate` is locked.
     send    makes a job of each number from FIRST to before END.
     ask     does the same, puts the last job off for a second, and checks the results if the library has any.
+    bulk    adds the jobs in one call, lets them fall due together, and removes them in one call while they are run.
 
 A worker prints only errors, so any output is a failure.
 """
@@ -27,7 +28,7 @@ from harness import ROOT, eventually, spawn
 FOLDER = Path(__file__).resolve().parent / "programs"
 PYTHON = [sys.executable, "-Bu", "-Wignore"]
 PHP_CLIENTS = "phpredis", "predis"
-PATIENCE = 120
+PATIENCE = 300
 Command = Sequence[object]
 JOBS: dict[str, Command] = {
     "sidekiq": ["ruby", FOLDER / "sidekiq_jobs.rb"],
@@ -75,6 +76,19 @@ class Programs:
         self.wait(f"the {name} ends", lambda: process.poll() is not None)
         assert process.returncode == 0, f"the {name} failed:\n{self.read(f'{name}.log')[-3_000:]}"
 
+    def start_workers(self, library: str, ports: list[int]) -> None:
+        for name, port in zip(["worker-1", "worker-2"], ports):
+            self.workers[name] = self.start(name, WORKERS[library], variables("work", port, notes=name))
+
+    def runs(self) -> collections.Counter[int]:
+        return collections.Counter(map(int, "".join(map(self.read, self.workers)).split()))
+
+    def finish(self, numbers: range) -> None:
+        """Waits until these jobs have run. No job at all may have run twice."""
+        self.wait(f"{len(numbers)} jobs have run", lambda: self.runs().keys() >= set(numbers))
+        repeated = {number: count for number, count in self.runs().items() if count > 1}
+        assert not repeated, f"these jobs ran more than once: {repeated}"
+
 
 @contextlib.contextmanager
 def programs() -> Iterator[Programs]:
@@ -82,32 +96,34 @@ def programs() -> Iterator[Programs]:
         yield Programs(stack)
 
 
+def variables(role: str, port: int, first: int = 0, end: int = 0, notes: str = "") -> dict[str, object]:
+    return {"ROLE": role, "PORT": port, "FIRST": first, "END": end, "NOTES": notes, "C_FORCE_ROOT": 1}
+
+
 def run_jobs(library: str, ports: list[int], backlog: int = 100, later: int = 50) -> float:
     """The workers finish a backlog, and then jobs for which they wait. The result is the backlog's jobs a second."""
-    def variables(role: str, port: int, first: int = 0, end: int = 0, notes: str = "") -> dict[str, object]:
-        return {"ROLE": role, "PORT": port, "FIRST": first, "END": end, "NOTES": notes, "C_FORCE_ROOT": 1}
-
-    def notes() -> str:
-        return "".join(map(running.read, running.workers))
-
-    def finish(count: int) -> None:
-        running.wait(f"{count} jobs have run", lambda: notes().count("\n") >= count)
-        runs = collections.Counter(map(int, notes().split()))
-        wrong = {number: runs[number] for number in range(count) if runs[number] != 1}
-        assert not wrong, f"these jobs did not run once: {wrong}"
-
     with programs() as running:
         running.run("producer", JOBS[library], variables("send", ports[0], end=backlog))
         # The gate makes both workers take part, and keeps their start out of the measured time.
         with open(running.folder / "gate", "w") as gate:
             fcntl.flock(gate, fcntl.LOCK_EX)
-            for name, port in zip(["worker-1", "worker-2"], ports[1:]):
-                running.workers[name] = running.start(name, WORKERS[library], variables("work", port, notes=name))
+            running.start_workers(library, ports[1:])
             running.wait("each worker has a job", lambda: all(map(running.read, running.workers)))
-            left, began = backlog - notes().count("\n"), time.perf_counter()
-        finish(backlog)
+            left, began = backlog - running.runs().total(), time.perf_counter()
+        running.finish(range(backlog))
         rate = left / (time.perf_counter() - began)
         if later:
             running.run("producer", JOBS[library], variables("ask", ports[0], backlog, backlog + later))
-            finish(backlog + later)
+            running.finish(range(backlog + later))
     return rate
+
+
+def run_large_day(library: str, ports: list[int], count: int = 10_000) -> None:
+    """A refusal would leave the jobs in place, and so the ordinary ones that follow are the last check."""
+    with programs() as running:
+        (running.folder / "gate").touch()
+        running.start_workers(library, ports[1:])
+        running.run("producer", JOBS[library], variables("bulk", ports[0], end=count))
+        assert running.runs(), "none of the jobs has run"
+        running.run("producer", JOBS[library], variables("send", ports[0], count, count + 20))
+        running.finish(range(count, count + 20))

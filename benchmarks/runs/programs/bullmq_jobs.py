@@ -2,6 +2,7 @@
 """BullMQ's package for Python, which runs the Lua scripts of the one for Node."""
 
 import asyncio
+import time
 
 import bullmq
 import job
@@ -9,6 +10,16 @@ import job
 
 async def square(task: bullmq.Job, _: str) -> object:
     return job.square(task.data["number"])
+
+
+async def bulk(queue: bullmq.Queue) -> None:
+    options = {"timestamp": int(time.time() * 1_000), "delay": 1_000 * job.BULK_DELAY}
+    await queue.addBulk([{"name": "square", "data": {"number": number}, "opts": options} for number in job.NUMBERS])
+    while await queue.getDelayedCount() > 0 or await queue.getCompletedCount() == 0:
+        await asyncio.sleep(0.05)
+    await queue.drain()
+    assert await queue.getWaitingCount() == 0, "jobs are left"
+    assert await queue.clean(0, 0, "completed"), "no finished job was removed"
 
 
 async def main() -> None:
@@ -19,6 +30,10 @@ async def main() -> None:
         await worker.run()
         return
     queue = bullmq.Queue("shop", {"connection": job.URL})
+    if job.ROLE == "bulk":
+        await bulk(queue)
+        await queue.close()
+        return
     jobs = [await queue.add("square", {"number": number}, {"delay": 1_000 * (job.delay(number) or 0)})
             for number in job.NUMBERS]
     if job.ROLE == "ask":

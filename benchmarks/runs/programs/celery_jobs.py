@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Celery with its result backend, whose chords gather their results in a sorted set."""
 
+from datetime import UTC, datetime, timedelta
+
 import job
-from celery import Celery, chord
+from celery import Celery, chord, group
 
 
 def add_up(numbers: list[int]) -> int:
@@ -18,6 +20,13 @@ if job.ROLE == "work":
 elif job.ROLE == "send":
     for number in job.NUMBERS:
         square.delay(number)
+elif job.ROLE == "bulk":
+    # The workers take jobs before they are due, so it is the results that are left to remove.
+    due = datetime.now(UTC) + timedelta(seconds=job.BULK_DELAY)
+    bulk = group(square.s(number) for number in job.NUMBERS).apply_async(eta=due)
+    job.check(bulk.get())
+    keys = [app.backend.get_key_for_task(result.id) for result in bulk.results]
+    assert app.backend.client.delete(*keys) == len(keys), "results are left"
 else:
     results = [square.apply_async([number], countdown=job.delay(number)) for number in job.NUMBERS]
     job.check([result.get() for result in results])

@@ -7,6 +7,8 @@ import os
 ROLE, NOTES, PORT = os.environ["ROLE"], os.environ["NOTES"], int(os.environ["PORT"])
 URL = f"redis://127.0.0.1:{PORT}/0"
 NUMBERS = range(int(os.environ["FIRST"]), int(os.environ["END"]))
+# The seconds after which the jobs of the role "bulk" fall due.
+BULK_DELAY = 5
 
 
 def square(number: int) -> int:

@@ -44,6 +44,24 @@ if (getenv('ROLE') === 'work') {
     exit($worker->daemon('default', 'shop', new WorkerOptions(sleep: 0, maxTries: 2)));
 }
 $numbers = range((int) getenv('FIRST'), getenv('END') - 1);
+if (getenv('ROLE') === 'bulk') {
+    // Laravel's bulk() cannot put jobs off, so this sends the commands of later() in one transaction.
+    $due = new DateTime('+5 seconds');
+    $queue->getConnection()->transaction(function ($transaction) use ($numbers, $due) {
+        foreach ($numbers as $number) {
+            $data = ['number' => $number, 'attempts' => 1, 'text' => str_repeat('x', 1_000)];
+            $job = ['job' => 'Note', 'data' => $data, 'id' => "job-$number", 'attempts' => 0];
+            $transaction->zadd('queues:shop:delayed', $due->getTimestamp(), json_encode($job));
+        }
+    });
+    while ($queue->size() > count($numbers) - 100) {
+        usleep(50_000);
+    }
+    if ($queue->clear('shop') < count($numbers) / 10 || $queue->size() > 0) {
+        throw new Exception('jobs are left');
+    }
+    exit;
+}
 if (getenv('ROLE') === 'ask') {
     $queue->later(1, 'Note', ['number' => array_pop($numbers), 'attempts' => 1]);
     $queue->push('Note', ['number' => array_pop($numbers), 'attempts' => 2]);
@@ -51,7 +69,7 @@ if (getenv('ROLE') === 'ask') {
 foreach ($numbers as $number) {
     $queue->push('Note', ['number' => $number, 'attempts' => 1]);
 }
-if (getenv('ROLE') === 'send' && $queue->size() !== count($numbers)) {
+if (getenv('ROLE') === 'send' && getenv('FIRST') === '0' && $queue->size() !== count($numbers)) {
     throw new Exception('the queue has dropped jobs without an error');
 }
 while (getenv('ROLE') === 'ask' && $queue->size() > 0) {

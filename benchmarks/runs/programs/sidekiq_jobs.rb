@@ -12,7 +12,7 @@ ENV["REDIS_URL"] = "redis://127.0.0.1:#{ENV["PORT"]}/0"
 class Note
   include Sidekiq::Worker
 
-  def perform(number)
+  def perform(number, _text = nil)
     File.write(ENV["NOTES"], "#{number}\n", mode: "a")
     File.open("gate") { |gate| gate.flock(File::LOCK_SH) }
   end
@@ -35,6 +35,11 @@ when "work"
   Sidekiq.error_handlers.replace([->(error, _) { warn error.full_message unless error.is_a?(FailsOnce::Planned) }])
 when "send"
   numbers.each_slice(500) { |some| Sidekiq::Client.push_bulk("class" => Note, "args" => some.zip) }
+when "bulk"
+  Sidekiq::Client.push_bulk("class" => Note, "args" => numbers.map { [_1, "x" * 1_000] }, "at" => Time.now.to_f + 5)
+  sleep 0.05 until Sidekiq::ScheduledSet.new.size < numbers.size - 1_000
+  [Sidekiq::ScheduledSet.new, Sidekiq::Queue.new].each(&:clear)
+  raise "jobs are left" unless Sidekiq::ScheduledSet.new.size == 0
 when "ask"
   Note.perform_in(1, numbers.pop)
   FailsOnce.perform_async(numbers.pop)
