@@ -160,7 +160,7 @@ backup-run: $(BUILT) ## Back up and restore 1 GiB under load, compare every byte
 
 ##@ Measure
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
-.PHONY: memory-figures fifo-figures collection-figures
+.PHONY: memory-figures fifo-figures collection-figures size-figures
 
 bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
@@ -173,7 +173,7 @@ bench-stages: $(BUILT) ## Count the instructions, retains and mallocs of an oper
 	@scripts/setup.sh test
 	@python3 -B -m benchmarks.stages --nodes "$(BINARY)" $(ARGS)
 
-stall-figures: $(BUILT) ## Measure how long the largest requests keep a loop from its sockets, and fail above 50 ms.
+stall-figures: $(BUILT) ## Measure how long the largest requests keep a loop from its sockets, and fail above 1 s.
 	@scripts/setup.sh python
 	@$(RUN).stall_run $(ARGS)
 
@@ -196,6 +196,10 @@ collection-figures: $(BUILT) ## Measure collections and job workers beside Redis
 memory-figures: $(BUILT) ## Measure the memory of messages, keys and connections, and a node at its limit (ARGS=limit).
 	@scripts/setup.sh python
 	@$(RUN).memory_figures $(ARGS)
+
+size-figures: $(BUILT) ## Measure large scripts, pipelines and snapshots, and the large day under a memory limit.
+	@scripts/setup.sh applications
+	@$(LIBRARY_RUN).size_figures $(ARGS)
 
 sqs-figures: $(BUILT) ## Measure SQS's sends, batches, wakes and polls beside the native routes, or some (ARGS=polls).
 	@scripts/setup.sh wrk

@@ -98,6 +98,17 @@ def control_group(name: str) -> Iterator[Path]:
         group.rmdir()
 
 
+def confine(stack: contextlib.ExitStack, cluster: Cluster, nodes: int) -> Cluster:
+    """Gives the first nodes the limit, and leaves it to the stack to end the cluster."""
+    groups = [stack.enter_context(control_group(str(number))) for number in range(nodes)]
+    stack.enter_context(cluster)
+    for node, group in zip(cluster, groups):
+        launch = f'#!/bin/sh\necho $$ >{group}/cgroup.procs && exec {node.binary} "$@"\n'
+        node.binary = cluster.write(f"limited-{node.name}", launch)
+        os.chmod(node.binary, 0o700)
+    return cluster
+
+
 def fill_and_empty(node: Node, name: str) -> None:
     preparation, command, removal, _ = LOADS[name]
     client, refused = node.resp(), 0
@@ -130,12 +141,7 @@ def peak(node: Node, ended: threading.Event) -> int:
 def limit(size: int, limited: int) -> None:
     """The first nodes of the cluster have the limit, and the first of all is killed when they are full."""
     with contextlib.ExitStack() as stack:
-        groups = [stack.enter_context(control_group(str(number))) for number in range(limited)]
-        cluster = stack.enter_context(Cluster(size, flags=["--cache-store-bytes", "1GiB"]))
-        for node, group in zip(cluster, groups):
-            launch = f'#!/bin/sh\necho $$ >{group}/cgroup.procs && exec {node.binary} "$@"\n'
-            node.binary = cluster.write(f"limited-{node.name}", launch)
-            os.chmod(node.binary, 0o700)
+        cluster = confine(stack, Cluster(size, flags=["--cache-store-bytes", "1GiB"]), nodes=limited)
         cluster.start()
         for name in "fifo", "keys":
             ended = threading.Event()

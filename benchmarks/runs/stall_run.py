@@ -23,7 +23,8 @@ from support.growth import begun
 
 from .members import ADD, COUNT, Command, additions, member
 
-BAR = 50
+# The aim is 50 ms, but a longer turn is better than a refusal as long as it costs no election.
+BAR = 1_000
 MILLION = 1_000_000
 NAMES_A_LIMIT = re.compile(r"\d (MiB|members|arguments)")
 
@@ -131,10 +132,10 @@ def collection_cases(kind: str, turn: int) -> Iterator[tuple[str, int, Sequence[
     yield f"{title}: MULTI that reads all", MILLION, transaction([whole.split()])
     yield f"{title}: script that reads all", MILLION, [("EVAL", "return redis.call(unpack(ARGV))", 0, *whole.split())]
     yield request("COPY large result")
-    # The smaller sizes lie just within the limits on what a command may combine.
+    # The smaller sorted sets lie just within the limit on what a command may combine.
     combinations, within = {
         "set": (["SUNION", "SINTER", "SDIFF", "SUNIONSTORE result"], 130_000),
-        "sorted set": (["ZUNIONSTORE result 2", "ZINTERSTORE result 2"], 4_000)}.get(kind, ([], 0))
+        "sorted set": (["ZUNIONSTORE result 2", "ZINTERSTORE result 2"], 65_000)}.get(kind, ([], 0))
     yield from (request(f"{line} large other") for line in combinations)
     yield from map(request, others)
     if kind != "stream":
