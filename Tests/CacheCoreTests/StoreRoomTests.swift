@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 import SynclinePrimitives
 import Testing
 
@@ -120,6 +121,32 @@ struct StoreRoomTests {
         #expect(admits(limit / 4) && !admits(limit / 4 + 1) && !admits(1, mayOverdraw: false))
         world.write(100, .append(Array(repeating: 0, count: limit / 4)))
         #expect(!admits(1))
+    }
+
+    @Test("members that are only overwritten need no room")
+    func overwritten() {
+        var world = LoneHome()
+        world.maxBytes = 3_000
+        let text = [UInt8](repeating: 0, count: 1_000)
+        func put(_ name: UInt8, _ value: [UInt8]) -> CacheOperation {
+            .collection(.init(.hash, .put([Member(name: [name], value: value)], replaces: true)))
+        }
+        func admits(_ key: CacheKey, _ operation: CacheOperation) -> Bool {
+            let current = world.home.current(key, world.context)
+            return world.home.judge(WritePayload(operation), key, current, world.context).admission == .taken
+        }
+        world.write(1, put(1, text))
+        world.write(2, .collection(.init(.list, .push([[], text], atHead: false, creates: true))))
+        #expect(
+            [put(1, text), put(2, text), put(1, text + text)].map { admits(CacheKey("k1"), $0) } == [
+                true, false, false,
+            ]
+        )
+        #expect(
+            [-1, 0].map { admits(CacheKey("k2"), .collection(.init(.list, .replace(at: $0, with: text)))) } == [
+                true, false,
+            ]
+        )
     }
 
     @Test("a prepared transaction takes room, and keys are evicted for it only when it has committed")

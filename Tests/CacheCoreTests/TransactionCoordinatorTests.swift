@@ -95,6 +95,36 @@ struct CommitCoordinatorTests {
         #expect(desk.sent == "prepare 1")
     }
 
+    @Test("a large hold goes in ascending pieces, which shrink for large values and are renewed while it waits")
+    func holdInPieces() {
+        var desk = Desk {
+            $0.shardCount = 1
+            $0.entry.keys = 2
+            $0.piece.keys = 2
+        }
+        func asked() -> [CacheKey] {
+            desk.effects.send.removeAll { $0.request == .renew($0.request.id) }
+            return if case .hold(_, let keys, true, true) = desk.effects.send[0].request { keys.map(\.key) } else { [] }
+        }
+        let keys = ["a", "b", "c", "d"].map { CacheKey($0) }.sorted()
+        desk.begin(.hold(keys.reversed(), isClusterWide: true))
+        #expect(asked() == [keys[0], keys[1]])
+        desk.answer(.held([line(0), line(1)]))
+        #expect(asked() == [keys[2], keys[3]])
+        desk.pass(300)
+        #expect(desk.sent == "wait 0, renew 0")
+        desk.answer(.refused(.tooLarge))
+        for place in 2...3 {
+            #expect(asked() == [keys[place]])
+            desk.answer(.held([line(UInt64(place))]))
+        }
+        #expect(desk.results == [.held(TransactionHold(number: 1), [3, 2, 1, 0].map(line))])
+        desk.pass(4_900)
+        #expect(desk.sent == "")
+        desk.pass(100)
+        #expect(desk.sent == "release 0" && desk.coordinator.isIdle)
+    }
+
     @Test("silence before the decision means that nothing was done, and after it the decider alone may say")
     func silence() {
         var (early, late) = (Desk(), Desk())

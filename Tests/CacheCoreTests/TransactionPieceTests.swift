@@ -102,6 +102,38 @@ struct TransactionPieceTests {
         }
     }
 
+    @Test("a home keeps all pieces of a hold, until a commit takes them over or they end", arguments: 0..<3)
+    func heldPieces(ending: Int) {
+        var world = LoneHome()
+        var number: UInt64 = 0
+        let id = TransactionID(origin: 1, number: 1)
+        let keys = [CacheKey("a"), CacheKey("b")].sorted()
+        func send(_ request: TransactionRequest) {
+            number += 1
+            let call = TransactionCall(id: RequestID(origin: 2, number: number), from: LoneHome.member.node, request)
+            world.step { $0.receive(call, known: nil, $1, into: &$2) }
+            world.settle()
+        }
+        for key in keys { send(.hold(id, [HeldKey(key, isWritten: false)], waits: true, reads: true)) }
+        for key in keys {
+            send(.commit(TransactionID(origin: 3, number: number), [TransactionStep(key, [.add(1)])], waits: true))
+        }
+        world.stamp += 1_500
+        world.step { home, context, _ in home.renewHold(id, now: context.now) }
+        world.stamp += 1_500
+        world.tick()
+        #expect(world.unapplied.isEmpty && world.state.store.count == 0)
+        switch ending {
+        case 0: send(.commit(id, keys.map { TransactionStep($0, if: .absent, [.add(1)]) }, waits: false))
+        case 1: send(.release(id))
+        default: world.stamp += 500
+        }
+        world.tick()
+        world.settle()
+        #expect(keys.allSatisfy { world.state.current($0)?.value == Array((ending == 0 ? "2" : "1").utf8) })
+        #expect(!world.home.hasGroups && world.home.transactions.holds.isEmpty)
+    }
+
     @Test("a command of which only a later part is refused fails its transaction")
     func refusedInPart() {
         let elements = Self.names + [Array(repeating: 0, count: CollectionLimits().memberBytes + 1)]

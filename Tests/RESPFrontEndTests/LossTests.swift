@@ -87,9 +87,14 @@ struct LossTests {
         try worker.say("LPOP l|CLIENT REPLY SKIP|LPOP l")
         let before = try other.say("LRANGE l 0 -1")
         world.cache.holds = true
-        try worker.say("GET slow|LPOP l|LPOP l 8500")
+        try worker.say("GET slow|LPOP l|LPOP l 200")
         for _ in 0..<2 { world.cache.complete(1) }
+        // So long a pop waits for the earlier commands of its connection.
+        let greedy = try CacheTalk(world)
+        try greedy.say("LPOP l 8500")
         world.cache.holds = false
+        try greedy.close()
+        world.cache.complete(1)
         try worker.close()
         world.cache.completeAll()
         #expect(try other.say("LRANGE l 0 -1") == before && before.hasPrefix("*8998/"))

@@ -156,8 +156,11 @@ struct TransactionTests {
         let talk = try CacheTalk()
         let keys = (0...EntrySize.largest.keys).map { "k\($0)" }.joined(separator: " ")
         #expect(try talk.say("MULTI|DEL \(keys)|EXEC").hasPrefix(opening(1) + "-LIMIT a transaction may have"))
-        try talk.say("WATCH \(keys)|UNWATCH")
-        #expect(try talk.heardLater() == "-LIMIT a connection may watch 4096 keys/+OK/")
+        var watched = WatchedKeys()
+        let names = (0...TransactionLimits.keys).map { CacheKey("k\($0)") }
+        let reads = names.map { _ in CacheRead(LineData(value: nil, version: .zero), .invalid) }
+        #expect(throws: Problem.self) { try watched.add(names, reads, from: RequestBudget()) }
+        #expect(watched.checks.count == TransactionLimits.keys)
         let queued = QueuedTransaction(slot: 0)
         let ping = RESPCommand(bytes: 4)
         let budget = RequestBudget()

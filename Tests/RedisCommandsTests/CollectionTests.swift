@@ -219,7 +219,7 @@ struct CollectionTests {
             ("SMOVE t s x", "a collection may"),
             ("RPOPLPUSH m l", "a collection may"), ("LRANGE l 0 -1", "a read may"), ("SRANDMEMBER t -99", "a read may"),
             ("LPOP l 30", "a write may"), ("SUNION s s", "a read may"),
-            ("SUNIONSTORE m s s", "a read may"), ("SRANDMEMBER t -65537", "a command may"),
+            ("SUNIONSTORE m s s", "a read may"), ("SRANDMEMBER t -1048577", "a command may"),
         ]
     )
     func limits(command: String, text: String) {

@@ -37,6 +37,7 @@ struct Keyspace: CollectionKeys {
     private(set) var undo: [(key: String, edit: CollectionEdit)]? = []
     /// The bytes of each operation, its answer and its edits, if they are wanted.
     var encodings: [[UInt8]]?
+    private(set) var pauses = 0
     private var keys: [String] = []
     private var random = SeededRandom(seed: 1)
 
@@ -75,11 +76,13 @@ struct Keyspace: CollectionKeys {
                 }
             guard case .members(let shape) = parsed.shape else { throw RedisError.syntax }
             keys = request.keys.map { String(decoding: $0.name, as: UTF8.self) }
-            shape.write(
-                try request.program.run(on: &self, limits: limits),
-                keys: request.keys.map(\.name),
-                into: &lines
-            )
+            var progress = ProgramProgress()
+            var answers: [CollectionAnswer]
+            repeat {
+                answers = try request.program.advance(&progress, on: &self, limits: limits)
+                if progress.isUnfinished { pauses += 1 }
+            } while progress.isUnfinished
+            shape.write(answers, keys: request.keys.map(\.name), into: &lines)
         } catch {
             lines.error((error as? RedisError ?? RedisError(error as! CollectionRefusal)).line)
         }

@@ -132,10 +132,8 @@ def collection_cases(kind: str, turn: int) -> Iterator[tuple[str, int, Sequence[
     yield f"{title}: MULTI that reads all", MILLION, transaction([whole.split()])
     yield f"{title}: script that reads all", MILLION, [("EVAL", "return redis.call(unpack(ARGV))", 0, *whole.split())]
     yield request("COPY large result")
-    # The smaller sorted sets lie just within the limit on what a command may combine.
-    combinations, within = {
-        "set": (["SUNION", "SINTER", "SDIFF", "SUNIONSTORE result"], 130_000),
-        "sorted set": (["ZUNIONSTORE result 2", "ZINTERSTORE result 2"], 65_000)}.get(kind, ([], 0))
+    combinations = {"set": ["SUNION", "SINTER", "SDIFF", "SUNIONSTORE result"],
+                    "sorted set": ["ZUNIONSTORE result 2", "ZINTERSTORE result 2"]}.get(kind, [])
     yield from (request(f"{line} large other") for line in combinations)
     yield from map(request, others)
     if kind != "stream":
@@ -154,8 +152,6 @@ def collection_cases(kind: str, turn: int) -> Iterator[tuple[str, int, Sequence[
         pushes: list[Command] = [("RPUSH", "large", *["kept", "gone"] * 1_000)] * 500
         yield f"{title}: LREM of every second member", 0, [*pushes, ("LREM", "large", 0, "gone")]
     yield request("DEL large")
-    yield from (request(f"{line} large other", within) for line in combinations)
-    yield request("COPY large result", 150_000)
 
 
 def string_stalls(node: Node, only: str) -> Iterator[tuple[str, list[float]]]:

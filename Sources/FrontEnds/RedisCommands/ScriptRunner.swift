@@ -111,6 +111,7 @@ final class ScriptRunner: ScriptRun {
         if let question = overlay.consultation(for: command.request) { return .consults(question) }
         // The result only shares the overlay's values, so it is weighed before anything is copied or hashed.
         let result = overlay.perform(command.request, isUse: !isPendingLook)
+        guard !overlay.isWithinRequest else { return .worked(0) }
         if case .announced(let channel) = result { overlay.count(bytes: host.channels?.steps(toMatch: channel) ?? 0) }
         if case .members = command.shape, Self.members(in: result) > Self.maxMembers {
             let text = "a command of a script may return \(Self.maxMembers) members, so scan them instead"

@@ -106,7 +106,10 @@ def test_large_sets_are_merged_and_more_work_than_that_is_refused(cluster):
         assert sorted(map(int, client.must(command, "a", "b"))) == sorted(expected)
     refused(client("SUNION", *["a"] * 132), "LIMIT", "2097152 members")
     same(client("ZUNIONSTORE", "z", 2, "a", "b"), 24_000)
-    refused(client("ZUNIONSTORE", "z", 9, *["a"] * 9), "LIMIT", "131072 of sorted sets")
+    for node in cluster:
+        same(ask(node.resp(), "ZUNIONSTORE z 9 a a a a a a a a a|ZCOUNT z 9 9|ZINTERSTORE z 2 z b|ZCOUNT z 10 10"),
+             [16_000, 16_000, 8_000, 8_000])
+    refused(client("ZUNIONSTORE", "z", 132, *["a"] * 132), "LIMIT", "2097152 members")
     refused(client("BLPOP", *range(1_025), 1), "LIMIT", "1024 keys")
     refused(client("BITFIELD", "bits", *["GET", "u8", 0] * 4_097), "LIMIT", "4096 steps")
 

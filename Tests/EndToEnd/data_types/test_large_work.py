@@ -116,6 +116,50 @@ def test_a_large_script_ends_while_workers_change_its_keys(shards):
         same(ask(client, "LLEN done|KEYS job:*"), [len(plain + scripted) - removed, []])
 
 
+@pytest.mark.parametrize("shards", [1, 16])
+def test_a_large_script_ends_while_a_worker_changes_one_of_its_keys_after_the_other(shards):
+    work = "local job = redis.call('INCR', 'next') return redis.call('INCR', 'job:' .. job * 617 % 10000)"
+    collect = """local sum = 0
+    for job = 0, 9999 do sum = sum + (redis.call('GETSET', 'job:' .. job, 0) or 0) end
+    return sum"""
+    with running(3, shards, "--request-timeout-ms", 100_000) as cluster:
+        client = cluster[0].resp()
+        client.socket.settimeout(120)
+        with repeating(cluster[1], ("EVAL", work, 0)) as answers:
+            eventually("the worker has begun", lambda: answers)
+            collected = client.must("EVAL", collect, 0)
+        # A new leader of a shard would cost another attempt.
+        assert metric(cluster[0], "script_conflicts_total") <= 3
+        same(collected + client.must("EVAL", collect, 0), len(answers))
+
+
+def test_many_keys_can_be_watched():
+    with running(1, 2) as (node,):
+        client = node.resp()
+        for is_changed in False, True:
+            client.must("WATCH", *range(10_000))
+            if is_changed:
+                node.resp().must("SET", 5_000, 1)
+            same(transaction(client, ("INCR", "done")), None if is_changed else [1])
+
+
+def test_a_backlog_can_be_popped_at_once_also_at_a_node_without_its_replica():
+    jobs = [str(number).zfill(30_000) for number in range(320)]
+    one_by_one = "local jobs = {} for n = 1, 310 do jobs[n] = redis.call('LPOP', 'jobs') end return jobs"
+    with running(4, 1) as cluster:
+        for node in cluster:
+            client = node.resp()
+            for pop in (lambda ask: ask("LPOP", "jobs", 310), lambda ask: ask("EVAL", one_by_one, 0),
+                        lambda ask: ask("BLMPOP", 0, 1, "jobs", "LEFT", "COUNT", 310)[1],
+                        lambda ask: transaction(ask, ("LRANGE", "jobs", 0, 309), ("LTRIM", "jobs", 310, -1))[0]):
+                client.must("RPUSH", "jobs", *jobs)
+                assert pop(client) == jobs[:310] and client("LPOP", "jobs", 1_000) == jobs[310:]
+            client.must("SADD", "set", *range(15_000))
+            same(len(set(client.must("SRANDMEMBER", "set", 10_000))), 10_000)
+            first, rest = (client.must("SPOP", "set", 10_000) for _ in range(2))
+            assert len(first) == 10_000 and sorted(map(int, first + rest)) == list(range(15_000))
+
+
 def test_a_single_command_may_be_large_also_at_a_node_without_its_replica():
     with running(4, 4) as cluster:
         client, names, text = cluster[0].resp(), range(50_000), "x" * 2**20

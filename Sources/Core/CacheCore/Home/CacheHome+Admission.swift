@@ -40,6 +40,20 @@ struct StoreDemand: Sendable, Equatable {
         bytes += entry + max(length ?? 0, replaces ? 0 : held ?? 0) + added
         replaced += held.map { entry + $0 } ?? 0
     }
+
+    /// Takes back what `add` has counted for members that the collection has already.
+    fileprivate mutating func discount(_ operations: [CacheOperation], on collection: CacheCollection?) {
+        guard let collection else { return }
+        var overwritten = 0
+        for operation in operations {
+            switch operation {
+            case .collection(let inner): if !inner.isMove { overwritten += inner.replacedBytes(in: collection.value) }
+            case .expire: break
+            default: return
+            }
+        }
+        bytes -= min(overwritten, collection.cost)
+    }
 }
 
 enum Admission: Equatable {
@@ -81,7 +95,19 @@ extension CacheHome {
             }
             demand.add(payload.operations, on: key, holding: held)
         }
-        return (judge(demand, context), demand)
+        let admission = judge(&demand, of: [TransactionStep(key, payload.operations)], context)
+        return (admission, demand)
+    }
+
+    /// Before a refusal it looks for the members that the steps only overwrite, which takes a search for each.
+    @inline(__always)
+    func judge(_ demand: inout StoreDemand, of steps: @autoclosure () -> [TransactionStep], _ context: HomeContext)
+        -> Admission
+    {
+        let admission = judge(demand, context)
+        guard case .refused(.outOfMemory) = admission else { return admission }
+        for step in steps() { demand.discount(step.operations, on: context.store.current(step.key)?.collection) }
+        return judge(demand, context)
     }
 
     mutating func demand(of steps: [TransactionStep], _ context: HomeContext) -> StoreDemand {

@@ -15,7 +15,7 @@ extension CacheHome {
         let isShared = present?.readers ?? 0 > 0
         if isShared, group.isReader, joinReaders(id, at: place, context) { return }
         if let present, case .group(let holder) = present.work.kind, holder != id,
-            transactions.holds[group.call.request.id] == holder,
+            transactions.holds[group.call.request.id]?.contains(holder) == true,
             transactions.groups[holder]?.isHeld == true
         {
             return withLine(place) { home, key, line in

@@ -40,8 +40,8 @@ extension CacheHome {
         case .prepare, .piece:
             guard transactions.isClearWanted, !context.transactions.isPrepared(call.request.id) else { break }
             return effects.answers.append((call.id, .answer(.crowded)))
-        case .hold(let id, _, _, _), .share(let id, _, _): endHold(id, context, &effects)
-        case .commit, .decide: break
+        case .share(let id, _, _): endHold(id, context, &effects)
+        case .hold, .commit, .decide: break
         case .finish, .outcome, .confirm, .renew: return
         }
         guard transactions.groups.count + transactions.prepared.count < configuration.maxGroups else {
@@ -50,7 +50,9 @@ extension CacheHome {
         }
         var group = HomeGroup(call, kept: context.transactions.tables.prepared[call.request.id]?.lastChange?.key)
         if case .share = call.request { group.stamp = HoldStamp(epoch: epoch, number: takeGid()) }
-        if !call.request.isLogged { transactions.holds[call.request.id] = call.id }
+        if !call.request.isLogged, transactions.holds.modify(call.request.id, { $0.append(call.id) }) == nil {
+            transactions.holds[call.request.id] = [call.id]
+        }
         transactions.groups[call.id] = group
         transactions.ready.append(call.id)
     }
@@ -111,8 +113,8 @@ extension CacheHome {
         guard part.bases.reduce(0, { $0 + ($1.data.value?.count ?? 0) }) <= EntrySize.largest.bytes else {
             return setStage(group.call.id, .failed(.answer(.refused(.tooLarge))))
         }
-        let demand = demand(of: part.steps, context)
-        switch judge(demand, context) {
+        var demand = demand(of: part.steps, context)
+        switch judge(&demand, of: part.steps, context) {
         case .taken:
             admitted.add(demand.growth)
             propose(command(part), group, &effects)
@@ -201,28 +203,32 @@ extension CacheHome {
             free(group, context, &effects)
         }
         transactions.groups[request] = nil
-        if transactions.holds[commit] == request {
-            transactions.holds[commit] = nil
+        if !group.call.request.isLogged {
+            let others = transactions.holds[commit]?.filter { $0 != request } ?? []
+            transactions.holds[commit] = others.isEmpty ? nil : others
         } else if group.endsHold || !group.prepares {
             endHold(commit, context, &effects)
         }
     }
 
     mutating func endHold(_ id: TransactionID, _ context: HomeContext, _ effects: inout HomeEffects) {
-        guard let request = transactions.holds[id], let hold = transactions.groups[request] else { return }
-        end(hold, hold.isHeld ? nil : .answer(.crowded), context, &effects)
+        while let request = transactions.holds[id]?.last, let hold = transactions.groups[request] {
+            end(hold, hold.isHeld ? nil : .answer(.crowded), context, &effects)
+        }
     }
 
     package mutating func renewHold(_ id: TransactionID, now: Instant) {
-        guard let request = transactions.holds[id], transactions.groups[request]?.isHeld == true else { return }
-        transactions.groups.modify(request) { [configuration] in $0.stage = .held(until: now + configuration.holdTime) }
+        let end = now + configuration.holdTime
+        for request in transactions.holds[id] ?? [] {
+            transactions.groups.modify(request) { if $0.isHeld { $0.stage = .held(until: end) } }
+        }
     }
 
     /// Ends the holds whose time is up, and those of nodes that are gone.
     mutating func expireHolds(_ context: HomeContext, _ effects: inout HomeEffects) {
-        for (id, request) in transactions.holds {
-            guard let hold = transactions.groups[request], case .held(let end) = hold.stage else { continue }
-            if end <= context.now || view.member(hold.call.from) == nil { endHold(id, context, &effects) }
+        for request in transactions.holds.values.joined() {
+            guard let hold = transactions.groups[request], case .held(let limit) = hold.stage else { continue }
+            if limit <= context.now || view.member(hold.call.from) == nil { end(hold, nil, context, &effects) }
         }
     }
 

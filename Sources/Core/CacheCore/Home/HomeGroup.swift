@@ -119,8 +119,8 @@ struct HomeTransactions: Sendable {
     }
 
     var groups = OrderedMap<RequestID, HomeGroup>()
-    /// The request of each transaction's hold.
-    var holds = OrderedMap<TransactionID, RequestID>()
+    /// The requests of each transaction's hold, one for each piece of it.
+    var holds = OrderedMap<TransactionID, [RequestID]>()
     var prepared = OrderedMap<TransactionID, Prepared>()
     /// The groups whose entries are in the log and not applied, by log index.
     var proposed = OrderedMap<UInt64, RequestID>()

@@ -43,7 +43,7 @@ package struct KeyDraft {
                 logBytes = 0
             }
             current.apply(edit)
-            note(operation)
+            note(operation, answered: change.answer)
             return (change.answer, true)
         case .none: return (change.answer, false)
         case .remove: (current.value, current.expiresAt, expiry) = (nil, 0, .never)
@@ -73,7 +73,11 @@ package struct KeyDraft {
     }
 
     /// Notes a change of the collection.
-    private mutating func note(_ operation: CacheOperation) {
+    private mutating func note(_ operation: CacheOperation, answered answer: CacheAnswer) {
+        // The answers of many pops would not fit into that of one entry.
+        if case .collection(.members(let members), _) = answer, case .collection(let pop) = operation {
+            return note(.collection(pop.removing(members)), answered: .done)
+        }
         isChanged = true
         logBytes += operation.argumentBytes + 32
         guard current.collection != nil else { return expiry = .never }
@@ -114,8 +118,9 @@ extension KeyDraft {
             copy = found.copy
             if found.collection == nil { current = CacheCurrent(value: nil, version: current.version) }
             guard let operation else { return nil }
-            if found.isChange { note(.collection(operation)) }
-            return .collection(found.answer, isChange: found.isChange)
+            let answer = CacheAnswer.collection(found.answer, isChange: found.isChange)
+            if found.isChange { note(.collection(operation), answered: answer) }
+            return answer
         }
     }
 }

@@ -69,11 +69,15 @@ extension TransactionCoordinator {
         return job.misses > configuration.patience ? Self.late : beginPieces(&job, now, &effects)
     }
 
+    func mayHoldInPieces(_ job: borrowing TransactionJob) -> Bool {
+        if case .hold(isClusterWide: true) = job.goal { hasPieces && reach == .full } else { false }
+    }
+
     /// Tells the shards that the job is still at work, unless it has just done so.
     mutating func renew(_ job: inout TransactionJob, _ now: Instant, _ effects: inout TransactionEffects) {
         guard now >= job.renewsAt, hasPieces else { return }
         job.renewsAt = now + configuration.renewalInterval
-        if job.pieces != nil { resting[job.number] = job.renewsAt }
+        if job.isLarge, !job.isLent { resting[job.number] = job.renewsAt }
         for shard in job.prepared + job.held.filter({ !job.prepared.contains($0) }) {
             effects.send.append((takeNumber(), shard, .renew(job.id), configuration.renewalInterval))
         }

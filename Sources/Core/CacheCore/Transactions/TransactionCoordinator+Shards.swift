@@ -50,6 +50,8 @@ extension TransactionCoordinator {
         job.values = Array(repeating: LineData(value: nil, version: .zero), count: job.keys.count)
         job.enter(.ordering)
         job.unheld = job.parts.indices.filter { shards?.contains(job.parts[$0].shard) ?? true }[...]
+        if job.isLarge { job.unheld = job.unheld.flatMap { job.cut($0, intoPiecesOf: configuration.piece.keys) }[...] }
+        job.collected.bytes = 0
         let first = job.unheld.removeFirst()
         hold(&job, first, waits: true, now, &effects)
         return nil
@@ -74,7 +76,7 @@ extension TransactionCoordinator {
             waits: waits,
             reads: waits && !job.isCommit
         )
-        job.held.append(job.parts[part].shard)
+        if job.held.last != job.parts[part].shard { job.held.append(job.parts[part].shard) }
         send(&job, part, request, within: job.deadline.since(now), &effects)
     }
 
@@ -121,7 +123,7 @@ extension TransactionCoordinator {
         if case .sharing(let inOrder) = job.phase { return shared(&job, part, reply, inOrder: inOrder, now, &effects) }
         if case .confirming = job.phase { return confirmed(&job, reply, now, &effects) }
         if case .piecing(let waits) = job.phase { return pieceAnswered(&job, reply, waits: waits, now, &effects) }
-        if job.isLarge { return decided(&job, reply, now, &effects) }
+        if job.isLarge, job.isCommit { return decided(&job, reply, now, &effects) }
         var reply = reply
         let (shard, places) = (job.parts[part].shard, job.parts[part].places)
         switch reply {
@@ -138,7 +140,7 @@ extension TransactionCoordinator {
         case .failed: break
         }
         switch job.phase {
-        case .ordering: return ordered(&job, reply, now, &effects)
+        case .ordering: return ordered(&job, part, reply, now, &effects)
         case .preparing: return prepared(&job, part, reply, now, &effects)
         default: return decided(&job, reply, now, &effects)
         }
@@ -146,12 +148,25 @@ extension TransactionCoordinator {
 
     private mutating func ordered(
         _ job: inout TransactionJob,
+        _ part: Int,
         _ reply: TransactionReply,
         _ now: Instant,
         _ effects: inout TransactionEffects
     ) -> TransactionResult? {
-        if reply == .answer(.refused(.tooLarge)) { return collectLargeValues(&job, &effects) }
-        guard case .answer(.held) = reply else { return fail(&job, reply, now, &effects) }
+        switch reply {
+        case .answer(.refused(.tooLarge)):
+            let count = job.parts[part].places.count
+            guard count > 1, mayHoldInPieces(job) else { return collectLargeValues(&job, &effects) }
+            job.isLarge = true
+            job.unheld = ArraySlice(job.cut(part, intoPiecesOf: (count + 3) / 4)) + job.unheld
+        case .answer(.held(let values)) where job.isLarge:
+            job.collected.bytes += values.reduce(0) { $0 + $1.bytes }
+            guard job.collected.bytes <= TransactionLimits.bytes else { return .refused(.tooLarge) }
+            job.deadline = now + job.timeout
+            renew(&job, now, &effects)
+        case .answer(.held): break
+        default: return fail(&job, reply, now, &effects)
+        }
         if let next = job.unheld.popFirst() {
             hold(&job, next, waits: true, now, &effects)
             return nil
@@ -212,7 +227,7 @@ extension TransactionCoordinator {
         switch reply {
         case .answer(.conflict(let key)) where job.isCommit: .conflict(key)
         case .answer(.refused(let refusal)): .refused(refusal)
-        case .answer: job.isLarge ? repeatPieces(&job, now, &effects) : order(&job, now, &effects)
+        case .answer: job.isLarge && job.isCommit ? repeatPieces(&job, now, &effects) : order(&job, now, &effects)
         case .failed(.unknown(let reason)): .failed(.unavailable(reason: reason))
         case .failed(let failure): .failed(failure)
         }

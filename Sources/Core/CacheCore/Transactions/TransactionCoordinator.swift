@@ -111,8 +111,9 @@ package struct TransactionCoordinator: Sendable {
         case .hold(let keys, let isClusterWide):
             job.goal = .hold(isClusterWide: isClusterWide)
             job.read(keys)
+            job.isLarge = mayHoldInPieces(job) && job.keys.count > configuration.entry.keys
         }
-        if job.keys.count > (job.isCommit ? configuration.maxKeys : EntrySize.largest.keys) { refusal = .tooLarge }
+        if job.keys.count > (job.isLarge ? configuration.maxKeys : EntrySize.largest.keys) { refusal = .tooLarge }
         if job.keys.contains(where: \.isTooLong) { refusal = .keyTooLong }
         let isFull = jobs.count >= configuration.maxJobs
         jobs[job.number] = job
@@ -180,7 +181,7 @@ package struct TransactionCoordinator: Sendable {
                 }
             case .awaitingTurn where end <= now: step(number, now, &effects) { _, _, _ in Self.late }
             case .lent where end <= now: release(TransactionHold(number: number), now: now, into: &effects)
-            case .piecing, .deciding: keepAlive(number, now, &effects)
+            case .ordering, .piecing, .deciding: keepAlive(number, now, &effects)
             default: break
             }
         }
@@ -241,7 +242,7 @@ package struct TransactionCoordinator: Sendable {
         -> TransactionResult?
     {
         resting[job.number] = nil
-        let hasTurn = if case .lent = job.phase { true } else { false }
+        let hasTurn = job.isLent
         if job.keys.count > 1, job.writes, reach != .full {
             guard reach == .starting, !hasTurn else { return .refused(.needsUpgrade) }
             job.enter(.awaitingLevel)
@@ -252,7 +253,7 @@ package struct TransactionCoordinator: Sendable {
             switch job.goal {
             case .commit: job.writes && !job.isLarge && job.singleWrite == nil
             case .consistentRead: false
-            case .hold: true
+            case .hold: !job.isLarge
             }
         guard needsTurn, !hasTurn, !turns.join(job.number, job.keys) else { return start(&job, now, &effects) }
         job.enter(.awaitingTurn)

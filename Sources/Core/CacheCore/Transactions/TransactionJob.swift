@@ -67,7 +67,7 @@ struct TransactionJob: Sendable {
 
     // One attempt at the homes.
     var id = TransactionID.internal
-    /// They ascend by shard.
+    /// They ascend by shard, except that the pieces of a hold follow them.
     var parts: [Part] = []
     var held: [ShardID] = []
     /// The parts that have yet to be held in order.
@@ -77,7 +77,7 @@ struct TransactionJob: Sendable {
     var outcomes: [StepOutcome] = []
     /// Why the attempt cannot be decided.
     var setback: TransactionReply?
-    /// Whether no entry could take a shard's steps, and the pieces of its attempt if so.
+    /// Whether no request could take all that it has for a shard, and the pieces of its commit if so.
     var isLarge = false
     var pieces: TransactionPieces?
     var renewsAt = Instant.zero
@@ -97,6 +97,8 @@ struct TransactionJob: Sendable {
 
     var isCommit: Bool { if case .commit = goal { true } else { false } }
 
+    var isLent: Bool { if case .lent = phase { true } else { false } }
+
     var writes: Bool { steps.contains(where: \.isWrite) }
 
     mutating func enter(_ phase: Phase) {
@@ -112,6 +114,16 @@ struct TransactionJob: Sendable {
             if places.modify(shard, { $0.append(place) }) == nil { places[shard] = [place] }
         }
         parts = places.map { Part(shard: $0.key, places: $0.value) }
+    }
+
+    /// Adds the pieces of a part, and returns their positions.
+    mutating func cut(_ part: Int, intoPiecesOf count: Int) -> Range<Int> {
+        let whole = parts[part]
+        let first = parts.count
+        for start in stride(from: 0, to: whole.places.count, by: count) {
+            parts.append(Part(shard: whole.shard, places: Array(whole.places[start...].prefix(count))))
+        }
+        return first..<parts.count
     }
 
     /// The part with the first written key decides, because the decider's keys are free one log write sooner.

@@ -38,7 +38,8 @@ package struct TransactionPiece: Sendable, Equatable {
 /// What a node asks of a shard's leader for a transaction (docs/COHERENCE.md). Keys and steps are in ascending order.
 package enum TransactionRequest: Sendable, Equatable {
     /// Keeps others from the keys until the next request with this id takes them over. Unless it `waits`, it is
-    /// answered `crowded` where it meets another transaction. If it `reads`, the answer has the values.
+    /// answered `crowded` where it meets another transaction. If it `reads`, the answer has the values. From feature
+    /// level 7 on, a further hold with this id adds higher keys.
     case hold(TransactionID, [HeldKey], waits: Bool, reads: Bool)
     /// Carries out a transaction whose keys are all in this shard.
     case commit(TransactionID, [TransactionStep], waits: Bool)

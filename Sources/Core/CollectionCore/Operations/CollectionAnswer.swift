@@ -44,6 +44,9 @@ package enum CollectionRefusal: UInt8, Error, Sendable, CaseIterable {
     case invalid = 16
     case tooMuchToCombine = 17
     case tooMuchToMatch = 18
+
+    /// Whether a `CollectionProgram` can do what one operation was refused.
+    package var needsProgram: Bool { self == .writeTooLong || self == .sampleTooLarge }
 }
 
 /// Bounds that must be the same on every node.
@@ -57,10 +60,11 @@ package struct CollectionLimits: Sendable {
     package static let handledMembers = 8_192
     /// The number of pushed elements that count as one of those, because they need no search.
     package static let pushesPerMember = 4
-    /// The most members of sets that are combined in one pass.
-    package static let mergedMembers = 2 << 20
-    /// The most members that are combined one by one. It must take less than an election's timeout.
-    package static let combinedMembers = 1 << 17
+    /// The most members that one command combines, and that it draws at random.
+    package static let combinedMembers = 2 << 20
+    package static let drawnMembers = 1 << 20
+    /// The most members of a pop that is taken to fit the answer of one entry.
+    package static let shortPopMembers = 255
     /// The most bytes of names that one command looks up, since each source hashes them anew.
     package static let searchedBytes = 256 << 20
     /// The most comparisons of bytes for the pattern of one page.
@@ -72,6 +76,8 @@ package struct CollectionLimits: Sendable {
     package var readBytes = 64 << 20
     /// The length of a write's answer, and of what one entry stores. The longest member fits.
     package var writeBytes = 8 << 20 + 1 << 10
+    /// The members that a long command handles at a time.
+    package var batchMembers = 1_024
 
     package init() {}
 }

@@ -86,6 +86,38 @@ extension CollectionOperation {
         }
     }
 
+    /// Whether it may return more than one operation can, so that a `CollectionProgram` has to carry it out.
+    package var mayNeedProgram: Bool {
+        switch action {
+        case .remove(let selection, returnsMembers: true): selection.limit > CollectionLimits.shortPopMembers
+        case .sample(let count, .removing, _): count > CollectionLimits.shortPopMembers
+        case .sample(let count, _, _): count > CollectionLimits.handledMembers
+        default: false
+        }
+    }
+
+    /// Returns the operation that removes what this pop has returned, and answers only with a count.
+    package func removing(_ members: Members) -> CollectionOperation {
+        if case .remove(let selection, _) = action { return Self(type, .remove(selection, returnsMembers: false)) }
+        // Only a sample of all members is that large.
+        let isAll = members.count > CollectionLimits.handledMembers
+        return Self(type, isAll ? .remove(Selection(), returnsMembers: false) : .delete(members.all.map(\.name)))
+    }
+
+    /// Returns the part of its `bytes` that only takes the place of the collection's members.
+    package func replacedBytes(in value: CollectionValue) -> Int {
+        guard value.type == type else { return 0 }
+        switch action {
+        case .put(let members, _), .score(let members, _):
+            return members.reduce(0) { sum, new in
+                sum + (value.withValue(of: new.name) { new.name.count + min($0.count, new.value.count) + 4 } ?? 0)
+            }
+        case .replace(let position, _) where (-value.count..<value.count).contains(position):
+            return min(bytes, value.items.withItem(at: (position + value.count) % value.count) { $0.count + 16 })
+        default: return 0
+        }
+    }
+
     /// Returns the operation that puts back what this pop has returned.
     package func restoring(_ members: Members) -> CollectionOperation {
         let restoration: Action =

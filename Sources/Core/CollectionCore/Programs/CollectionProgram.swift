@@ -12,6 +12,28 @@ package protocol CollectionKeys {
     mutating func store(_ value: CollectionValue, at place: Int)
 }
 
+/// How far a long command has come.
+package struct ProgramProgress: Sendable {
+    indirect enum Stage: Sendable {
+        case combining(Combination, Combination.Lookups)
+        case drawing(Draw, place: Int)
+    }
+
+    var stage: Stage?
+
+    package init() {}
+
+    package var isUnfinished: Bool { if case .some = stage { true } else { false } }
+
+    package var bytes: Int {
+        switch stage {
+        case .combining(_, let lookups): lookups.result.bytes
+        case .drawing(let draw, _): draw.bytes
+        case nil: 0
+        }
+    }
+}
+
 /// A command as operations on its keys. One that is refused has changed nothing.
 package enum CollectionProgram: Sendable, Equatable {
     /// One operation for each key.
@@ -37,7 +59,36 @@ package enum CollectionProgram: Sendable, Equatable {
     package func run(on keys: inout some CollectionKeys, limits: CollectionLimits = CollectionLimits())
         throws(CollectionRefusal) -> [CollectionAnswer]
     {
+        var progress = ProgramProgress()
+        while true {
+            let answers = try advance(&progress, on: &keys, limits: limits)
+            if !progress.isUnfinished { return answers }
+        }
+    }
+
+    /// Does a few milliseconds of `run`. The answers mean nothing while the progress is unfinished.
+    package func advance(
+        _ progress: inout ProgramProgress,
+        on keys: inout some CollectionKeys,
+        limits: CollectionLimits = CollectionLimits()
+    ) throws(CollectionRefusal) -> [CollectionAnswer] {
+        switch progress.stage.take() {
+        case nil: return try begin(&progress, on: &keys, limits: limits)
+        case .combining(let combination, let lookups):
+            return [try combination.resume(lookups, &progress, on: &keys, limits: limits)]
+        case .drawing(var draw, let place):
+            try draw.advance(on: &keys, at: place, limits: limits)
+            if !draw.isDone { progress.stage = .drawing(draw, place: place) }
+            return Array(repeating: .nothing, count: place) + [.members(draw.drawn)]
+        }
+    }
+
+    private func begin(_ progress: inout ProgramProgress, on keys: inout some CollectionKeys, limits: CollectionLimits)
+        throws(CollectionRefusal) -> [CollectionAnswer]
+    {
         switch self {
+        case .each(let operations) where operations.count == 1 && operations[0].mayNeedProgram:
+            return [try keys.take(operations[0], at: 0, &progress)]
         case .each(let operations):
             return try operations.indices.map { place throws(CollectionRefusal) in
                 try keys.ask(operations[place], at: place)
@@ -45,12 +96,12 @@ package enum CollectionProgram: Sendable, Equatable {
         case .popFirst(let operation):
             var answers: [CollectionAnswer] = []
             for place in 0..<keys.count where answers.last ?? .nothing == .nothing {
-                answers.append(try keys.ask(operation, at: place))
+                answers.append(try keys.take(operation, at: place, &progress))
             }
             return answers
         case .moveElement(let fromHead, let toHead): return [try keys.moveElement(fromHead: fromHead, toHead: toHead)]
         case .moveMember(let name): return [try keys.moveMember(name)]
-        case .combine(let combination): return [try combination.run(on: &keys, limits: limits)]
+        case .combine(let combination): return [try combination.begin(&progress, on: &keys, limits: limits)]
         }
     }
 }
@@ -61,6 +112,24 @@ extension CollectionKeys {
         let answer = perform(operation, at: place)
         if case .refused(let refusal) = answer { throw refusal }
         return answer
+    }
+
+    /// Carries out a pop or a sample, in several operations if it is too large for one.
+    fileprivate mutating func take(_ operation: CollectionOperation, at place: Int, _ progress: inout ProgramProgress)
+        throws(CollectionRefusal) -> CollectionAnswer
+    {
+        do { return try ask(operation, at: place) } catch { guard error.needsProgram else { throw error } }
+        let type = operation.type
+        if case .sample(let count, let sampling, let seed) = operation.action,
+            case .count(let size) = try ask(.init(type, .count), at: place), count < size || sampling != .removing
+        {
+            progress.stage = .drawing(try Draw(count, from: type, by: sampling, seed: seed), place: place)
+            return .done
+        }
+        let taken = if case .remove(let selection, _) = operation.action { selection } else { Selection() }
+        let members = try ask(.init(type, .read(taken)), at: place)
+        try ask(.init(type, .remove(taken, returnsMembers: false)), at: place)
+        return members
     }
 
     /// The push comes first, since only that can be refused. A list that rotates thus also keeps its expiry.

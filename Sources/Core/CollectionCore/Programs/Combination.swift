@@ -13,11 +13,26 @@ package struct Combination: Sendable, Equatable {
         case store
     }
 
-    private struct Source {
+    fileprivate struct Source {
         let place: Int
         let type: CollectionType
         let count: Int
     }
+
+    /// The state of a combination that looks its members up one by one.
+    struct Lookups: Sendable {
+        /// The members that may get into the result, and the sources that decide about that.
+        fileprivate var candidates: ArraySlice<(source: Source, members: Members)>
+        fileprivate let filters: ArraySlice<Source>
+        fileprivate(set) var result: CollectionValue
+        /// The members that are being looked up, and the filters that they have yet to pass.
+        fileprivate var batch: [Member] = []
+        fileprivate var unpassed: ArraySlice<Source> = []
+        fileprivate var searchedBytes = 0
+    }
+
+    /// The bytes that take as long to hash as a member takes to look up.
+    private static let bytesPerLookup = 1_024
 
     package let kind: Kind
     /// The result's type. Sets can be sources of a sorted set, with the score 1.
@@ -33,7 +48,8 @@ package struct Combination: Sendable, Equatable {
         self.goal = goal
     }
 
-    func run(on keys: inout some CollectionKeys, limits: CollectionLimits) throws(CollectionRefusal) -> CollectionAnswer
+    func begin(_ progress: inout ProgramProgress, on keys: inout some CollectionKeys, limits: CollectionLimits)
+        throws(CollectionRefusal) -> CollectionAnswer
     {
         var sources: [Source] = []
         for place in 0..<keys.count - (goal == .store ? 1 : 0) { sources.append(try source(at: place, of: &keys)) }
@@ -44,57 +60,76 @@ package struct Combination: Sendable, Equatable {
         let work = max(lookups, sources.first?.count ?? 0)
         let merges =
             type == .set && work > CollectionLimits.handledMembers
-            && sources.reduce(0) { $0 + $1.count } <= CollectionLimits.mergedMembers
+            && sources.reduce(0) { $0 + $1.count } <= CollectionLimits.combinedMembers
         guard merges || work <= CollectionLimits.combinedMembers else { throw .tooMuchToCombine }
+        let whole = merges || kind == .union ? sources[...] : sources.prefix(1)
+        let members = try read(whole, of: &keys, limits: limits)
         var result = CollectionValue(type)
-        if !merges { result = try lookUp(sources, of: &keys, limits: limits) }
-        let items = try merges ? merge(sources, of: &keys, limits: limits) : result.items
+        guard merges else {
+            let filters = sources.dropFirst(whole.count)
+            let candidates = zip(whole, members).map { (source: $0, members: $1) }
+            let lookups = Lookups(candidates: candidates[...], filters: filters, result: result)
+            return try resume(lookups, &progress, on: &keys, limits: limits)
+        }
+        let items = keys.isTrial ? ItemTree() : merge(members)
+        if goal == .store { result.apply(.splice(0..<0, items)) }
+        return answer(with: items, storing: result, in: &keys)
+    }
+
+    func resume(
+        _ lookups: consuming Lookups,
+        _ progress: inout ProgramProgress,
+        on keys: inout some CollectionKeys,
+        limits: CollectionLimits
+    ) throws(CollectionRefusal) -> CollectionAnswer {
+        var work = 0
+        while work < 4 * limits.batchMembers {
+            let bytes = lookups.batch.reduce(0) { $0 + $1.name.count }
+            work += 1 + lookups.batch.count + bytes / Self.bytesPerLookup
+            if let other = lookups.unpassed.popFirst() {
+                if other.count > 0 { lookups.searchedBytes += bytes }
+                guard lookups.searchedBytes <= CollectionLimits.searchedBytes else { throw .tooMuchToCombine }
+                lookups.batch = try filter(lookups.batch, by: other, of: &keys)
+                continue
+            }
+            if !keys.isTrial { for member in lookups.batch { lookups.result.apply(.put(member)) } }
+            guard takeBatch(&lookups, limits: limits) else {
+                return answer(with: lookups.result.items, storing: lookups.result, in: &keys)
+            }
+        }
+        progress.stage = .combining(self, lookups)
+        return .nothing
+    }
+
+    /// Returns false if no candidates are left.
+    private func takeBatch(_ lookups: inout Lookups, limits: CollectionLimits) -> Bool {
+        guard let first = lookups.candidates.indices.first else { return false }
+        let source = lookups.candidates[first].source
+        let most = CollectionLimits.pageBytes
+        let taken = lookups.candidates[first].members.takeFirst(limits.batchMembers, maxBytes: most)
+        if lookups.candidates[first].members.count == 0 { lookups.candidates.removeFirst() }
+        lookups.batch = taken.all.map { [result = lookups.result] in
+            Member(name: $0.name, value: merge($0.value, of: source, into: result.value(of: $0.name)))
+        }
+        lookups.unpassed = lookups.filters
+        return true
+    }
+
+    private func answer(with items: ItemTree, storing result: CollectionValue, in keys: inout some CollectionKeys)
+        -> CollectionAnswer
+    {
         switch goal {
         case .members: return .members(Members(layout: type.layout, items: items))
         case .count(let limit): return .count(min(limit, items.count))
         case .store:
-            if merges { result.apply(.splice(0..<0, items)) }
             keys.store(result, at: keys.count - 1)
             return .count(result.count)
         }
     }
 
-    private func lookUp(_ sources: [Source], of keys: inout some CollectionKeys, limits: CollectionLimits)
-        throws(CollectionRefusal) -> CollectionValue
-    {
-        var result = CollectionValue(type)
-        var bytes = 0
-        var searched = 0
-        for source in kind == .union ? sources[...] : sources.prefix(1) {
-            let found = try read(source, of: &keys)
-            bytes += found.bytes
-            guard bytes <= limits.readBytes else { throw .readTooLong }
-            var members = found.all.map {
-                Member(name: $0.name, value: merge($0.value, of: source, into: result.value(of: $0.name)))
-            }
-            for other in sources.dropFirst() where kind != .union {
-                if other.count > 0 { searched += members.reduce(0) { $0 + $1.name.count } }
-                guard searched <= CollectionLimits.searchedBytes else { throw .tooMuchToCombine }
-                members = try filter(members, by: other, of: &keys)
-            }
-            if !keys.isTrial { for member in members { result.apply(.put(member)) } }
-        }
-        return result
-    }
-
     /// Merges sets in pairs, so that no member is copied once for each source.
-    private func merge(_ sources: [Source], of keys: inout some CollectionKeys, limits: CollectionLimits)
-        throws(CollectionRefusal) -> ItemTree
-    {
-        var trees: ArraySlice<ItemTree> = []
-        var bytes = 0
-        for source in sources {
-            let items = try read(source, of: &keys).items
-            bytes += items.bytes
-            guard bytes <= limits.readBytes else { throw .readTooLong }
-            trees.append(items)
-        }
-        guard !keys.isTrial else { return ItemTree() }
+    private func merge(_ sets: [Members]) -> ItemTree {
+        var trees = sets.map(\.items)[...]
         let minuend = kind == .difference ? trees.popFirst() : nil
         while trees.count > 1, let one = trees.popFirst(), let other = trees.popFirst() {
             trees.append(one.merged(with: other, as: kind == .difference ? .union : kind))
@@ -103,9 +138,16 @@ package struct Combination: Sendable, Equatable {
         return minuend?.merged(with: merged, as: .difference) ?? merged
     }
 
-    private func read(_ source: Source, of keys: inout some CollectionKeys) throws(CollectionRefusal) -> Members {
-        let answer = try keys.ask(.init(source.type, .read(Selection())), at: source.place)
-        return if case .members(let members) = answer { members } else { .empty }
+    private func read(_ sources: ArraySlice<Source>, of keys: inout some CollectionKeys, limits: CollectionLimits)
+        throws(CollectionRefusal) -> [Members]
+    {
+        var bytes = 0
+        return try sources.map { source throws(CollectionRefusal) in
+            let answer = try keys.ask(.init(source.type, .read(Selection())), at: source.place)
+            bytes += answer.bytes
+            guard bytes <= limits.readBytes else { throw .readTooLong }
+            return if case .members(let members) = answer { members } else { .empty }
+        }
     }
 
     private func source(at place: Int, of keys: inout some CollectionKeys) throws(CollectionRefusal) -> Source {

@@ -58,7 +58,7 @@ extension RESPCommand {
 
 /// What a connection watches until its next EXEC.
 struct WatchedKeys {
-    static let maxKeys = EntrySize.largest.keys
+    static let maxKeys = TransactionLimits.keys
 
     private(set) var checks: [CacheCheck] = []
     /// A WATCH has failed. Its client may have sent the EXEC already, which must then not go ahead unguarded.

@@ -49,10 +49,9 @@ extension RedisError {
             case .writeTooLong:
                 "a write may return \(limits.writeBytes >> 20) MiB, so do it in parts; nothing was done"
             case .sampleTooLarge:
-                "a command may draw \(CollectionLimits.handledMembers) members, so ask for fewer; nothing was done"
+                "a command may draw \(CollectionLimits.drawnMembers) members, so ask for fewer; nothing was done"
             case .tooMuchToCombine:
-                "a command may combine \(CollectionLimits.mergedMembers) members of sets or "
-                    + "\(CollectionLimits.combinedMembers) of sorted sets, and look up "
+                "a command may combine \(CollectionLimits.combinedMembers) members and look up "
                     + "\(CollectionLimits.searchedBytes >> 20) MiB of them, so scan them instead; nothing was done"
             case .tooMuchToMatch: "the pattern takes more than 16 million comparisons, so use a shorter one"
             case .invalid: "the operation does not suit the type of its collection"

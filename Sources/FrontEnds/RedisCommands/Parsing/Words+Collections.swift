@@ -15,8 +15,11 @@ extension Words {
         -> ParsedCommand
     {
         let operation = CollectionOperation(type, action)
-        guard !operation.isWrite else { return .write(key, .collection(operation), as: .members(shape)) }
-        let request = CollectionRequest(keys: [key], program: .each([operation]))
+        guard !operation.isWrite || operation.mayNeedProgram else {
+            return .write(key, .collection(operation), as: .members(shape))
+        }
+        let program: CollectionProgram = operation.isWrite ? .popFirst(operation) : .each([operation])
+        let request = CollectionRequest(keys: [key], program: program)
         return ParsedCommand(.collections(request), as: .members(shape))
     }
 

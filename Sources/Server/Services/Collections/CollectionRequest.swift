@@ -25,7 +25,7 @@ package struct CollectionRequest: Sendable, Equatable {
         guard keys.count == 1, timeout == nil, case .each(let operations) = program, !operations[0].isWrite else {
             return nil
         }
-        return operations[0]
+        return operations[0].mayNeedProgram ? nil : operations[0]
     }
 
     var writtenKeys: [CacheKey] { Array(keys[program.writtenPlaces(of: keys.count)]) }
@@ -93,7 +93,7 @@ extension CacheService {
         completion: @escaping (CacheResult) -> Void
     ) {
         if case .popFirst(let pop) = request.program {
-            return popFirst(of: request.keys, by: pop, began: loop.now, completion: completion)
+            return popFirst(of: request.keys, by: pop, for: host, began: loop.now, completion: completion)
         }
         let transact = {
             self.run(RequestTransaction(requests: [.collections(request)]), host, isUse: isUse, completion)
@@ -136,23 +136,42 @@ extension CacheService {
         }
     }
 
+    /// Answers as a write does. Only a pop that is too large for one becomes a transaction.
+    func pop(
+        _ pop: CollectionOperation,
+        from key: CacheKey,
+        for host: ScriptHost?,
+        completion: @escaping (CacheResult) -> Void
+    ) {
+        write(key, .collection(pop), CacheWriteOptions()) { [self] written in
+            guard case .answered(.collection(.refused(let refusal), _), _) = written, refusal.needsProgram else {
+                return completion(CacheResult(written))
+            }
+            let request = CollectionRequest(keys: [key], program: .popFirst(pop))
+            run(RequestTransaction(requests: [.collections(request)]), host) { result in
+                guard case .transacted(let done) = result else { return completion(result) }
+                guard case .collected(let answers, _) = done.results[0] else { return completion(done.results[0]) }
+                completion(.written(.collection(answers[0], isChange: answers[0].memberCount > 0), version: .zero))
+            }
+        }
+    }
+
     /// LMPOP and ZMPOP choose their key first, because only a write of one key can be followed to its outcome.
     private func popFirst(
         of keys: [CacheKey],
         by pop: CollectionOperation,
+        for host: ScriptHost?,
         began: NIODeadline,
         completion: @escaping (CacheResult) -> Void
     ) {
         func take(from key: CacheKey) {
-            write(key, .collection(pop), CacheWriteOptions()) { [self] result in
-                guard case .answered(.collection(let answer, _), _) = result else {
-                    return completion(CacheResult(result))
-                }
+            self.pop(pop, from: key, for: host) { [self] result in
+                guard case .written(.collection(let answer, _), _) = result else { return completion(result) }
                 guard answer == .nothing, keys.count > 1 else { return completion(.collected([answer], keys: [key])) }
                 guard Instant(loop.now) < Instant(began) + timeout else {
                     return completion(.failed(.busy("other pops of these keys kept coming first")))
                 }
-                turns.take { self.popFirst(of: keys, by: pop, began: began, completion: completion) }
+                turns.take { self.popFirst(of: keys, by: pop, for: host, began: began, completion: completion) }
             }
         }
         guard keys.count > 1 else { return take(from: keys[0]) }

@@ -140,10 +140,8 @@ package final class CollectionWait {
                 sleep()
             }
         }
-        service.write(key, .collection(pop), CacheWriteOptions()) { [self] result in
-            guard case .answered(.collection(let answer, let hasPopped), _) = result else {
-                return end(CacheResult(result))
-            }
+        service.pop(pop, from: key, for: host) { [self] result in
+            guard case .written(.collection(let answer, let hasPopped), _) = result else { return end(result) }
             room.notePop(of: key, hasSucceeded: hasPopped)
             guard answer.endsWait, place == nil || answer != .refused(.wrongType) else {
                 return attempt(from: position + 1)

@@ -1,16 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
 import SynclineCollectionCore
+import SynclineLoopSupport
 import SynclinePrimitives
 
-/// What an overlay has found out about its stubs for the next request.
+/// What an overlay has found out about its stubs for the next request, and how far that has come.
 struct Consultations {
     var hasStubs = false
     var isTrial = false
     /// The findings, in the order in which the request needs them.
     var findings: [Finding] = []
+    var progress = ProgramProgress()
     /// The questions for which a trial of the request had no finding.
     private(set) var unanswered: [Consultation] = []
+
+    mutating func dropRequest() {
+        findings = []
+        progress = ProgramProgress()
+    }
 
     /// Returns the operation's answer, or nil if the draft can give it.
     mutating func settle(_ operation: CollectionOperation?, of key: CacheKey, in draft: inout KeyDraft) -> CacheAnswer?
@@ -50,12 +57,18 @@ private struct OverlayKeys: CollectionKeys {
 }
 
 extension TransactionOverlay {
+    /// Whether the last request has only paused. Its result then means nothing, and it has to be performed again.
+    package var isWithinRequest: Bool { consultations.progress.isUnfinished }
+
     mutating func perform(_ request: CollectionRequest) -> CacheResult {
+        var progress = exchange(&consultations.progress, with: ProgramProgress())
         var keys = OverlayKeys(keys: request.keys)
         swap(&self, &keys.overlay)
         defer { swap(&self, &keys.overlay) }
         let answers: [CollectionAnswer]
-        do { answers = try request.program.run(on: &keys) } catch { answers = [.refused(error)] }
+        do { answers = try request.program.advance(&progress, on: &keys) } catch { answers = [.refused(error)] }
+        if progress.isUnfinished { keys.overlay.count(bytes: LoopTurns.bytes) }
+        keys.overlay.consultations.progress = progress
         return keys.refusal.map { .failed(Problem($0)) } ?? .collected(answers, keys: request.keys)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineAccessCore
 import SynclineCacheCore
+import SynclineCollectionCore
 import SynclineLoopSupport
 import SynclinePorts
 import SynclinePrimitives
@@ -17,10 +18,12 @@ final class LoneAttempt {
     private let body: TransactionBody
     private let service: CacheService
     private let runner: TransactionRunner
-    private let maxKeys: Int
+    private var maxKeys: Int
+    private var maxBytes = TransactionRun.maxBytes
     /// All that was read is known to have been so at one moment.
     private var isOneMoment = true
     private var pausesSinceConfirmation = 0
+    private let earlierSlices: Int
     /// The body's progress at the last pause.
     private var progress: Int
 
@@ -29,6 +32,7 @@ final class LoneAttempt {
         body = run.body
         service = run.service
         progress = run.body.progress
+        earlierSlices = exchange(&run.slices, with: 0)
         maxKeys = service.port.maxTransactionKeys
         runner = TransactionRunner(port: service.port, encryption: service.encryption)
         if run.isSweeping { runner.overlay.sweep = KeySweep(coversAll: run.listings == 0) }
@@ -41,7 +45,7 @@ final class LoneAttempt {
         let many = max(body.transaction.checks.count, LoopTurns.items)
         let first =
             body.plan.read.count > EntrySize.largest.keys
-            ? Array(body.plan.read.prefix(min(many, EntrySize.largest.keys))) : body.plan.read
+            ? Array(body.plan.read.prefix(many)) : body.plan.read
         runner.read(first, timeout: run.stepTime) { [self] in
             if hasRead($0) { fetch(body.plan.read.dropFirst(first.count), then: check) }
         }
@@ -51,7 +55,13 @@ final class LoneAttempt {
     func begin(holding keys: [CacheKey], isClusterWide: Bool) {
         isOneMoment = !isClusterWide
         runner.hold(keys, isClusterWide: isClusterWide, timeout: run.stepTime) { [self] in
-            if hasRead($0) { fetch(body.plan.read.filter { !runner.overlay.knows($0) }[...], then: check) }
+            guard hasRead($0) else { return }
+            // It may use only a part of what was held, and the commit checks the limits again.
+            maxKeys += keys.count
+            maxBytes += runner.overlay.bytes
+            guard keys.count > LoopTurns.items else { return check() }
+            advance()
+            service.turns.take(check)
         }
     }
 
@@ -76,7 +86,7 @@ final class LoneAttempt {
 
     private var excess: Problem? {
         guard runner.overlay.lines.count <= maxKeys else { return .tooLargeTransaction }
-        return heldBytes > TransactionRun.maxBytes ? .tooManyValues : nil
+        return heldBytes > maxBytes ? .tooManyValues : nil
     }
 
     private func perform() {
@@ -97,7 +107,7 @@ final class LoneAttempt {
 
     /// Ends the attempt unless it has time and room left. A large one that lacks only room begins anew later.
     private func mayWait() -> Bool {
-        let bytes = heldBytes + runner.overlay.lineBytes
+        let bytes = heldBytes + runner.overlay.lineBytes + runner.overlay.consultations.progress.bytes
         do {
             try run.prepareToWait(keeping: bytes)
             return true
@@ -111,6 +121,7 @@ final class LoneAttempt {
     }
 
     private func advance() {
+        run.slices += 1
         run.extendDeadline()
         runner.renew(for: run.stepTime)
     }
@@ -181,16 +192,16 @@ final class LoneAttempt {
     private func pause() {
         run.convoys = nil
         body.pause()
-        if exchange(&progress, with: body.progress) != body.progress { advance() }
+        if exchange(&progress, with: body.progress) != body.progress || runner.overlay.isWithinRequest { advance() }
         service.turns.take { [self] in
             if body.isKilled { return perform() }
             // A script that has seen keys of different moments may be in a loop that it would never enter otherwise.
             guard !isOneMoment, !runner.isHolding || runner.hasPeeked else { return perform() }
-            // A confirmation ends the hold, so one in the middle of a walk over many keys would let writers win again.
+            // A confirmation ends the hold and lets writers win again, so it waits for twice the earlier work.
             pausesSinceConfirmation += 1
-            guard pausesSinceConfirmation * Self.confirmedKeysPerPause >= runner.overlay.lines.count else {
-                return perform()
-            }
+            guard pausesSinceConfirmation * Self.confirmedKeysPerPause >= runner.overlay.lines.count,
+                !runner.isHolding || pausesSinceConfirmation > 2 * earlierSlices
+            else { return perform() }
             pausesSinceConfirmation = 0
             // It may yet look at a key that was only read ahead, so those must be of the same moment.
             commit(runner.overlay.conditionsOnAllReads) { [self] _ in
@@ -279,7 +290,8 @@ final class LoneAttempt {
     private func abandon() {
         body.endScript()
         runner.release()
-        run.usedKeys = runner.overlay.keys
+        let isLarge = runner.overlay.lines.count > service.port.maxTransactionKeys
+        run.usedKeys = isLarge ? runner.overlay.ownKeys { $0.isNeeded } : runner.overlay.keys
     }
 
     private func beginAgain(lostAt key: CacheKey? = nil) {

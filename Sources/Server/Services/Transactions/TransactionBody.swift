@@ -118,7 +118,8 @@ final class TransactionBody {
         }
         if !knowsKeys, case let missing = overlay.missing(for: request), !missing.isEmpty { return .needs(missing) }
         if let question = overlay.consultation(for: request) { return .consults(question) }
-        add(overlay.perform(request, isUse: !transaction.looks.contains(results.count)))
+        let result = overlay.perform(request, isUse: !transaction.looks.contains(results.count))
+        if !overlay.isWithinRequest { add(result) }
         return nil
     }
 

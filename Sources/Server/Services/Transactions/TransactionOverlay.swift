@@ -182,7 +182,7 @@ package struct TransactionOverlay {
                     places[$0].flatMap { lines[$0].draft.current.collection }?.isStub == true
                 })
             else { return nil }
-            // A request cannot pause, so it is tried on a copy until it has all its answers.
+            // A request cannot wait, so it is tried on a copy until it has all its answers.
             var trial = self
             trial.consultations.isTrial = true
             _ = trial.perform(request)
@@ -240,7 +240,7 @@ package struct TransactionOverlay {
         }
         (saved, sweep) = (nil, nil)
         messages.removeLast(messages.count - savedMessages)
-        consultations.findings = []
+        consultations.dropRequest()
     }
 
     // MARK: Convoys
@@ -249,7 +249,7 @@ package struct TransactionOverlay {
         journal = []
         hasMemberWritten = false
         messages = []
-        consultations.findings = []
+        consultations.dropRequest()
     }
 
     /// The keys and the bytes that the members so far need.

@@ -24,8 +24,6 @@ final class TransactionRun {
     /// The bytes from which a transaction waits for room in the budget, and the time between two looks.
     static let patientBytes = 1 << 20
     private static let roomPause = TimeAmount.milliseconds(100)
-    /// The keys at either end of a long transaction that are held for it. Its hot keys are mostly among those.
-    private static let heldEnds = 256
 
     let service: CacheService
     let body: TransactionBody
@@ -35,6 +33,8 @@ final class TransactionRun {
     private var programBytes = 0
     private var reservation = Reservation()
     private var attempts = 0
+    /// The slices in which its latest attempt has advanced.
+    var slices = 0
     private var isBeginningAttempt = false
     private var isAttemptDue = false
     /// The loop's convoys, or nil once the transaction has to run alone.
@@ -44,8 +44,8 @@ final class TransactionRun {
     /// The keys that its last attempt has used, and those that a convoy could not peek at.
     var usedKeys: [CacheKey] = []
     var unpeeked: [CacheKey] = []
-    /// The keys at which it was overtaken, in that order.
-    private var lost: [CacheKey] = []
+    /// The key at which it was last overtaken.
+    private var lost: CacheKey?
     /// The number of times that a script has listed keys, and whether it has then begun anew with a `KeySweep`.
     var listings = 0
     private(set) var isSweeping = false
@@ -143,27 +143,20 @@ final class TransactionRun {
         body.restart()
         guard !joinConvoy() else { return }
         guard !body.transaction.isPipelined else { return completion(.convoyed([])) }
-        guard attempts > 1 else { return LoneAttempt(of: self).begin() }
+        // Watched keys must not be peeked at, and only a hold reads so many otherwise.
+        let many = EntrySize.largest.keys
+        guard attempts > 1 || body.transaction.checks.count > many else { return LoneAttempt(of: self).begin() }
+        let keys = (body.plan.named + usedKeys).distinct.prefix(service.port.maxTransactionKeys)
         // A long attempt is too costly to be lost once more.
         LoneAttempt(of: self).begin(
-            holding: keysToHold,
-            isClusterWide: attempts >= ConvoyTable.heldAttempt || body.hasPaused
+            holding: Array(keys),
+            isClusterWide: attempts >= ConvoyTable.heldAttempt || body.hasPaused || keys.count > many
         )
-    }
-
-    private var keysToHold: [CacheKey] {
-        let most = EntrySize.largest.keys
-        func ends(of keys: [CacheKey]) -> [CacheKey] {
-            keys.count <= most ? keys : Array(keys.prefix(Self.heldEnds) + keys.suffix(Self.heldEnds))
-        }
-        let lostOfMany = usedKeys.count > most ? lost : []
-        let keys = body.transaction.checks.map(\.key) + lostOfMany + ends(of: body.plan.named) + ends(of: usedKeys)
-        return Array(keys.distinct.prefix(most))
     }
 
     /// - Parameter counts: Whether the last attempt was in vain, and has not merely found no room.
     func tryAgain(after key: CacheKey, counts: Bool = true) {
-        lost.append(key)
+        lost = key
         if !counts {
             attempts -= 1
         } else if body.programs.contains(where: { $0 != nil }) {
@@ -210,6 +203,7 @@ final class TransactionRun {
             guard service.loop.now < latestDeadline else { return answer(.failed(problem)) }
             guard (try? reserve(wanted)) != nil else { return awaitRoom(for: wanted, else: problem) }
             extendDeadline()
+            attempts -= 1
             attempt()
         }
     }
@@ -261,7 +255,7 @@ final class TransactionRun {
         // Beside older nodes no home holds keys, and what the homes can answer need not lose for ever.
         if attempts > ConvoyTable.heldAttempt, !body.plan.forwarded.isEmpty { convoys = nil }
         guard let convoys else { return false }
-        let admission = convoys.admit(self, ticket(for: convoys), lost: lost.last)
+        let admission = convoys.admit(self, ticket(for: convoys), lost: lost)
         if admission == .outside { self.convoys = nil }
         if case .departs(let key) = admission { convoys.depart(key, service) }
         return admission != .outside && admission != .uncontended
