@@ -40,6 +40,9 @@ extension Replica {
     /// Whether the state is what the replica has applied.
     package var hasState: Bool { halted == nil && loading == nil }
 
+    /// Returns `hasState`. It is mutating only so that the replica is not copied.
+    package mutating func isTrusted() -> Bool { hasState }
+
     mutating func install(
         _ metadata: SnapshotMetadata,
         _ source: ByteSource,

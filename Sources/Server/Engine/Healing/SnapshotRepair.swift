@@ -116,7 +116,7 @@ extension ShardLoop {
     }
 
     func trusted(_ shard: ShardID) -> HostedReplica? {
-        hosted[Int(shard.rawValue)].flatMap { $0.replica.hasState ? $0 : nil }
+        hosted[Int(shard.rawValue)].flatMap { $0.replica.isTrusted() ? $0 : nil }
     }
 
     /// Returns the other voters that are linked and can be asked for bodies.
