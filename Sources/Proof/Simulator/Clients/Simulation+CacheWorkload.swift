@@ -239,12 +239,6 @@ extension Simulation {
 
     // MARK: The end
 
-    var isCacheAtRest: Bool {
-        cacheClients.allSatisfy { $0.call == nil && $0.nextFinalRead == checkers.cache.keys.count }
-            && nodes.allSatisfy { $0.condition != .running || $0.process?.isCacheIdle ?? true }
-            && whatIsMissingInCommits.isEmpty && overfullStores.isEmpty && wrongNames.isEmpty
-    }
-
     /// At rest, all members of the view name the same running node to their Sentinel clients.
     private var wrongNames: [String] {
         let system = checkers.witnesses[0].state

@@ -182,7 +182,13 @@ package struct PlantedBug: Sendable {
         ),
         PlantedBug(name: "piece-begins-anew", scenario: "commands-in-pieces", checker: .commandReplies, seeds: 10),
         PlantedBug(name: "no-overdraft", scenario: "one-store", checker: .eviction, seeds: 10),
-        PlantedBug(name: "share-for-each-shard", scenario: "one-store", checker: .eviction, seeds: 10),
+        PlantedBug(
+            name: "share-for-each-shard",
+            scenario: "one-store",
+            checker: .eviction,
+            seeds: 10,
+            others: [.liveness]
+        ),
         PlantedBug(name: "holders-forgotten", scenario: "commits-lag", checker: .commitOrder, seeds: 30),
         PlantedBug(name: "answered-after-conflict", scenario: "convoys", checker: .commitAtomicity, seeds: 10),
         PlantedBug(name: "repeated-after-unknown", scenario: "convoys", checker: .commitAtomicity, seeds: 100),

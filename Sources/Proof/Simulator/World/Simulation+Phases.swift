@@ -96,7 +96,8 @@ extension Simulation {
                 $0.outstanding.isEmpty && $0.active.isEmpty && $0.agent?.active.isEmpty ?? true
             })
         else { return false }
-        guard isCacheAtRest, whatIsMissingInCluster == nil, application?.whatIsMissing == nil, unrepairedFiles.isEmpty,
+        guard whatIsMissingInCache.isEmpty, whatIsMissingInCluster == nil, application?.whatIsMissing == nil,
+            unrepairedFiles.isEmpty,
             sqsUsers?.isAtRest != false, redisUsers?.whatIsMissing == nil
         else { return false }
         guard swarm.growth != nil || living.count > nodes.count / 2 else { return false }
