@@ -16,6 +16,7 @@ struct LoneHome {
     var maxBytes = Int.max
     var room = StoreRoom()
     var hasPeers = false
+    private(set) var calls: UInt64 = 0
 
     var context: HomeContext {
         HomeContext(
@@ -65,6 +66,13 @@ struct LoneHome {
             for (key, expiresAt) in changes.expiries { home.noteExpiry(key, expiresAt, context) }
             step { $0.applied(index, response, $1, into: &$2) }
         }
+    }
+
+    mutating func send(_ request: TransactionRequest) {
+        calls += 1
+        let call = TransactionCall(id: RequestID(origin: 2, number: calls), from: Self.member.node, request)
+        step { $0.receive(call, known: nil, $1, into: &$2) }
+        settle()
     }
 
     mutating func apply(_ command: CacheCommand) {

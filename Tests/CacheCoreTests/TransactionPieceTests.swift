@@ -105,18 +105,13 @@ struct TransactionPieceTests {
     @Test("a home keeps all pieces of a hold, until a commit takes them over or they end", arguments: 0..<3)
     func heldPieces(ending: Int) {
         var world = LoneHome()
-        var number: UInt64 = 0
         let id = TransactionID(origin: 1, number: 1)
         let keys = [CacheKey("a"), CacheKey("b")].sorted()
-        func send(_ request: TransactionRequest) {
-            number += 1
-            let call = TransactionCall(id: RequestID(origin: 2, number: number), from: LoneHome.member.node, request)
-            world.step { $0.receive(call, known: nil, $1, into: &$2) }
-            world.settle()
-        }
-        for key in keys { send(.hold(id, [HeldKey(key, isWritten: false)], waits: true, reads: true)) }
+        for key in keys { world.send(.hold(id, [HeldKey(key, isWritten: false)], waits: true, reads: true)) }
         for key in keys {
-            send(.commit(TransactionID(origin: 3, number: number), [TransactionStep(key, [.add(1)])], waits: true))
+            world.send(
+                .commit(TransactionID(origin: 3, number: world.calls), [TransactionStep(key, [.add(1)])], waits: true)
+            )
         }
         world.stamp += 1_500
         world.step { home, context, _ in home.renewHold(id, now: context.now) }
@@ -124,14 +119,49 @@ struct TransactionPieceTests {
         world.tick()
         #expect(world.unapplied.isEmpty && world.state.store.count == 0)
         switch ending {
-        case 0: send(.commit(id, keys.map { TransactionStep($0, if: .absent, [.add(1)]) }, waits: false))
-        case 1: send(.release(id))
+        case 0: world.send(.commit(id, keys.map { TransactionStep($0, if: .absent, [.add(1)]) }, waits: false))
+        case 1: world.send(.release(id))
         default: world.stamp += 500
         }
         world.tick()
         world.settle()
         #expect(keys.allSatisfy { world.state.current($0)?.value == Array((ending == 0 ? "2" : "1").utf8) })
         #expect(!world.home.hasGroups && world.home.transactions.holds.isEmpty)
+    }
+
+    @Test(
+        "keys that lapse while they are held expire after the commit, unless the hold was lost",
+        arguments: [false, true]
+    )
+    func lapsedInHold(isLost: Bool) {
+        var world = LoneHome()
+        let id = TransactionID(origin: 1, number: 1)
+        let changes: [[CacheOperation]] = [
+            [.expire(.after(900), condition: .always, wantsValue: false)], [.append([2])], [],
+        ]
+        let steps = changes.indices.map { number in
+            world.set(number, .after(100))
+            var step = TransactionStep(
+                CacheKey("k\(number)"),
+                if: .version(CacheVersion(index: world.index)),
+                changes[number]
+            )
+            step.defersExpiry = true
+            return step
+        }
+        let ordered = steps.sorted { $0.key < $1.key }
+        func pass() {
+            world.stamp += 200
+            world.tick()
+            world.settle()
+        }
+        world.send(.hold(id, ordered.map { HeldKey($0.key, isWritten: false) }, waits: true, reads: true))
+        pass()
+        if isLost { world.send(.release(id)) }
+        world.send(.commit(id, ordered, waits: false))
+        #expect(world.state.current(steps[1].key)?.value == (isLost ? nil : [1, 2]))
+        pass()
+        #expect(steps.map { world.state.holds($0.key) } == [!isLost, false, false])
     }
 
     @Test("a command of which only a later part is refused fails its transaction")

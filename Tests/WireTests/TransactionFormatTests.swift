@@ -64,6 +64,8 @@ struct TransactionFormatTests {
         )
         #expect(formatPin([entry], CacheCommand.encode, CacheCommand.init(decoding:)) == "522a10ee 1d867bfd")
         #expect(requests.allSatisfy { Request.commit($0).replyInPlaceOfPeer(version: 17, isLeader: true) != nil })
+        step.defersExpiry = true
+        #expect(try reread(step) == step)
     }
 
     @Test("messages, entries, answers and the ledger come back as they were, and keep their bytes")

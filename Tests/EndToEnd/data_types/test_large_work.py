@@ -133,6 +133,16 @@ def test_a_large_script_ends_while_a_worker_changes_one_of_its_keys_after_the_ot
         same(collected + client.must("EVAL", collect, 0), len(answers))
 
 
+def test_a_large_script_ends_while_one_of_its_keys_after_the_other_expires():
+    prolong = "local left = 0 for key = 1, 20000 do left = left + redis.call('PERSIST', key) end return left"
+    with running(3, 4) as cluster:
+        client = cluster[0].resp()
+        client.socket.settimeout(120)
+        client.must("EVAL", "for key = 1, 20000 do redis.call('SET', key, 1, 'PX', 5 * key) end", 0)
+        assert 0 < client.must("EVAL", prolong, 0) == client("DBSIZE") < 20_000
+        assert metric(cluster[0], "script_conflicts_total") <= 3
+
+
 def test_many_keys_can_be_watched():
     with running(1, 2) as (node,):
         client = node.resp()

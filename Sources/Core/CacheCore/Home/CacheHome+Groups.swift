@@ -20,7 +20,10 @@ extension CacheHome {
         {
             return withLine(place) { home, key, line in
                 home.vacate(&line)
-                if let current = context.store.current(key) ?? present.fill {
+                if group.defersExpiry, let current = context.store.current(key) {
+                    // Nobody has learnt of a lapse, since the hold has kept all others from the key.
+                    home.take(work, for: id, key, &line, current, context, &effects)
+                } else if let current = context.store.current(key) ?? present.fill {
                     home.perform(work, key, &line, current, context, &effects)
                 } else {
                     line.queue.insert(work, at: 0)

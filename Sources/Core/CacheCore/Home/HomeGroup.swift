@@ -99,6 +99,8 @@ struct HomeGroup: Sendable {
     /// Whether its keys will be free whatever other transactions do.
     var endsByItself: Bool { isFinal && taken == keys.count }
 
+    var defersExpiry: Bool { call.request.steps.first?.defersExpiry == true }
+
     var isReader: Bool { stamp != nil }
 
     var isHeld: Bool { if case .held = stage { true } else { false } }

@@ -23,6 +23,8 @@ struct StepEvaluation {
         // Others may still read a key that is not written, so it must not be found lapsed here. It had not lapsed when
         // the home took it, and nobody has learnt otherwise since.
         let now = step.isWrite ? self.now : 0
+        var current = current
+        if step.defersExpiry, current.isExpired(now) { current.expiresAt = now &+ 1 }
         guard step.condition.isMet(by: current, now: now) else { return .conflict(step.key) }
         var run = OperationRun(current, version, now)
         var answers: [CacheAnswer] = []

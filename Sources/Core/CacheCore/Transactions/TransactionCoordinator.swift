@@ -24,8 +24,8 @@ package struct TransactionConfiguration: Sendable {
     package var piece = EntrySize.piece
     /// The most keys of a transaction in pieces.
     package var maxKeys = TransactionLimits.keys
-    /// Whether a key's operations may span pieces. With a backing Redis each piece would need its value again.
-    package var cutsSteps = true
+    /// Whether a backing Redis has the values. Each piece of a key would need its value again, and Redis expires it.
+    package var isWrittenBack = false
     /// The time between two renewals of holds and pieces.
     package var renewalInterval: Interval = .milliseconds(250)
 
@@ -104,8 +104,10 @@ package struct TransactionCoordinator: Sendable {
             )
             if job.isLarge, !hasPieces { refusal = refusal ?? .needsUpgrade }
             (job.goal, job.steps, job.keys) = (.commit(durability), commit.steps, commit.steps.map(\.key))
-            for place in job.steps.indices where commit.beginsByRemoving && hasPieces {
-                job.steps[place].mayOverdraw = true
+            let defersExpiry = commit.defersExpiry && !job.held.isEmpty && !configuration.isWrittenBack
+            for place in job.steps.indices where hasPieces && (commit.beginsByRemoving || defersExpiry) {
+                job.steps[place].mayOverdraw = commit.beginsByRemoving
+                job.steps[place].defersExpiry = defersExpiry
             }
         case .consistentRead(let keys): job.read(keys)
         case .hold(let keys, let isClusterWide):

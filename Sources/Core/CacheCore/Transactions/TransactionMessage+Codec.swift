@@ -96,18 +96,21 @@ extension HeldKey: ByteCodable {
 }
 
 extension TransactionStep: ByteCodable {
-    /// It stands before the condition, whose tags are lower.
+    /// They stand before the condition, whose tags are lower.
     private static let overdraftMark: UInt8 = 255
+    private static let deferralMark: UInt8 = 254
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(key)
         if mayOverdraw { writer.u8(Self.overdraftMark) }
+        if defersExpiry { writer.u8(Self.deferralMark) }
         writer.put(condition, operations)
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         try self.init(reader.read())
         mayOverdraw = try reader.skip(byte: Self.overdraftMark)
+        defersExpiry = try reader.skip(byte: Self.deferralMark)
         condition = try reader.read()
         operations = try reader.list(limit: EntrySize.largest.operations, "operations")
     }

@@ -35,8 +35,9 @@ struct TransactionPieces: Sendable {
             let whole = steps[places[key]]
             let share = whole.operations.dropFirst(operation).first?.part(from: member, within: size)
             let beginsStep = sent.last?.place != places[key]
-            var head = TransactionStep(whole.key, if: operation == 0 && member == 0 ? whole.condition : .always)
-            head.mayOverdraw = whole.mayOverdraw
+            var head = whole
+            head.operations = []
+            if operation > 0 || member > 0 { head.condition = .always }
             if beginsStep { taken.add(head) }
             if let share { taken.add(share.operation) }
             // A home takes a key only with its first piece, so that one must show that the key is written.

@@ -11,6 +11,8 @@ package struct CacheTransaction: Sendable, Equatable {
     package var patience: Interval?
     /// Whether its first write needs no room, so that it may finish in a full store.
     package var beginsByRemoving = false
+    /// Whether its hold began after all its callers had asked, so that time may stand still for the held keys.
+    package var defersExpiry = false
 
     package init(_ steps: [TransactionStep]) { self.steps = steps }
 
@@ -58,6 +60,8 @@ package struct TransactionStep: Sendable, Equatable {
     package var operations: [CacheOperation]
     /// Whether a full store takes it as far as its overdraft goes, from feature level 7 on.
     package var mayOverdraw = false
+    /// Whether a key that has lapsed while it was held still counts as there, from feature level 7 on.
+    package var defersExpiry = false
 
     package init(_ key: CacheKey, if condition: CacheCondition = .always, _ operations: [CacheOperation] = []) {
         self.key = key

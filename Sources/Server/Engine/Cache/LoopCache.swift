@@ -62,7 +62,7 @@ package final class LoopCache {
         var transactions = loop.context.configuration.cache.transactions
         transactions.origin = loop.router.configuration.origin
         transactions.shardCount = cache.stripes.count
-        transactions.cutsSteps = !loop.context.configuration.replica.limits.isCacheWrittenBack
+        transactions.isWrittenBack = loop.context.configuration.replica.limits.isCacheWrittenBack
         transactions.consistentReadBytes = min(transactions.consistentReadBytes, loop.context.budget.limit)
         #if PLANTED_BUGS
             transactions.plantedTransactionBug = loop.context.configuration.replica.home.plantedTransactionBug

@@ -266,7 +266,9 @@ final class LoneAttempt {
         then next: @escaping ([StepOutcome]) -> Void
     ) {
         guard !steps.isEmpty else { return next([]) }
-        runner.commit(CacheTransaction(steps), timeout: run.stepTime) { [self] result in
+        var transaction = CacheTransaction(steps)
+        transaction.defersExpiry = runner.isHolding
+        runner.commit(transaction, timeout: run.stepTime) { [self] result in
             if let key { run.convoys?.depart(key, service, isBehindMessages: runner.overlay.hasPublished) }
             if body.hasPaused { run.extendDeadline() }
             switch result {
