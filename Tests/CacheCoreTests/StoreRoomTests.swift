@@ -123,6 +123,24 @@ struct StoreRoomTests {
         #expect(!admits(1))
     }
 
+    @Test("what a transaction frees elsewhere counts as room, up to the limit", arguments: [300, 5_000])
+    func credit(freed: Int) {
+        var world = LoneHome()
+        world.set(100, .never, bytes: 996 - CacheEntry.overhead)
+        world.maxBytes = 1_000
+        let verdicts = [0, 1].map { more in
+            var step = TransactionStep(
+                CacheKey("k100"),
+                [.append(Array(repeating: 0, count: min(freed, 1_000) + more))]
+            )
+            step.credit = freed
+            let context = world.context
+            let demand = world.home.demand(of: [step], context)
+            return world.home.judge(demand, context)
+        }
+        #expect(verdicts == [.taken, .refused(.outOfMemory)])
+    }
+
     @Test("members that are only overwritten need no room")
     func overwritten() {
         var world = LoneHome()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclineCollectionCore
 import SynclinePrimitives
 import Testing
 
@@ -38,6 +39,16 @@ private struct Shard {
 
 @Suite("Commits in a shard's state")
 struct TransactionStateTests {
+    @Test("from rule set 10 on, an operation beyond a limit fails its commit", arguments: [RuleSet.ninth, .tenth])
+    func beyondLimit(rules: RuleSet) {
+        var shard = Shard()
+        shard.state.follow(rules)
+        shard.commit(TransactionStep(a, [.collection(.init(.set, .put([Member(name: [1])], replaces: false)))]))
+        let read = CollectionOperation(.set, .sample(count: 9_000, .repeating, seed: 1))
+        let answer = shard.commit(TransactionStep(a, [.collection(read), .delete]))
+        #expect((answer == .refused(.tooLarge)) == (rules == .tenth) && shard.state.holds(a) == (rules == .tenth))
+    }
+
     @Test("all steps are carried out if every condition holds, and none otherwise")
     func allOrNothing() {
         var shard = Shard()

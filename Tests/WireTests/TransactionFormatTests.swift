@@ -65,6 +65,7 @@ struct TransactionFormatTests {
         #expect(formatPin([entry], CacheCommand.encode, CacheCommand.init(decoding:)) == "522a10ee 1d867bfd")
         #expect(requests.allSatisfy { Request.commit($0).replyInPlaceOfPeer(version: 17, isLeader: true) != nil })
         step.defersExpiry = true
+        step.credit = 1 << 30
         #expect(try reread(step) == step)
     }
 

@@ -26,7 +26,7 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable, CaseIterable {
     case eighth = 8
     /// The system shard names the node for Sentinel clients, and a resume ends the waiting receives of its consumer.
     case ninth = 9
-    /// An absent key never has the version of a later entry.
+    /// An absent key never has the version of a later entry, and a limit of collections fails a whole transaction.
     case tenth = 10
 
     package static let newest: RuleSet = .tenth

@@ -143,13 +143,36 @@ def test_a_large_script_ends_while_one_of_its_keys_after_the_other_expires():
         assert metric(cluster[0], "script_conflicts_total") <= 3
 
 
+def test_a_transaction_removes_nothing_that_it_could_not_return_or_copy():
+    with running(1, 2) as (node,):
+        client = node.resp()
+        client.must("HSET", "hash", "field", "x" * 2**22)
+        client.must("SADD", "set", "x" * 2**22)
+        for command in (("HMGET", "hash", *["field"] * 17), ("SUNIONSTORE", "all", *["set"] * 17),
+                        ("SRANDMEMBER", "set", -2**21), ("HSET", "copy", "x" * 2**23, "x" * 100)):
+            refused(transaction(client, command, ("DEL", "hash", "set")), "LIMIT")
+            same(client("DBSIZE"), 2)
+
+
+@pytest.mark.parametrize("source, target", [("ada", "eve"), ("eve", "ada")])
+def test_a_script_moves_a_backlog_between_the_shards_of_a_full_store(source, target):
+    move = """local jobs = redis.call('LRANGE', KEYS[1], 0, -1)
+    redis.call('DEL', KEYS[1])
+    return redis.call('RPUSH', KEYS[2], unpack(jobs))"""
+    with running(1, 16, "--cache-store-bytes", "16MiB") as (node,):
+        client = node.resp()
+        client.must("RPUSH", source, *["x" * 2**16] * 200)
+        same(client("EVAL", move, 2, source, target), 200)
+        refused(client("COPY", target, source), "OOM")
+
+
 def test_many_keys_can_be_watched():
     with running(1, 2) as (node,):
         client = node.resp()
         for is_changed in False, True:
             client.must("WATCH", *range(10_000))
-            if is_changed:
-                node.resp().must("SET", 5_000, 1)
+            key = 5_000 if is_changed else "other"
+            same(ask(node.resp(), f"SET {key} 1|DEL {key}"), ["OK", 1])
             same(transaction(client, ("INCR", "done")), None if is_changed else [1])
 
 

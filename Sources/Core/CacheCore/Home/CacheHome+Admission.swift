@@ -120,13 +120,12 @@ extension CacheHome {
                 countsMoves: step.mayOverdraw
             )
         }
+        let limit = limit(context)
+        demand.overdraft = min(limit, steps.first?.credit ?? 0)
         guard steps.first?.mayOverdraw == true, !leavesOut(.noOverdraft) else { return demand }
         // A store whose limit was lowered must be drained too, so the overdraft begins at the least that it has held.
-        let limit = limit(context)
         drainedTo = max(limit, min(drainedTo, load(context, limit: limit).keptBytes))
-        // A renamed collection exists twice until its transaction ends.
-        let renames = steps.contains { $0.operations.contains(where: \.placesCollection) }
-        demand.overdraft = drainedTo - limit + limit / 4 + (renames ? limit : 0)
+        demand.overdraft += drainedTo - limit + limit / 4
         return demand
     }
 
@@ -185,16 +184,6 @@ extension CacheHome {
                 line.lineOperation?.log = .notNeeded
                 home.advance(key, &line, context, &effects)
             }
-        }
-    }
-}
-
-extension CacheOperation {
-    fileprivate var placesCollection: Bool {
-        switch self {
-        case .setCollection: true
-        case .collection(let inner): if case .extend = inner.action { true } else { false }
-        default: false
         }
     }
 }

@@ -8,6 +8,7 @@ struct StepEvaluation {
     private(set) var changes: [KeyChange] = []
     /// The bytes that the changes add to a store.
     private(set) var growth = 0
+    private(set) var hasMetLimit = false
     private var answerBytes = 0
     private var producedBytes = 0
     private let version: CacheVersion
@@ -32,6 +33,7 @@ struct StepEvaluation {
             let before = run.current.version
             let outcome = run.carryOut(operation)
             answers.append(outcome.answer)
+            if case .collection(.refused(let refusal), _) = outcome.answer, refusal.isLimit { hasMetLimit = true }
             answerBytes += outcome.answer.valueBytes
             if outcome.version != before { producedBytes += run.current.value?.count ?? 0 }
             guard answerBytes <= EntrySize.largest.bytes, producedBytes <= EntrySize.producedBytes else {

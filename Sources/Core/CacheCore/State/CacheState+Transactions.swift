@@ -115,7 +115,7 @@ extension CacheState {
             let value = firstValue.take() ?? current(step.key) ?? current(step.key, found: base, stamp: stamp)
             if let failure = run.carryOut(step, on: value) { return failure }
         }
-        return nil
+        return abortsAtLimits && run.hasMetLimit ? .refused(.tooLarge) : nil
     }
 
     /// Must be called before the changes are made.

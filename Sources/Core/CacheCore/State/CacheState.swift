@@ -25,6 +25,8 @@ package struct CacheState: Sendable {
     package internal(set) var transactions = TransactionLedger()
     /// The history, from rule set 4 on.
     var history: TransactionHistory?
+    /// Whether an operation beyond a limit fails its transaction, whose others may remove what it was to read.
+    private(set) var abortsAtLimits = false
     #if PLANTED_BUGS
         package var plantedTransactionBug: PlantedTransactionBug?
     #endif
@@ -49,7 +51,10 @@ package struct CacheState: Sendable {
         return StableHash.combine(hash, UInt64(fences.count))
     }
 
-    package mutating func follow(_ rules: RuleSet) { store.hasExactFloor = rules >= .tenth }
+    package mutating func follow(_ rules: RuleSet) {
+        store.hasExactFloor = rules >= .tenth
+        abortsAtLimits = rules >= .tenth
+    }
 
     // MARK: Reading
 

@@ -104,11 +104,7 @@ package struct TransactionCoordinator: Sendable {
             )
             if job.isLarge, !hasPieces { refusal = refusal ?? .needsUpgrade }
             (job.goal, job.steps, job.keys) = (.commit(durability), commit.steps, commit.steps.map(\.key))
-            let defersExpiry = commit.defersExpiry && !job.held.isEmpty && !configuration.isWrittenBack
-            for place in job.steps.indices where hasPieces && (commit.beginsByRemoving || defersExpiry) {
-                job.steps[place].mayOverdraw = commit.beginsByRemoving
-                job.steps[place].defersExpiry = defersExpiry
-            }
+            if hasPieces { job.steps = commit.markedSteps(isHeld: !job.held.isEmpty && !configuration.isWrittenBack) }
         case .consistentRead(let keys): job.read(keys)
         case .hold(let keys, let isClusterWide):
             job.goal = .hold(isClusterWide: isClusterWide)

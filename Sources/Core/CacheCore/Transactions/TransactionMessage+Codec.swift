@@ -99,11 +99,13 @@ extension TransactionStep: ByteCodable {
     /// They stand before the condition, whose tags are lower.
     private static let overdraftMark: UInt8 = 255
     private static let deferralMark: UInt8 = 254
+    private static let creditMark: UInt8 = 253
 
     package func encode(into writer: inout ByteWriter) {
         writer.put(key)
         if mayOverdraw { writer.u8(Self.overdraftMark) }
         if defersExpiry { writer.u8(Self.deferralMark) }
+        if credit > 0 { writer.put(Byte(Self.creditMark), UInt64(credit)) }
         writer.put(condition, operations)
     }
 
@@ -111,6 +113,7 @@ extension TransactionStep: ByteCodable {
         try self.init(reader.read())
         mayOverdraw = try reader.skip(byte: Self.overdraftMark)
         defersExpiry = try reader.skip(byte: Self.deferralMark)
+        if try reader.skip(byte: Self.creditMark) { credit = try reader.count(limit: .max, "bytes") }
         condition = try reader.read()
         operations = try reader.list(limit: EntrySize.largest.operations, "operations")
     }

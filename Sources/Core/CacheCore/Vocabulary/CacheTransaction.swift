@@ -11,10 +11,23 @@ package struct CacheTransaction: Sendable, Equatable {
     package var patience: Interval?
     /// Whether its first write needs no room, so that it may finish in a full store.
     package var beginsByRemoving = false
+    /// The bytes by which some of its keys shrink. What it moves to others exists twice until it ends.
+    package var freedBytes = 0
     /// Whether its hold began after all its callers had asked, so that time may stand still for the held keys.
     package var defersExpiry = false
 
     package init(_ steps: [TransactionStep]) { self.steps = steps }
+
+    /// The steps with what their homes have to know of the whole, from feature level 7 on.
+    func markedSteps(isHeld: Bool) -> [TransactionStep] {
+        var marked = steps
+        for place in marked.indices where beginsByRemoving || freedBytes > 0 || defersExpiry && isHeld {
+            marked[place].mayOverdraw = beginsByRemoving
+            marked[place].credit = freedBytes
+            marked[place].defersExpiry = defersExpiry && isHeld
+        }
+        return marked
+    }
 
     /// Returns why the transaction cannot be carried out whatever stands under its keys, or nil if it may be.
     package func validate() -> TransactionRefusal? {
@@ -60,6 +73,8 @@ package struct TransactionStep: Sendable, Equatable {
     package var operations: [CacheOperation]
     /// Whether a full store takes it as far as its overdraft goes, from feature level 7 on.
     package var mayOverdraw = false
+    /// The `freedBytes` of its transaction, from feature level 7 on.
+    package var credit = 0
     /// Whether a key that has lapsed while it was held still counts as there, from feature level 7 on.
     package var defersExpiry = false
 

@@ -45,6 +45,16 @@ package enum CollectionRefusal: UInt8, Error, Sendable, CaseIterable {
     case tooMuchToCombine = 17
     case tooMuchToMatch = 18
 
+    /// Whether Redis would have carried the operation out.
+    package var isLimit: Bool {
+        switch self {
+        case .memberTooLong, .collectionTooLarge, .readTooLong, .writeTooLong, .sampleTooLarge, .tooMuchToCombine,
+            .tooMuchToMatch:
+            true
+        default: false
+        }
+    }
+
     /// Whether a `CollectionProgram` can do what one operation was refused.
     package var needsProgram: Bool { self == .writeTooLong || self == .sampleTooLarge }
 }

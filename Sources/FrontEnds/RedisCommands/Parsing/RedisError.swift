@@ -58,9 +58,7 @@ extension RedisError {
             }
         switch refusal {
         case .wrongType: self.init(text, code: "WRONGTYPE")
-        case .memberTooLong, .collectionTooLarge, .readTooLong, .writeTooLong, .sampleTooLarge, .tooMuchToCombine,
-            .tooMuchToMatch:
-            self = .limit(text)
+        case _ where refusal.isLimit: self = .limit(text)
         default: self.init(text)
         }
     }

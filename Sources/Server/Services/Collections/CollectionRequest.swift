@@ -63,6 +63,16 @@ extension CacheRequest {
 }
 
 extension CacheResult {
+    /// Whether it refuses for its size what Redis would have done.
+    var isLimit: Bool {
+        switch self {
+        case .written(.collection(.refused(let refusal), _), _): refusal.isLimit
+        case .collected(let answers, _): if case .refused(let refusal) = answers.last { refusal.isLimit } else { false }
+        case .failed(let problem): problem.kind == .limit
+        default: false
+        }
+    }
+
     /// What a transaction has taken, if it has changed nothing else. Putting that back undoes all of it.
     package var poppedInTransaction: [PoppedMembers] {
         guard case .transacted(let done) = self, done.messages.isEmpty else { return [] }

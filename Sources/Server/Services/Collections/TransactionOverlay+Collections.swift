@@ -60,6 +60,17 @@ extension TransactionOverlay {
     /// Whether the last request has only paused. Its result then means nothing, and it has to be performed again.
     package var isWithinRequest: Bool { consultations.progress.isUnfinished }
 
+    /// Returns the bytes by which keys have shrunk, or zero if it carries too little for that to matter. It is mutating
+    /// only so that the overlay is not copied.
+    mutating func freedBytes() -> Int {
+        guard bytes >= 4 << 10 else { return 0 }
+        return lines.reduce(0) { sum, line in
+            guard line.isSeen, line.draft.isChanged, let base = line.base else { return sum }
+            let left = line.draft.current.collection?.cost ?? line.draft.current.value?.count ?? 0
+            return sum + max(0, (base.collection?.cost ?? base.value?.count ?? 0) - left)
+        }
+    }
+
     mutating func perform(_ request: CollectionRequest) -> CacheResult {
         var progress = exchange(&consultations.progress, with: ProgramProgress())
         var keys = OverlayKeys(keys: request.keys)

@@ -141,6 +141,7 @@ final class ConvoyRun {
         -> ConvoyFate?
     {
         if let fate = convoy.dismissal(for: load(of: body, needing: overlay.needed)) { return fate }
+        if case .some = body.exceededLimit { return .alone }
         guard !overlay.undoesCreation else { return .later }
         guard !overlay.hasOwnLine(where: { $0.draft.isChanged && delaysOthers($0.key) }) else { return .alone }
         let answer = failed ?? body.summary(of: &overlay)
@@ -157,6 +158,7 @@ final class ConvoyRun {
         body.restart()
         body.work = 0
         _ = own.perform(body) { true }
+        if case .some = body.exceededLimit { return dismiss(body, .alone) }
         let steps = own.overlay.steps
         let needed = (keys: convoy.keys.count, bytes: steps.reduce(forwarded.bytes) { $0 + $1.bytes })
         if let fate = convoy.dismissal(for: load(of: body, needing: needed)) { return dismiss(body, fate) }

@@ -40,15 +40,14 @@ final class LoneAttempt {
     }
 
     func begin() {
-        guard !body.plan.read.isEmpty else { return check() }
-        // The watched keys come first, and those must not be peeked at.
-        let many = max(body.transaction.checks.count, LoopTurns.items)
-        let first =
-            body.plan.read.count > EntrySize.largest.keys
-            ? Array(body.plan.read.prefix(many)) : body.plan.read
-        runner.read(first, timeout: run.stepTime) { [self] in
-            if hasRead($0) { fetch(body.plan.read.dropFirst(first.count), then: check) }
+        let keys = body.plan.read
+        guard !keys.isEmpty else { return check() }
+        guard keys.count > EntrySize.largest.keys else {
+            return runner.read(keys, timeout: run.stepTime) { if self.hasRead($0) { self.check() } }
         }
+        // The watched keys come first. An old peek would not show that one has come and gone.
+        let watched = body.transaction.checks.count
+        fetch(keys.prefix(watched), mayPeek: false) { [self] in fetch(keys.dropFirst(watched), then: check) }
     }
 
     /// - Parameter isClusterWide: Whether the homes hold the keys, which they may stop doing unnoticed.
@@ -135,22 +134,23 @@ final class LoneAttempt {
     }
 
     /// Lets the overlay learn the keys, many of them slice by slice.
-    private func fetch(_ keys: ArraySlice<CacheKey>, then next: @escaping () -> Void) {
+    private func fetch(_ keys: ArraySlice<CacheKey>, mayPeek: Bool = true, then next: @escaping () -> Void) {
         guard !keys.isEmpty else { return next() }
         let slice = Array(keys.prefix(ConvoyLimits.keys))
         let rest = keys.dropFirst(slice.count)
-        guard !rest.isEmpty else { return fetch(slice: slice, then: next) }
-        fetch(slice: slice) { [self] in
+        guard !rest.isEmpty else { return fetch(slice: slice, mayPeek: mayPeek, then: next) }
+        fetch(slice: slice, mayPeek: mayPeek) { [self] in
             advance()
             if let excess { return end(.failed(excess)) }
-            if mayWait() { service.turns.take { self.fetch(rest, then: next) } }
+            if mayWait() { service.turns.take { self.fetch(rest, mayPeek: mayPeek, then: next) } }
         }
     }
 
-    private func fetch(slice keys: [CacheKey], then next: @escaping () -> Void) {
+    private func fetch(slice keys: [CacheKey], mayPeek: Bool = true, then next: @escaping () -> Void) {
         // A short script that only reads is better off with lines, which make its next calls hits.
         let isLong = runner.overlay.lines.count >= ConvoyLimits.memberKeys
-        guard runner.isHolding || runner.overlay.hasBeenWritten || isLong, keys.allSatisfy(service.port.suitsPeek)
+        guard mayPeek, runner.isHolding || runner.overlay.hasBeenWritten || isLong,
+            keys.allSatisfy(service.port.suitsPeek)
         else { return readFurther(keys, then: next) }
         runner.peek(keys, maxBytes: ConvoyLimits.bytes, timeout: run.stepTime) { [self] missing in
             isOneMoment = false
@@ -214,6 +214,7 @@ final class LoneAttempt {
     // MARK: Committing
 
     private func commit() {
+        if let refusal = body.exceededLimit, runner.overlay.hasWrites { return end(refusal) }
         guard let steps = runner.overlay.steps(evenWithoutWrites: !isOneMoment) else { return succeed() }
         guard !run.isSweeping || steps.allSatisfy({ !$0.isWrite || $0.operations.allSatisfy(\.onlyRemoves) }) else {
             return end(.failed(.tooLargeTransaction))
@@ -275,7 +276,7 @@ final class LoneAttempt {
             case .committed(let outcomes): next(outcomes)
             case .conflict(let key): beginAgain(lostAt: key)
             case .refused(.needsUpgrade) where !steps.contains(where: \.isWrite): beginAgain()
-            // A home copies the whole value for each APPEND, and bounds that work.
+            // A home bounds its answers and its work more narrowly than the node does.
             case .refused(.tooLarge)
             where !body.plan.forwarded.isEmpty && CacheTransaction(steps).validate() == nil:
                 body.plan.stopForwarding()

@@ -22,6 +22,9 @@ final class TransactionBody {
     private(set) var runningScript: (any ScriptRun)?
     private(set) var results: [CacheResult] = []
     private(set) var resultBytes = 0
+    /// The first answer that is a limit of Syncline's own. The other requests may remove what that one was to read or
+    /// to copy, so their writes must not be committed.
+    private(set) var exceededLimit: CacheResult?
     private var calls = 0
     private var hasMetChecks = false
     /// The number of times that the node's scripts had been killed when the running one first paused.
@@ -81,6 +84,7 @@ final class TransactionBody {
         results = []
         results.reserveCapacity(transaction.requests.count)
         resultBytes = 0
+        exceededLimit = nil
     }
 
     func failedCheck(on overlay: inout TransactionOverlay) -> CacheResult? {
@@ -148,6 +152,7 @@ final class TransactionBody {
     private func add(_ result: CacheResult) {
         endScript()
         resultBytes += result.weight
+        if transaction.requests.count > 1, result.isLimit, exceededLimit == nil { exceededLimit = result }
         results.append(result)
         work += ScriptProgress.stepsPerCall / 10
     }

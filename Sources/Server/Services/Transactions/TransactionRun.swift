@@ -143,14 +143,12 @@ final class TransactionRun {
         body.restart()
         guard !joinConvoy() else { return }
         guard !body.transaction.isPipelined else { return completion(.convoyed([])) }
-        // Watched keys must not be peeked at, and only a hold reads so many otherwise.
-        let many = EntrySize.largest.keys
-        guard attempts > 1 || body.transaction.checks.count > many else { return LoneAttempt(of: self).begin() }
+        guard attempts > 1 else { return LoneAttempt(of: self).begin() }
         let keys = (body.plan.named + usedKeys).distinct.prefix(service.port.maxTransactionKeys)
         // A long attempt is too costly to be lost once more.
         LoneAttempt(of: self).begin(
             holding: Array(keys),
-            isClusterWide: attempts >= ConvoyTable.heldAttempt || body.hasPaused || keys.count > many
+            isClusterWide: attempts >= ConvoyTable.heldAttempt || body.hasPaused || keys.count > EntrySize.largest.keys
         )
     }
 

@@ -111,6 +111,7 @@ final class TransactionRunner {
     ) {
         var transaction = transaction
         transaction.beginsByRemoving = overlay.beginsByRemoving
+        transaction.freedBytes = overlay.freedBytes()
         port.commit(transaction, through: hold.take(), CacheWriteOptions(timeout: timeout)) { result in
             self.resume(with: result, next)
         }
