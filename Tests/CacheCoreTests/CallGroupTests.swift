@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclineCollectionCore
 import SynclinePrimitives
 import SynclineTestSupport
 import Testing
@@ -30,6 +31,12 @@ struct CallGroupTests {
         let group = CallGroup(first, &calls, max: max)
         #expect(group.payload.earlier.count + 1 == group.calls.count)
         return (group.calls.compactMap { $0?.token }, calls.map(\.token))
+    }
+
+    @Test("pushes of large jobs share an entry of up to 1 MiB")
+    func largePushes() {
+        let push = CollectionOperation(.list, .push([Array(repeating: 0, count: 100_000)], atHead: true, creates: true))
+        #expect(group(Array(repeating: Self.write(.collection(push)), count: 12)).left == [10, 11])
     }
 
     @Test("writes of one mode go together, and the reads between them come after")

@@ -10,6 +10,17 @@ import Testing
 
 @Suite("Runs of SETs and hits")
 struct PlainRunTests {
+    @Test("a pipeline has about 8 MiB of writes under way", arguments: ["SET", "APPEND", "MSET"])
+    func bytesInFlight(command: String) throws {
+        let talk = try CacheTalk()
+        talk.cache.holds = true
+        for key in 0..<12 { try talk.say(words: command, "k\(key)", String(repeating: "x", count: 1 << 20)) }
+        #expect((8...9).contains(talk.cache.held.count))
+        talk.cache.holds = false
+        talk.cache.completeAll()
+        #expect(try talk.heardLater().split(separator: "/").count == 12)
+    }
+
     @Test("each command has its own outcome, and is answered as soon as those before it are")
     func outcomes() throws {
         let talk = try CacheTalk()

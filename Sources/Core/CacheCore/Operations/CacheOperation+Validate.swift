@@ -79,9 +79,10 @@ extension CacheOperation {
     /// remove never waits for room in the store, what others come after must not remove (an absent key has one version,
     /// whoever removed it), and old values for many callers would make a long answer.
     var sharedBytes: Int? {
-        // Pops share an entry all the same, and `CacheState` bounds their answers.
+        // Pops share an entry all the same, and `CacheState` bounds their answers. Bytes count for a sixteenth, or a
+        // pipeline of large jobs would take a commit for each.
         if case .collection(let operation) = self {
-            return operation.isWrite ? argumentBytes + 16 * furtherMembers : nil
+            return operation.isWrite ? argumentBytes / 16 + 16 * furtherMembers : nil
         }
         if case .expire(.after(1...), _, wantsValue: false) = self { return 16 }
         let bytes = storedBytes

@@ -30,6 +30,8 @@ struct CacheFlights {
     static let maxKeys = 1_024
     /// What the answer to a read is taken to weigh until it is there.
     private static let readBytes = 64 << 10
+    /// What a written byte weighs. The time of a write runs from its start, so few may queue on a slow link or disk.
+    static let writeWeight = 8
     /// The key under which messages are counted.
     private static let messages = CacheKey("\0messages")
 
@@ -43,6 +45,8 @@ struct CacheFlights {
         case .read, .collections: readBytes
         // A pipeline must not fill the links to the other nodes.
         case .publish(let message): 16 * message.bytes
+        case .write(_, let operation, _): writeWeight * operation.argumentBytes
+        case .setAll(let writes, _): writes.reduce(0) { $0 + writeWeight * $1.operation.argumentBytes }
         case .readMany(let keys), .watch(let keys): readBytes * min(keys.count, CacheService.readWindow)
         default: 0
         }

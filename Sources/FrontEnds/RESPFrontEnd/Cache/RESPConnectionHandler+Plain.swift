@@ -26,6 +26,7 @@ final class PlainRun {
     let arrived: NIODeadline
     var hits: RESPWriter
     var writes: [Write] = []
+    var writtenBytes = 0
     /// The number of writes whose answers were written, and that of all commands.
     var answered = 0
     var count = 0
@@ -265,6 +266,7 @@ extension RESPConnectionHandler {
         else { return false }
         let place = run.writes.count
         run.writes.append(PlainRun.Write(id: command.id, hitsEnd: run.hits.buffer.writerIndex))
+        run.writtenBytes += value.count
         flights.change(key, queued: 1)
         let isBegun = cache.set(key, to: [UInt8](value), expiry: expiry) { [self] result in
             flights.change(key, queued: -1)

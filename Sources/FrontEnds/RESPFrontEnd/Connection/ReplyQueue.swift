@@ -128,7 +128,7 @@ struct ReplyQueue {
 
     /// - Precondition: No command waits.
     mutating func start(_ run: PlainRun, order: Ordering) {
-        let bytes = run.hits.buffer.readableBytes
+        let bytes = run.hits.buffer.readableBytes + CacheFlights.writeWeight * run.writtenBytes
         append(
             Slot(id: .set, commands: Int32(run.count), arrived: run.arrived, state: .plain(run), promisedBytes: bytes)
         )
