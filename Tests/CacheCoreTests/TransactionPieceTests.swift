@@ -28,6 +28,12 @@ struct TransactionPieceTests {
         return value
     }
 
+    private func results(in state: CacheState, of id: TransactionID) -> [CacheCollection?] {
+        (state.transactions.tables.prepared[id]?.pieces ?? []).flatMap(\.changes).map {
+            if case .edit(let edit) = $0.effect { edit.result } else { nil }
+        }
+    }
+
     /// Returns the outcomes, or nil if the pieces' answers cannot be joined.
     private func carryOut(_ steps: [TransactionStep], on state: inout CacheState) -> [StepOutcome]? {
         let id = TransactionID(origin: 1, number: 1)
@@ -43,6 +49,12 @@ struct TransactionPieceTests {
             let answer = state.apply(entry, index: LogIndex(number + 1), stamp: 1, into: &effects).commitAnswer
             guard case .done(let done) = answer, pieces.join(done, to: &outcomes, of: steps) else { return nil }
         }
+        var loaded = state
+        var writer = ByteWriter()
+        writer.put(state.transactions)
+        var reader = ByteReader(writer.bytes)
+        #expect(throws: Never.self) { try loaded.decodeTransactions(&reader) }
+        #expect(results(in: loaded, of: id) == results(in: state, of: id), "The loop would have to apply the edits.")
         while state.transactions.preparedCount > 0 {
             _ = state.apply(.commit(.finish(id, isCommitted: true)), index: LogIndex(999), stamp: 1, into: &effects)
         }

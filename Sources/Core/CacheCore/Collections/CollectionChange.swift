@@ -8,7 +8,7 @@ package struct CollectionChange: Sendable, Equatable {
     var base: CollectionValue?
     var edits: [CollectionEdit] = []
     var expiresAt: UInt64
-    /// What the edits have come to, which spares a second pass. A change from a snapshot lacks it.
+    /// What the edits have come to, which spares a second pass. A snapshot leaves it out.
     var result: CacheCollection?
     /// The inverse of each edit, if there is a result.
     var inverses: [CollectionEdit] = []

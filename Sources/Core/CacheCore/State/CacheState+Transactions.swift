@@ -95,6 +95,8 @@ extension CacheState {
         for change in piece.changes where counts {
             self.change(change.effect, change.key, piece.version, &effects, isRemembered: true)
         }
+        // It has all edits of its keys, which may be a million.
+        if prepared.progress != nil { effects.discarded.append(piece) }
         prepared.progress?.outcome = counts
         if !prepared.pieces.isEmpty, !leavesOut(.laterPiecesLost) { transactions.tables.prepared[id] = prepared }
     }
@@ -176,6 +178,9 @@ extension CacheState {
     /// The ledger follows everything else in a snapshot, since older forms have none.
     package mutating func decodeTransactions(_ reader: inout ByteReader) throws(DecodingError) {
         transactions = try reader.read()
+        for id in transactions.tables.prepared.keys {
+            transactions.tables.prepared.modify(id) { [store] in $0.restoreResults(on: store) }
+        }
     }
 
     package func leavesOut(_ rule: PlantedTransactionBug) -> Bool {

@@ -48,6 +48,17 @@ struct PreparedTransaction: Sendable {
         progress?.isWhole = isLast
     }
 
+    /// Applies the edits of a large transaction while its snapshot is loaded, so that no turn of the loop has to.
+    mutating func restoreResults(on store: CacheStore) {
+        for piece in pieces.indices where progress != nil {
+            for (place, change) in pieces[piece].changes.enumerated() {
+                guard case .edit(var edit) = change.effect else { continue }
+                edit.result = edit.outcome(on: store.current(change.key)?.collection)
+                pieces[piece].changes[place].effect = .edit(edit)
+            }
+        }
+    }
+
     /// Returns what the key will hold, or nil if the transaction does not change it.
     func value(of key: CacheKey, in store: CacheStore) -> CacheCurrent? {
         guard let piece = pieces.first(where: { $0.changes.last?.key ?? key >= key }) else { return nil }

@@ -10,7 +10,7 @@ struct OperationLog {
     private var fullChunks: [[CacheOperation]] = []
     private var lastChunk: [CacheOperation] = []
 
-    var operations: [CacheOperation] { fullChunks.isEmpty ? lastChunk : fullChunks.joined() + lastChunk }
+    var operations: [CacheOperation] { fullChunks.isEmpty ? lastChunk : (fullChunks + [lastChunk]).flatMap { $0 } }
 
     mutating func append(_ operation: CacheOperation) {
         if lastChunk.count == Self.chunkSize { fullChunks.append(exchange(&lastChunk, with: [])) }

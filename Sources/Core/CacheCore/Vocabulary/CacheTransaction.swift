@@ -41,7 +41,8 @@ package struct CacheTransaction: Sendable, Equatable {
             operations += step.operations.count
             for operation in step.operations {
                 if operation.isOfCollection { members += 1 + operation.furtherMembers }
-                bytes += operation.arguments.value + operation.arguments.compared
+                let arguments = operation.arguments
+                bytes += arguments.value + arguments.compared
             }
         }
         guard members <= TransactionLimits.members else { return .tooManyMembers }
@@ -51,7 +52,9 @@ package struct CacheTransaction: Sendable, Equatable {
 
     /// Whether each shard can take its steps in one entry.
     package func fitsEntries(of size: EntrySize, shardCount: Int) -> Bool {
-        guard steps.count <= size.keys else { return false }
+        guard steps.count <= size.keys, steps.reduce(0, { $0 + $1.operations.count }) <= size.operations else {
+            return false
+        }
         let total = EntrySize(of: steps)
         guard total.operations <= size.operations,
             !steps.contains(where: { $0.operations.contains(where: \.needsPieces) })

@@ -21,6 +21,8 @@ extension LoopCache {
         for step in commit.steps {
             for operation in step.operations where operation.needsCollectionLevel {
                 refusal = refusal ?? obstacle(to: operation)
+                // The key's further operations have no other obstacle.
+                if operation.isOfCollection { break }
             }
         }
         if let refusal {
@@ -34,6 +36,7 @@ extension LoopCache {
         let deadline = deadline(after: options.timeout)
         counts.writes += UInt64(commit.steps.count(where: \.isWrite))
         begin(.commit(commit, durability ?? .replicated, through: hold), deadline) { result in
+            self.discardLater(commit)
             switch result {
             case .committed(let outcomes): self.awaitStore(commit, outcomes, options, deadline, completion)
             case .conflict(let key): completion(.conflict(key))
@@ -41,6 +44,13 @@ extension LoopCache {
             case .failed(let failure): completion(.failed(CacheFailure(failure)))
             case .read, .held: invariantFailure("a commit was answered as a read")
             }
+        }
+    }
+
+    /// To free a million operations at once would take most of an election's timeout.
+    private func discardLater(_ commit: CacheTransaction) {
+        for place in commit.steps.indices where commit.steps[place].operations.count > LoopTurns.items {
+            loop.context.budget.turns(on: loop.loop).discard(commit.steps[place].operations)
         }
     }
 
