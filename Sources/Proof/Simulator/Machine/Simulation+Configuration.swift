@@ -95,7 +95,7 @@ extension Simulation {
         if let transactions = swarm.transactions {
             replica.home.holdTime = transactions.holdTime
             replica.home.outcomeDelay = transactions.outcomeDelay
-            replica.home.pieceDelay = transactions.outcomeDelay * 2
+            replica.home.pieceDelay = transactions.pieceDelay
         }
         if let growth = swarm.growth {
             replica.upgradeDelay = growth.upgradeDelay
@@ -113,6 +113,7 @@ extension Simulation {
         if let piece = swarm.piece {
             cache.transactions.entry = piece
             cache.transactions.piece = piece
+            if let delay = swarm.transactions?.pieceDelay { cache.transactions.renewalInterval = delay / 8 }
         }
         // The state releases at once what Redis has, so that most requests need it.
         cache.heldBytes = 0

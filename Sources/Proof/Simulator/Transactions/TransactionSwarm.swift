@@ -36,6 +36,9 @@ struct TransactionSwarm: Sendable {
     /// The relative weights of `ClientJob.Kind`.
     var weights: [UInt64] = [30, 15, 25, 15, 20, 3, 0]
 
+    /// Pieces must outlast the ticks on which they are renewed, or a long transaction could never end.
+    var pieceDelay: Interval { max(outcomeDelay * 2, .milliseconds(200)) }
+
     static func mixed(_ random: inout SeededRandom) -> TransactionSwarm {
         var swarm = TransactionSwarm()
         swarm.clients = 3 + Int(random.below(4))
