@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
+import SynclineRaftCore
 import SynclineReplica
 import Testing
 
@@ -36,6 +37,20 @@ struct HealthWatchTests {
         let all = [(0, 1), (0, 2), (1, 2)]
         #expect(hindrances(links: all, delays: [900, 10, 10]) == [.slow(milliseconds: 900), nil, nil])
         #expect(hindrances(links: all, delays: [900, 400, 300]) == [nil, nil, nil])
+    }
+
+    @Test("a node that has recovered is a better leader than one that is slow now, and fit after a minute")
+    func recovery() {
+        var watch = HealthWatch(node: NodeID(0))
+        watch.connected(NodeID(1), version: PeerFeature.healthReports.version)
+        watch.heard(.vacant, from: NodeID(1))
+        let states = (0...70 as ClosedRange<UInt64>).map { second in
+            let now = Instant.zero + .milliseconds(second * 1_000)
+            _ = watch.tick(delay: .milliseconds(second <= 10 ? 900 : 0), isLoaded: false, now: now)
+            return watch.hindrance
+        }
+        #expect([19, 20, 69, 70].map { states[$0] } == [.slow(milliseconds: 900), .recovering, .recovering, nil])
+        #expect(HealthWatch.Hindrance.recovering.reluctance < HealthWatch.Hindrance.distant.reluctance)
     }
 
     @Test("under load a node is hindered only by delays that its backlog does not explain")

@@ -26,6 +26,8 @@ package struct HealthWatch: Sendable {
         /// Another peer has a link to this one.
         case cutOff(from: NodeID)
         case slow(milliseconds: UInt64)
+        /// It has lately been slow, and leads only in place of a node that is hindered now.
+        case recovering
         /// Another node has fewer slow links.
         case distant
         /// Another node reaches the backing store.
@@ -35,6 +37,7 @@ package struct HealthWatch: Sendable {
             switch self {
             case .cutOff, .cutOffFromRedis: .cutOff
             case .slow, .distant: .slow
+            case .recovering: .asked
             }
         }
     }
@@ -50,6 +53,8 @@ package struct HealthWatch: Sendable {
     private static let slowFactor: UInt64 = 8
     /// A node that leads nothing has less to do, and would at once seem fast again.
     private static let probation = Interval.milliseconds(60_000)
+    /// The part of the probation in which it still counts as slow.
+    private static let recovery = Interval.milliseconds(10_000)
 
     package private(set) var hindrance: Hindrance?
     package private(set) var report = HealthReport()
@@ -61,7 +66,7 @@ package struct HealthWatch: Sendable {
     private var missing: NodeID?
     private var isChanged = false
     private var cutOff: (peer: NodeID, since: Instant)?
-    private var slow: (milliseconds: UInt64, until: Instant)?
+    private var slow: (milliseconds: UInt64, seenAt: Instant)?
     /// The longest delay in each of the last windows, and in the present one.
     private var delays = [UInt64](repeating: 0, count: Self.windows)
     private var longest = Interval.zero
@@ -113,12 +118,13 @@ package struct HealthWatch: Sendable {
             missing = known.lazy.flatMap(\.reached).first { [node, peers] in $0 != node && peers[$0] == nil }
         }
         cutOff = missing.map { ($0, $0 == cutOff?.peer ? cutOff?.since ?? now : now) }
+        if let last = slow?.seenAt, now.since(last) >= Self.probation { slow = nil }
         if lasting >= limit,
             known.count(where: { $0.delay <= lasting / Self.slowFactor }) * 2 > known.count
         {
-            slow = (slow.flatMap { now < $0.until ? $0.milliseconds : nil } ?? lasting, now + Self.probation)
+            slow = (slow?.milliseconds ?? lasting, now)
         }
         if let cutOff, now.since(cutOff.since) >= Self.linkPatience { return .cutOff(from: cutOff.peer) }
-        return slow.flatMap { now < $0.until ? .slow(milliseconds: $0.milliseconds) : nil }
+        return slow.map { now.since($0.seenAt) < Self.recovery ? .slow(milliseconds: $0.milliseconds) : .recovering }
     }
 }

@@ -62,7 +62,8 @@ extension NodeUpkeep {
         for peer in health.tick(delay: context.vitals.takeLongestDelay(), isLoaded: context.vitals.isLoaded, now: now) {
             loop.enqueue(.health(health.report), to: peer)
         }
-        let gravest = links.hindrance == .cutOffFromRedis ? links.hindrance : health.hindrance ?? links.hindrance
+        let areLinksFirst = links.hindrance == .cutOffFromRedis || health.hindrance == .recovering
+        let gravest = areLinksFirst ? links.hindrance ?? health.hindrance : health.hindrance ?? links.hindrance
         // Only a node that is stopping is unable as a whole, and it stays so.
         guard gravest != hindrance, context.vitals.reluctance != .unable else { return }
         hindrance = gravest
@@ -82,6 +83,7 @@ extension NodeUpkeep {
                 "this node hands over its shards, because its loops, disk or commits are far slower than its peers'",
                 metadata: ["delay_ms": "\(milliseconds)"]
             )
+        case .recovering: log.notice("this node has lately been slow, and leads only if the others are worse off")
         case .distant: log.warning("this node hands over its shards, because it has more slow links than a peer")
         case .cutOffFromRedis: log.warning("this node hands over its shards, because only others reach Redis")
         case nil: log.notice("this node is fit to lead again")
