@@ -193,6 +193,8 @@ extension Swarm {
         patience = [1, 2, 8, 8][Int(random.below(4))]
         hasApplication = true
         makeSlowDisksBearable()
+        // One entry for each round trip is less than these clients send, so no cluster could serve them.
+        if maxInflightAppends == 1 { maxBatchBytes = max(maxBatchBytes, 256) }
         hasRedis = random.chance(1, in: 4)
         if hasRedis { faults += [.redisDown, .redisCutOff, .redisEvicts, .redisEvicts, .redisEmptied] }
         faults += [.wrongWallClock, .clocksBehind, .hostPause].filter { _ in random.chance(1, in: 4) }
