@@ -26,7 +26,7 @@ from .members import ADD, COUNT, Command, additions, member
 # The aim is 50 ms, but a longer turn is better than a refusal as long as it costs no election.
 BAR = 1_000
 MILLION = 1_000_000
-NAMES_A_LIMIT = re.compile(r"\d (MiB|members|arguments)")
+NAMES_A_LIMIT = re.compile(r"\d (MiB|members|arguments|bytes of memory)")
 
 
 def loop_time(node: Node) -> float:
@@ -130,7 +130,8 @@ def collection_cases(kind: str, turn: int) -> Iterator[tuple[str, int, Sequence[
     }[kind]
     yield request(whole)
     yield f"{title}: MULTI that reads all", MILLION, transaction([whole.split()])
-    yield f"{title}: script that reads all", MILLION, [("EVAL", "return redis.call(unpack(ARGV))", 0, *whole.split())]
+    reader = "return #redis.call(unpack(ARGV))"
+    yield f"{title}: script that reads all", MILLION, [("EVAL", reader, 0, *whole.split())]
     yield request("COPY large result")
     combinations = {"set": ["SUNION", "SINTER", "SDIFF", "SUNIONSTORE result"],
                     "sorted set": ["ZUNIONSTORE result 2", "ZINTERSTORE result 2"]}.get(kind, [])

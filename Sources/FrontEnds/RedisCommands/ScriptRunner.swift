@@ -116,7 +116,7 @@ final class ScriptRunner: ScriptRun {
         if case .members = command.shape, Self.members(in: result) > Self.maxMembers {
             let text = "a command of a script may return \(Self.maxMembers) members, so scan them instead"
             answer(.failed(Problem(.limit, text)), shape: command.shape)
-        } else if result.weight > CacheService.readBytes {
+        } else if case .reads = result, result.weight > CacheService.readBytes {
             answer(.failed(.tooManyReadBytes), shape: command.shape)
         } else {
             answer(result, shape: command.shape)

@@ -166,6 +166,14 @@ def test_a_script_moves_a_backlog_between_the_shards_of_a_full_store(source, tar
         refused(client("COPY", target, source), "OOM")
 
 
+def test_a_script_reads_a_million_members():
+    with running(1, 1) as (node,):
+        client = node.resp()
+        client.socket.settimeout(120)
+        client.must("RPUSH", "list", *range(1_000_000))
+        same(client("EVAL", "return #redis.call('LRANGE', 'list', 0, -1)", 0), 1_000_000)
+
+
 def test_many_keys_can_be_watched():
     with running(1, 2) as (node,):
         client = node.resp()
