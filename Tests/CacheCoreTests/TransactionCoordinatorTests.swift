@@ -95,6 +95,22 @@ struct CommitCoordinatorTests {
         #expect(desk.sent == "prepare 1")
     }
 
+    @Test("a hold in pieces reads no more than a consistent read, and gives its keys back", arguments: [0, 1])
+    func largestHold(excess: Int) {
+        var desk = Desk {
+            $0.entry.keys = 1
+            $0.consistentReadBytes = 2 * line(1).bytes - excess
+        }
+        desk.begin(.hold(Desk.keys, isClusterWide: true))
+        for _ in Desk.keys {
+            desk.effects.send.removeAll { $0.request == .renew($0.request.id) }
+            desk.answer(.held([line(1)]))
+        }
+        let held = TransactionResult.held(TransactionHold(number: 1), [line(1), line(1)])
+        #expect(desk.results == [excess == 0 ? held : .refused(.tooLarge)])
+        #expect(desk.sent == (excess == 0 ? "" : "release 0, release 1"))
+    }
+
     @Test("a large hold goes in ascending pieces, which shrink for large values and are renewed while it waits")
     func holdInPieces() {
         var desk = Desk {
@@ -205,9 +221,9 @@ struct CommitCoordinatorTests {
         var desk = Desk(.oneKey) { $0.maxCollects = 2 }
         desk.begin(.consistentRead(Desk.keys))
         desk.read(versions: 1, 1, 1, 2, 1, 3)
-        desk.begin(.consistentRead((0..<9).map { CacheKey("\($0)") }))
+        desk.begin(.consistentRead((0..<17).map { CacheKey("\($0)") }))
         let large = LineData(value: Array(repeating: 0, count: CacheLimits.valueBytes), version: .zero)
-        for _ in 0..<9 { desk.complete(.read(large, .shared)) }
+        for _ in 0..<17 { desk.complete(.read(large, .shared)) }
         #expect(desk.results == [.refused(.needsUpgrade), .refused(.tooLarge)])
     }
 

@@ -176,6 +176,18 @@ struct TransactionPieceTests {
         #expect(steps.map { world.state.holds($0.key) } == [!isLost, false, false])
     }
 
+    @Test("an entry of the log is refused the reads that earlier releases refused, although a client is not")
+    func loggedRead() {
+        let long = [UInt8](repeating: 0, count: 4 << 20)
+        var hash = CollectionValue(.hash)
+        let put = CollectionOperation(.hash, .put([Member(name: [1], value: long)], replaces: true))
+        for edit in put.evaluate(on: hash).edits { hash.apply(edit) }
+        let read = CollectionOperation(.hash, .values(of: Array(repeating: [1], count: 17)))
+        #expect(read.evaluate(on: hash).answer.bytes > 64 << 20)
+        let logged = read.change(of: CacheCollection(hash), expiresAt: 0).answer
+        #expect(logged == .collection(.refused(.readTooLong), isChange: false))
+    }
+
     @Test("a command of which only a later part is refused fails its transaction")
     func refusedInPart() {
         let elements = Self.names + [Array(repeating: 0, count: CollectionLimits().memberBytes + 1)]

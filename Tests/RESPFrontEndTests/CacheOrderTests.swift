@@ -265,9 +265,9 @@ struct CacheOrderTests {
     func tooMuch() throws {
         let talk = try CacheTalk()
         talk.cache.store(CacheKey("a"), [UInt8](repeating: 0x61, count: CacheLimits.valueBytes))
-        let all = "MGET " + Array(repeating: "a", count: 9).joined(separator: " ")
+        let all = "MGET " + Array(repeating: "a", count: 17).joined(separator: " ")
         #expect(
-            try talk.say(all) == "-TOOLARGE the values are more than 67108864 bytes together; ask for fewer keys/"
+            try talk.say(all) == "-TOOLARGE the values are more than 134217728 bytes together; ask for fewer keys/"
         )
         #expect(try talk.say("EXISTS a") == ":1/")
     }

@@ -183,7 +183,7 @@ struct ScriptRunTests {
             try run("for i = 0, 4096 do redis.call('set', i, 1) end").hasPrefix("-LIMIT a transaction may have")
         )
         #expect(
-            try run("for i = 1, 20 do redis.call('copy', 'a', i) end").hasPrefix("-LIMIT a transaction may read")
+            try run("for i = 1, 34 do redis.call('copy', 'a', i) end").hasPrefix("-LIMIT a transaction may read")
         )
         let memory = talk.world.services.configuration.budget
         let all = try #require(memory.take(memory.limit))

@@ -171,7 +171,7 @@ struct TransactionTests {
         let large = RESPCommand(bytes: QueuedTransaction.maxBytes)
         #expect(throws: Problem.self) { try QueuedTransaction(slot: 0).append(.set, large, from: budget) }
         talk.cache.store(a, [UInt8](repeating: 0, count: CacheLimits.valueBytes))
-        try talk.say("MULTI|\(String(repeating: "STRLEN a|", count: 18))EXEC")
+        try talk.say("MULTI|\(String(repeating: "STRLEN a|", count: 34))EXEC")
         #expect(try talk.heardLater().hasPrefix("-LIMIT a transaction may read"))
     }
 
@@ -179,7 +179,7 @@ struct TransactionTests {
     func largeRead() throws {
         let talk = try CacheTalk()
         talk.cache.snapshotRefusal = .tooLarge
-        let refusal = "-LIMIT a transaction may read 67108864 bytes of values at once; nothing was done/"
+        let refusal = "-LIMIT a transaction may read 134217728 bytes of values at once; nothing was done/"
         #expect(try talk.say("MULTI|GET a|GET b|EXEC") == opening(2) + refusal)
     }
 

@@ -148,10 +148,27 @@ def test_a_transaction_removes_nothing_that_it_could_not_return_or_copy():
         client = node.resp()
         client.must("HSET", "hash", "field", "x" * 2**22)
         client.must("SADD", "set", "x" * 2**22)
-        for command in (("HMGET", "hash", *["field"] * 17), ("SUNIONSTORE", "all", *["set"] * 17),
+        for command in (("HMGET", "hash", *["field"] * 33), ("SUNIONSTORE", "all", *["set"] * 33),
                         ("SRANDMEMBER", "set", -2**21), ("HSET", "copy", "x" * 2**23, "x" * 100)):
             refused(transaction(client, command, ("DEL", "hash", "set")), "LIMIT")
             same(client("DBSIZE"), 2)
+
+
+def test_what_one_request_can_store_another_can_return_also_at_a_node_without_its_replica():
+    keys, values = range(25), [str(number) * (5 * 10**6 // len(str(number))) for number in range(25)]
+    with running(2, 1, "--replicas", 1, "--cache-store-bytes", "1GiB", "--request-timeout-ms", 60_000) as cluster:
+        clients = [node.resp() for node in cluster]
+        for client in clients:
+            client.socket.settimeout(120)
+        clients[0].must("MSET", *itertools.chain(*zip(keys, values)))
+        clients[0].must("RPUSH", "list", *values)
+        for client in clients:
+            answers = [client.must("MGET", *keys), transaction(client, *[("GET", key) for key in keys]),
+                       client.must("LRANGE", "list", 0, -1),
+                       client.must("EVAL", "return redis.call('LRANGE', 'list', 0, -1)", 0)]
+            same([answer == values for answer in answers], [True] * 4)
+        drained = transaction(clients[1], ("LRANGE", "list", 0, -1), ("DEL", "list"))
+        same([drained == [values, 1], clients[0]("EXISTS", "list")], [True, 0])
 
 
 @pytest.mark.parametrize("source, target", [("ada", "eve"), ("eve", "ada")])

@@ -94,7 +94,7 @@ def test_a_script_gets_no_more_from_a_command_than_a_client_does(node):
     client = node.resp()
     client.must("SET", "large", b"x" * 100_000)
     script = "local keys = {} for i = 1, ARGV[1] do keys[i] = KEYS[1] end return redis.call('MGET', unpack(keys))"
-    assert client("EVAL_RO", script, 1, "large", 7000).startswith("TOOLARGE the values are more than 67108864 bytes")
+    assert client("EVAL_RO", script, 1, "large", 7000).startswith("TOOLARGE the values are more than 134217728 bytes")
     same(client("EVAL_RO", script, 1, "large", 5), ["x" * 100_000] * 5)
 
 

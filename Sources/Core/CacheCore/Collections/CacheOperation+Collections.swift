@@ -54,7 +54,7 @@ extension WritePayload {
 extension CollectionOperation {
     /// - Parameter collection: The key's collection, or nil if the key is absent.
     func change(of collection: CacheCollection?, expiresAt: UInt64) -> CacheChange {
-        let (answer, edits) = evaluate(on: collection?.value)
+        let (answer, edits) = evaluate(on: collection?.value, limits: .logged)
         // The answer has to fit into a message.
         guard answer.bytes <= CollectionLimits().writeBytes else { return CacheChange(.refused(.answerTooLong)) }
         guard !edits.isEmpty else { return CacheChange(.collection(answer, isChange: false)) }

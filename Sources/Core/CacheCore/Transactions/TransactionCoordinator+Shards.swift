@@ -161,7 +161,7 @@ extension TransactionCoordinator {
             job.unheld = ArraySlice(job.cut(part, intoPiecesOf: (count + 3) / 4)) + job.unheld
         case .answer(.held(let values)) where job.isLarge:
             job.collected.bytes += values.reduce(0) { $0 + $1.bytes }
-            guard job.collected.bytes <= TransactionLimits.bytes else { return .refused(.tooLarge) }
+            guard job.collected.bytes <= configuration.consistentReadBytes else { return .refused(.tooLarge) }
             job.deadline = now + job.timeout
             renew(&job, now, &effects)
         case .answer(.held): break

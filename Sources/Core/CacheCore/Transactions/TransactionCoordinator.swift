@@ -13,8 +13,8 @@ package struct TransactionConfiguration: Sendable {
     package var maxCollects: Int = 32
     /// The number of keys that a collect waits for at a time, which bounds the values that are on their way.
     package var window: Int = 64
-    /// The most bytes of values in a consistent read.
-    package var consistentReadBytes = TransactionLimits.consistentReadBytes
+    /// The most bytes of values in a consistent read or a hold.
+    package var consistentReadBytes = TransactionLimits.bytes
     /// The time that a transaction waits for a feature level that is about to begin.
     package var levelWait: Interval = .milliseconds(2_000)
     /// The router tries so long to give keys back. After that the homes free them by themselves.

@@ -152,6 +152,4 @@ package enum TransactionLimits {
     package static let members: Int = 1 << 20
     package static let operations: Int = 1 << 20
     package static let bytes: Int = 128 << 20
-    /// The most bytes that the values of a consistent read may have.
-    package static let consistentReadBytes: Int = 64 << 20
 }

@@ -83,11 +83,18 @@ package struct CollectionLimits: Sendable {
     /// The length of a member's name and value together.
     package var memberBytes = 8 << 20
     package var collectionBytes = 512 << 20
-    package var readBytes = 64 << 20
+    package var readBytes = 128 << 20
     /// The length of a write's answer, and of what one entry stores. The longest member fits.
     package var writeBytes = 8 << 20 + 1 << 10
     /// The members that a long command handles at a time.
     package var batchMembers = 1_024
 
     package init() {}
+
+    /// The limits for applying an entry of the log, which must stay those of the earlier releases.
+    package static var logged: CollectionLimits {
+        var limits = CollectionLimits()
+        limits.readBytes = 64 << 20
+        return limits
+    }
 }

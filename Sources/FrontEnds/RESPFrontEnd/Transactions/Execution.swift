@@ -26,7 +26,7 @@ final class Execution {
     }
 
     /// Once the array has this many bytes, what is answered after the transaction gets an error.
-    static let maxBytes = 2 * CacheService.readBytes
+    static let maxBytes = CacheService.readBytes
 
     /// What the node says about itself is made in one piece and is slow to make, so it has a lower limit.
     static let maxReportBytes = 1 << 20

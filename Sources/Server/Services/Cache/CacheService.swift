@@ -13,7 +13,7 @@ package final class CacheService {
     static let listedKeys = 100_000
     static let listedBytes = 16 << 20
     /// The most bytes of values that one request for several keys returns.
-    package static let readBytes = 64 << 20
+    package static let readBytes = TransactionLimits.bytes
     /// Reads of one request that are in flight together, so that large values do not all arrive at once.
     package static let readWindow = 64
 

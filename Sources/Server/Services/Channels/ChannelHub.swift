@@ -2,6 +2,7 @@
 package import NIOCore
 import Synchronization
 import SynclineAccessCore
+import SynclineCacheCore
 package import SynclinePorts
 package import SynclinePrimitives
 import SynclineScriptCore
@@ -66,6 +67,8 @@ package final class ChannelHub: Sendable {
 
     static let patience = TimeAmount.milliseconds(250)
     static let drainPatience = TimeAmount.seconds(3)
+    /// The messages of one large transaction must not have the others refused.
+    private static let maxWaitingBytes = TransactionLimits.bytes + 16 << 20
 
     package let metrics: CollectionMetrics
     private let peers: (any RelayPeers)?
@@ -155,8 +158,7 @@ package final class ChannelHub: Sendable {
     // MARK: Asking all nodes
 
     func publish(_ message: ChannelMessage, on loop: any EventLoop, completion: @escaping (CacheResult) -> Void) {
-        // One large transaction must not have the others refused.
-        guard state.withLock({ $0.waitingBytes }) <= TransactionRun.maxBytes else {
+        guard state.withLock({ $0.waitingBytes }) <= Self.maxWaitingBytes else {
             return completion(.failed(.busy("too many messages are on their way to other nodes")))
         }
         send([message], on: loop) { completion(.count(UInt64(clamping: $0.counts[0]))) }

@@ -116,7 +116,7 @@ extension Problem {
     ).asOwnLimit
     static let lateTransaction = Problem(CacheFailure.unavailable(reason: "the keys could not be held in time"))
     static func tooManyReadValues(_ budget: RequestBudget) -> Problem {
-        let limit = min(TransactionLimits.consistentReadBytes, budget.limit)
+        let limit = min(TransactionLimits.bytes, budget.limit)
         let text = "a transaction may read \(limit) bytes of values at once; nothing was done"
         return Problem(.tooLarge, text).asOwnLimit
     }

@@ -6,7 +6,7 @@ import SynclineEncryption
 /// The choice of which keys of a transaction the node reads, and whose operations it forwards to their homes.
 struct TransactionPlan {
     /// The most values that a home returns for one transaction, limited because each may have the largest size.
-    static let forwardedValues = CacheService.readBytes / CacheLimits.valueBytes
+    static let forwardedValues = (64 << 20) / CacheLimits.valueBytes
 
     private(set) var read: [CacheKey] = []
     private(set) var forwarded: [CacheKey] = []

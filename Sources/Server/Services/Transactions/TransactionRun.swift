@@ -16,8 +16,8 @@ import SynclineTelemetry
 /// makes these attempts in a convoy, and so does a first attempt on a crowded key.
 final class TransactionRun {
     /// The most bytes that the values that were read and changed, and the results, may have together.
-    /// A script's replies and conditions come on top of what it writes.
-    static let maxBytes = TransactionLimits.bytes + 16 << 20
+    /// A value that is read counts again when it is returned or written, and replies and conditions come on top.
+    static let maxBytes = 2 * TransactionLimits.bytes + 16 << 20
     static let maxAttempts = 256
     /// The number of timeouts that a transaction may take as long as it advances.
     private static let longRun: Int64 = 12
