@@ -192,6 +192,25 @@ struct ScriptRunTests {
         #expect(talk.cache.commits.allSatisfy { !$0.steps.contains(where: \.isWrite) })
     }
 
+    @Test(
+        "a MULTI changes nothing if one of its scripts fails at a limit, and goes on after any other error",
+        arguments: [
+            ("return redis.call('mget', unpack(KEYS))", true), ("return redis.pcall('mget', unpack(KEYS))", true),
+            ("return redis.call('get', 'a') .. 'x'", true), ("redis.pcall('mget', unpack(KEYS)) return 1", false),
+            ("return redis.error_reply('LIMIT of the caller')", false), ("return redis.call('incr', 'a')", false),
+        ]
+    )
+    func limitInTransaction(script: String, isRefused: Bool) throws {
+        let talk = try CacheTalk()
+        talk.cache.store(a, [UInt8](repeating: 0, count: CacheLimits.valueBytes))
+        let call = ["EVAL", script, "17"] + Array(repeating: "a", count: 17)
+        try talk.say("MULTI")
+        _ = try talk.say(call.map { Array($0.utf8) })
+        let answer = try talk.say("DEL a|EXEC") + talk.heardLater()
+        #expect(answer.hasPrefix(isRefused ? "+QUEUED/-LIMIT " : "+QUEUED/*2/"))
+        #expect(try talk.say("EXISTS a") == (isRefused ? ":1/" : ":0/"))
+    }
+
     @Test("a large script waits for room in the budget, and keeps none meanwhile")
     func waitsForRoom() throws {
         let talk = try CacheTalk()

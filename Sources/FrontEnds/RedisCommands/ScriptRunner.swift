@@ -35,6 +35,7 @@ final class ScriptRunner: ScriptRun {
     /// The database, or nil if the script's last SELECT was refused, which `pcall` may have hidden.
     private var database: CacheDatabase?
     private(set) var calls = 0
+    private(set) var exceededLimit: Problem?
 
     init(_ program: ScriptProgram, _ call: ScriptCall, _ host: ScriptHost, _ context: any CommandContext) {
         self.host = host
@@ -86,7 +87,13 @@ final class ScriptRunner: ScriptRun {
     private func fail(_ error: ScriptError, _ overlay: inout TransactionOverlay) -> ScriptReply {
         host.store.metrics.failures.increment()
         overlay.rollBack()
+        noteLimit(in: error.message)
         return .error(error.message)
+    }
+
+    private func noteLimit(in line: String) {
+        guard let word = ["LIMIT ", "TOOLARGE "].first(where: line.hasPrefix) else { return }
+        exceededLimit = Problem(.limit, String(line.dropFirst(word.count)))
     }
 
     private func log(_ level: Int, _ message: String) {
@@ -132,7 +139,9 @@ final class ScriptRunner: ScriptRun {
 
     private func answer(_ result: CacheResult, shape: ReplyShape) {
         pending = nil
-        machine.resume(with: context.encoder.reply(result, shape, isRESP3: machine.respVersion == 3))
+        let reply = context.encoder.reply(result, shape, isRESP3: machine.respVersion == 3)
+        if case .error(let line) = reply { noteLimit(in: line) }
+        machine.resume(with: reply)
     }
 
     /// Answers the command, or returns it if it is one of the cache.

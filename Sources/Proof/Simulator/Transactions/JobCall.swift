@@ -8,6 +8,7 @@ import SynclineServices
 /// One job as a request to the services. It also stands in for Lua, as a script that reads and writes whole values.
 /// All loops of a simulation run on one thread.
 final class JobCall: ScriptRun, @unchecked Sendable {
+    let exceededLimit: Problem? = nil
     /// Its number in the history.
     let number: Int
     /// The number of times that the script has run to its end.

@@ -6,6 +6,8 @@ package import SynclineScriptCore
 package protocol ScriptRun: AnyObject {
     var usedMemory: Int { get }
     var calls: Int { get }
+    /// The limit of Syncline's own that the script or one of its commands has met.
+    var exceededLimit: Problem? { get }
 
     func advance(on overlay: inout TransactionOverlay) -> ScriptProgress
     /// Returns the steps that the interpreter has taken since the last call.

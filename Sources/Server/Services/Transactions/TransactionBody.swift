@@ -150,11 +150,17 @@ final class TransactionBody {
     }
 
     private func add(_ result: CacheResult) {
+        if transaction.requests.count > 1, exceededLimit == nil { exceededLimit = limit(behind: result) }
         endScript()
         resultBytes += result.weight
-        if transaction.requests.count > 1, result.isLimit, exceededLimit == nil { exceededLimit = result }
         results.append(result)
         work += ScriptProgress.stepsPerCall / 10
+    }
+
+    /// A script that has caught the error and answers otherwise has done what its author meant.
+    private func limit(behind result: CacheResult) -> CacheResult? {
+        guard case .scripted(.error) = result else { return result.isLimit ? result : nil }
+        return runningScript?.exceededLimit.map(CacheResult.failed)
     }
 
     // MARK: Long scripts
