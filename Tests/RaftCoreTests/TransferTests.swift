@@ -47,9 +47,8 @@ struct TransferTests {
         #expect(solo.raft.role == .leader && !solo.raft.isTransferring)
     }
 
-    @Test("A leader that has to leave waits 10 s for a backlog that it has sent", arguments: [Reluctance.slow, .asked])
-    func sentBacklog(cause: Reluctance) {
-        var solo = Solo()
+    /// Commits a long backlog slowly. Returns the milliseconds after which node 2 is asked to take over, if it is.
+    private func handOverBacklog(_ solo: inout Solo, cause: Reluctance) -> UInt64? {
         solo.lead()
         for peer in [NodeID(2), NodeID(3)] { _ = solo.step(.peerConnected(peer)) }
         for index in UInt64(2)...200 {
@@ -65,8 +64,34 @@ struct TransferTests {
             for peer in UInt64(2)...3 { _ = solo.acknowledge(peer, index) }
             return solo.step(.tick).messages(to: 2).contains(.timeoutNow(term: Term(1)))
         }
-        #expect(isAsked == (cause == .slow))
-        #expect(solo.now.since(began) >= .milliseconds(10_000))
+        return isAsked ? solo.now.since(began).milliseconds : nil
+    }
+
+    @Test("A leader that has to leave waits 5 s for a backlog that it has sent, and a drained one as long as it takes")
+    func sentBacklog() throws {
+        var slow = Solo()
+        var drained = Solo()
+        let waited = handOverBacklog(&slow, cause: .slow)
+        #expect(try (5_000..<10_000).contains(#require(waited)))
+        #expect(handOverBacklog(&drained, cause: .asked) == nil)
+    }
+
+    @Test("A leader that has left its backlog stands only after 5 s, or after its successor", arguments: [false, true])
+    func standsBack(hasSuccessor: Bool) throws {
+        var solo = Solo()
+        let waited = handOverBacklog(&solo, cause: .slow)
+        try #require(waited != nil)
+        _ = solo.receive(
+            2,
+            .vote(VoteRequest(term: Term(2), lastIndex: LogIndex(60), lastTerm: Term(1), transfer: true))
+        )
+        _ = solo.persist()
+        if hasSuccessor { _ = solo.receive(2, .append(AppendRequest(2, previous: (1, 1)))) }
+        _ = solo.step(.peerDisconnected(NodeID(2)))
+        let deposed = solo.now
+        for _ in 0..<100 where solo.raft.role == .follower { _ = solo.timeout() }
+        #expect(solo.raft.role == .preCandidate)
+        #expect((solo.now.since(deposed) < .milliseconds(5_000)) == hasSuccessor)
     }
 
     @Test("The target starts an election at once, without PreVote, and its votes say that the leader wants it")

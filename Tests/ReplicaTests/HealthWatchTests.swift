@@ -39,6 +39,15 @@ struct HealthWatchTests {
         #expect(hindrances(links: all, delays: [900, 400, 300]) == [nil, nil, nil])
     }
 
+    @Test("beside slow peers a node is hindered from 2 s on, unless load or their own delays explain that")
+    func slowPeers() {
+        let all = [(0, 1), (0, 2), (1, 2)]
+        #expect(hindrances(links: all, delays: [2_100, 800, 800]) == [.slow(milliseconds: 2_100), nil, nil])
+        #expect(hindrances(links: all, delays: [1_900, 400, 400]) == [nil, nil, nil])
+        #expect(hindrances(links: all, delays: [3_000, 1_100, 1_100]) == [nil, nil, nil])
+        #expect(hindrances(links: all, delays: [2_100, 800, 800], isLoaded: true) == [nil, nil, nil])
+    }
+
     @Test("a node that has recovered is a better leader than one that is slow now, and fit after a minute")
     func recovery() {
         var watch = HealthWatch(node: NodeID(0))

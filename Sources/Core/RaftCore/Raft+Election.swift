@@ -78,6 +78,7 @@ extension Raft {
         electionDeadline = drawElectionDeadline(now)
         // The last election has not failed while its vote is still on the way to the disk.
         guard votedAt == nil else { return }
+        guard now >= handover.standsBackUntil || leaderlessTerms == 0 else { return }
         suspicion?.attempts += 1
         role = .preCandidate
         leader = nil
@@ -236,7 +237,7 @@ extension Raft {
         followers.removeAll()
         change = MembershipChange()
         uncommitted = 0
-        handover.ended()
+        handover.left(clock)
         electionDeadline = drawElectionDeadline(clock)
     }
 

@@ -99,7 +99,7 @@ extension Raft {
         _ batch: inout OutgoingBatch,
         _ effects: inout RaftEffects
     ) {
-        while followers[position].next <= log.lastIndex, !handover.withholdsEntries(from: followers[position].id) {
+        while followers[position].next <= log.lastIndex {
             let first = followers[position].next
             let window = min(configuration.maxInflightBytes, first <= commitIndex ? catchUpWindow : .max)
             guard followers[position].hasRoom(maximumBytes: window) else { break }

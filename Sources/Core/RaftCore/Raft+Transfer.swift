@@ -11,8 +11,6 @@ struct Handover: Sendable {
         var commit: LogIndex
         let began: Instant
         var asked = false
-        /// Whether only the target is fed, so that it can win without the whole log.
-        var leavesBacklog = false
     }
 
     /// The pause between two automatic attempts; doubled after each that did not last.
@@ -22,6 +20,10 @@ struct Handover: Sendable {
     private(set) var transfer: Transfer?
     /// Somebody was asked to take over in this term.
     private(set) var timeoutNowSent = false
+    /// Whether that node lacked a part of the log, so that it may lose the election.
+    var leavesBacklog = false
+    /// The moment before which a leader that has left its backlog does not stand. Its longer log would win.
+    var standsBackUntil = Instant.zero
     /// Since when the preferred leader has been fit to lead.
     var preferredFitSince: Instant?
     /// The commit index at the previous check.
@@ -37,6 +39,7 @@ struct Handover: Sendable {
 
     mutating func began(_ now: Instant) {
         (timeoutNowSent, heldUntil, wantedSince, deferred) = (false, .zero, nil, nil)
+        leavesBacklog = false
         ended()
     }
 
@@ -49,9 +52,10 @@ struct Handover: Sendable {
         transfer = Transfer(target: target, deadline: deadline, commit: commit, began: began)
     }
 
-    mutating func leaveBacklog() { transfer?.leavesBacklog = true }
-
-    func withholdsEntries(from node: NodeID) -> Bool { transfer?.leavesBacklog == true && transfer?.target != node }
+    mutating func left(_ now: Instant) {
+        if leavesBacklog { standsBackUntil = now + RaftConfiguration.longestAllowance }
+        ended()
+    }
 
     mutating func asked() {
         transfer?.asked = true
@@ -122,22 +126,20 @@ extension Raft {
         }
         let target = followers[position]
         let keepsUp = transfer.commit < commitIndex && target.match > transfer.commit
-        let mustLeave =
-            reluctance > .asked && mayTakeOver(target)
-            && areQuorum(where: { now.since($0.lastHeard) < configuration.electionMax })
+        let mustLeave = reluctance > .asked && mayTakeOver(target) && canElectAnother(now)
         guard keepsUp || mustLeave else { return }
         startTransfer(to: target, began: transfer.began, now, &effects)
         guard mustLeave, now.since(transfer.began) >= RaftConfiguration.longestAllowance else { return }
         // A slow link may need minutes for the backlog. Those who still want their entries send them to the successor.
-        // If nothing commits any more, or the backlog already waits in the links, even an election that the target
-        // loses is better, since another can then win.
-        let isPatient = keepsUp && now.since(transfer.began) < RaftConfiguration.longestAllowance * 2
-        if isPatient { handover.leaveBacklog() } else { askToTakeOver(target, &effects) }
+        // Even an election that the target loses is better than that wait, since another follower can then win.
+        handover.leavesBacklog = true
+        askToTakeOver(target, &effects)
     }
 
-    /// Whether such followers can elect a leader without this one's vote.
-    private func areQuorum(where isCounted: (Progress) -> Bool) -> Bool {
-        quorum.result { node in followers.contains { $0.id == node && $0.connected && isCounted($0) } } == .won
+    /// Whether the followers that answer can elect a leader without this one's vote.
+    private func canElectAnother(_ now: Instant) -> Bool {
+        let answering = followers.filter { $0.connected && now.since($0.lastHeard) < configuration.electionMax }
+        return quorum.result { node in answering.contains { $0.id == node } } == .won
     }
 
     /// Returns the node that this leader has asked to take over, if the message shows that a newer term has begun.
@@ -163,12 +165,10 @@ extension Raft {
         return now.since(since) >= configuration.electionMax * 3
     }
 
-    /// Asks the target to stand for election once it has the whole log, or enough of it to win.
+    /// Asks the target to stand for election once it has the whole log.
     mutating func continueTransfer(_ effects: inout RaftEffects) {
         guard let transfer = handover.transfer, !transfer.asked, let position = followerPosition(transfer.target),
-            case let match = followers[position].match,
-            match == log.lastIndex
-                || transfer.leavesBacklog && areQuorum(where: { $0.id == transfer.target || $0.next.previous <= match })
+            followers[position].match == log.lastIndex
         else { return }
         askToTakeOver(followers[position], &effects)
     }

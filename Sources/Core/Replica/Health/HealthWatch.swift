@@ -51,6 +51,8 @@ package struct HealthWatch: Sendable {
     /// Clients that keep many large requests under way pile them up at whichever node is behind for a moment.
     private static let slowMillisecondsUnderLoad: UInt64 = 2_000
     private static let slowFactor: UInt64 = 8
+    /// Beside slow peers, that factor is reached only long after requests have begun to time out.
+    private static let grave: (milliseconds: UInt64, factor: UInt64) = (2_000, 4)
     /// A node that leads nothing has less to do, and would at once seem fast again.
     private static let probation = Interval.milliseconds(60_000)
     /// The part of the probation in which it still counts as slow.
@@ -100,7 +102,7 @@ package struct HealthWatch: Sendable {
             (longest, nextWindow) = (.zero, now + Self.window)
         }
         let lasting = delays.min() ?? 0
-        hindrance = judge(lasting, slowFrom: isLoaded ? Self.slowMillisecondsUnderLoad : Self.slowMilliseconds, now)
+        hindrance = judge(lasting, isLoaded: isLoaded, now)
         var next = HealthReport()
         next.reached = peers.keys
         // It is told before it has lasted long, or the first node of a cluster that slows down would seem the only one.
@@ -112,16 +114,16 @@ package struct HealthWatch: Sendable {
         return uninformed
     }
 
-    private mutating func judge(_ lasting: UInt64, slowFrom limit: UInt64, _ now: Instant) -> Hindrance? {
+    private mutating func judge(_ lasting: UInt64, isLoaded: Bool, _ now: Instant) -> Hindrance? {
         let known = reports.filter { peers[$0.key] != nil }.map(\.value)
         if exchange(&isChanged, with: false) {
             missing = known.lazy.flatMap(\.reached).first { [node, peers] in $0 != node && peers[$0] == nil }
         }
         cutOff = missing.map { ($0, $0 == cutOff?.peer ? cutOff?.since ?? now : now) }
         if let last = slow?.seenAt, now.since(last) >= Self.probation { slow = nil }
-        if lasting >= limit,
-            known.count(where: { $0.delay <= lasting / Self.slowFactor }) * 2 > known.count
-        {
+        let limit = isLoaded ? Self.slowMillisecondsUnderLoad : Self.slowMilliseconds
+        let factor = lasting >= Self.grave.milliseconds && !isLoaded ? Self.grave.factor : Self.slowFactor
+        if lasting >= limit, known.count(where: { $0.delay <= lasting / factor }) * 2 > known.count {
             slow = (slow?.milliseconds ?? lasting, now)
         }
         if let cutOff, now.since(cutOff.since) >= Self.linkPatience { return .cutOff(from: cutOff.peer) }
