@@ -17,6 +17,7 @@ from harness import Cluster, eventually, exclusive, fields, run
 
 from .backups import backup
 from .cache import ask, database, pipeline, store
+from .certificates import metric
 from .data_types import contents as typed_contents
 from .data_types import fill_collections
 from .growth import begun
@@ -72,6 +73,7 @@ def fill(cluster, admin):
         fill_fifo(cluster[2], name)
         fill_transactions(cluster[2], name)
         fill_members(three, name)
+        fill_large(cluster[2], name)
         one.must("SET", f"sealed:{name}", f"{SEALED} {name}")
         access[name] = secrets.token_hex(24)
         cluster[0].resp(token=admin).must("TOKEN.CREATE", name, "GRANT", "read cache:key:*",
@@ -153,6 +155,22 @@ def fill_members(client, stage):
         fill_collections(client, name, count)
         for line in MEMBER_CHANGES.replace("@", name).replace("\n", "|").split("|"):
             client.must(*line.split())
+
+
+def fill_large(node, stage):
+    """Logs pieces, and each mark of a step: for freed bytes, for a first write that removes, and for held keys."""
+    client, rival = node.resp(), node.resp()
+    source, target, gate = (f"{letter}:members:{stage}:large" for letter in "abg")
+    client.must("SADD", source, *range(9_000))
+    client.must("RENAME", source, target)
+    client.must("EVAL", "redis.call('SREM', KEYS[2], 0) return redis.call('SADD', KEYS[1], 0)", 2, source, target)
+    slow = """redis.call('GET', KEYS[2]) for _ = 1, 5e6 do end
+    redis.call('SET', KEYS[2], 0) return redis.call('SADD', KEYS[1], 'held')"""
+    conflicts = metric(node, "script_conflicts_total")
+    client.send("EVAL", slow, 2, source, gate)
+    eventually("the script has lost once, and so holds its keys",
+               lambda: rival.must("INCR", gate) and metric(node, "script_conflicts_total") > conflicts)
+    assert client.reply() == 1
 
 
 def fill_commits(client, prefix):
