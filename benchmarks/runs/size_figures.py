@@ -6,6 +6,7 @@ The last part needs the right to make a control group.
 
 import argparse
 import contextlib
+import itertools
 import sys
 import threading
 import time
@@ -75,22 +76,29 @@ def longest_wait(node: Node, command: Command, until: Callable[[], bool]) -> tup
     return longest, held
 
 
-def role_changes(cluster: Cluster) -> int:
-    return sum(node.log().count("role changed") for node in cluster)
+def disturbances(cluster: Cluster) -> float:
+    return float(sum(node.log().count("role changed") + metric(node, "cache_lease_losses_total") for node in cluster))
 
 
 def largest() -> None:
-    commands = transaction([("SET", f"key:{number}", "x" * 1_300) for number in range(100_000)])
-    for shards in 1, 16:
+    requests: dict[str, Sequence[Command]] = {
+        "100,000 keys and 124 MiB": transaction([("SET", f"key:{number}", "x" * 1_300) for number in range(100_000)]),
+        "SADD of a million members": [("SADD", "set", *range(1_000_000))],
+    }
+    for (name, commands), shards in itertools.product(requests.items(), (1, 16)):
         with running(3, "--shards", shards) as cluster, ThreadPoolExecutor() as pool:
-            elections = role_changes(cluster)
+            before = disturbances(cluster)
+            cluster[0].resp().must("SESSION.OPEN", "ID", "other", "TTL", 3_000)
             began = time.monotonic()
             work = pool.submit(pipeline, cluster[0], commands)
+            # A renewal fails if the session has expired.
+            renewals = pool.submit(longest_wait, cluster[0], ("SESSION.RENEW", "other"), work.done)
             longest, _ = longest_wait(cluster[0], ("GET", "other"), work.done)
             work.result()
-            report(f"seconds for 100,000 keys and 124 MiB in {shards} shards", time.monotonic() - began)
+            renewals.result()
+            report(f"seconds for {name} in {shards} shards", time.monotonic() - began)
             report("ms that another key's reader waited at most", longest)
-            report("changes of role meanwhile", role_changes(cluster) - elections, 0)
+            report("changes of role and lost cache leases meanwhile", disturbances(cluster) - before, 0)
 
 
 def high_water(node: Node) -> int:
