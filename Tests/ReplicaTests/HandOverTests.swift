@@ -35,6 +35,19 @@ struct HandOverTests {
         #expect(try !hasSession)
     }
 
+    @Test("a leader whose machine was paused tells its time until a possible successor has heard it")
+    mutating func timeAfterPause() {
+        trio.deaf = successor
+        trio.step(leader, .paused)
+        trio.pass(500)
+        trio.deaf = nil
+        let before = trio.readings[successor]
+        trio.pass(300)
+        let told = trio.readings[successor]
+        trio.pass(3_000)
+        #expect(told > before && trio.readings[successor] == told)
+    }
+
     @Test("a session that runs out during a transfer which fails ends as soon as that is given up")
     mutating func failedTransfer() throws {
         trio.isLost = { message, _ in if case .timeoutNow = message { true } else { false } }

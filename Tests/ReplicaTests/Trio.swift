@@ -13,6 +13,9 @@ struct Trio {
     var cutOff: Int?
     /// The messages that never arrive, by the place that they are sent to.
     var isLost: (RaftMessage, Int) -> Bool = { _, _ in false }
+    /// The place whose notes never arrive, and the number of clock readings that have arrived at each.
+    var deaf: Int?
+    var readings = [0, 0, 0]
     var now = Instant.zero
     var answers = 0
     /// The events that each replica has reported.
@@ -50,7 +53,8 @@ struct Trio {
                 events[place] += due.events
                 queueEvents[place] += due.queueEvents
                 if let mark = due.persistMark { step(place, .persisted(mark: mark)) }
-                for (node, note) in due.notes where Int(node.rawValue) - 1 != cutOff {
+                for (node, note) in due.notes where ![cutOff, deaf].contains(Int(node.rawValue) - 1) {
+                    if case .question = note { readings[Int(node.rawValue) - 1] += 1 }
                     step(Int(node.rawValue) - 1, .note(from: NodeID(UInt64(place + 1)), note))
                 }
                 for envelope in due.sendNow + due.sendAfterPersist where Int(envelope.to.rawValue) - 1 != cutOff {

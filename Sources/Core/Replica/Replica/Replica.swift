@@ -156,8 +156,7 @@ package struct Replica: Sendable {
 
     private mutating func wakeFromPause(_ now: Instant, _ effects: inout ReplicaEffects) {
         leadership.home.membership(CacheView(), own: nil, leaseEnd: .zero, now: now, into: &leadership.homeEffects)
-        // The others' clocks have gone on. A leader's time counts, so they must be set back to it.
-        if time.isSettled { time.nextQuestion = .zero } else { clock.term = .zero }
+        mendTimeAfterPause(now)
         drive(.paused, now, &effects)
     }
 

@@ -16,6 +16,8 @@ struct TermTime: Sendable {
     /// An entry about the date that was proposed before this is still awaited.
     var dateRetry = Instant.zero
     var nextQuestion = Instant.zero
+    /// The members that have answered no question since this leader's machine was paused. Their time is ahead.
+    var untold: (nodes: [NodeID], since: Instant) = ([], .zero)
 }
 
 /// A leader's decision about time that an operator should hear of.
@@ -30,6 +32,7 @@ package enum TimeNotice: Sendable, Equatable {
 /// Keeps cluster time running across leaders and outages, and passes on what is left of leases.
 extension Replica {
     private static let dateRetryInterval = Interval.milliseconds(1_000)
+    private static let untoldRetryInterval = Interval.milliseconds(100)
     /// By how many milliseconds the calendar may be wrong.
     private static let dateTolerance: UInt64 = 100
     /// An outage is counted this much too short, so that the calendar's error makes nothing early.
@@ -144,8 +147,18 @@ extension Replica {
 
     // MARK: Notes
 
+    /// The others' clocks have gone on. A leader's time counts, so they must be set back to it.
+    mutating func mendTimeAfterPause(_ now: Instant) {
+        guard time.isSettled else { return clock.term = .zero }
+        time.untold = (raft.membership.members.map(\.node).filter { $0 != configuration.raft.id }, now)
+        time.nextQuestion = .zero
+    }
+
     mutating func askClocks(_ now: Instant, _ effects: inout ReplicaEffects) {
-        time.nextQuestion = now + ClusterClock.interval
+        let isUrgent = raft.membership.members.contains {
+            time.untold.nodes.contains($0.node) && supports(.rules(.third), at: $0.node)
+        }
+        time.nextQuestion = now + (isUrgent ? Self.untoldRetryInterval : ClusterClock.interval)
         let question = ReplicaNote.question(clock.reading(isSource: time.isSettled, now: now))
         for member in raft.membership.members { send(question, to: member.node, &effects) }
     }
@@ -162,6 +175,7 @@ extension Replica {
         case .answer(let reading, let asked):
             if !time.isSettled { clock.learn(reading, now: now) }
             clock.note(date: reading.date, of: node, asked: Instant(nanoseconds: asked), now: now)
+            if asked >= time.untold.since.nanoseconds { time.untold.nodes.removeAll { $0 == node } }
         case .handOver(let term, let rests):
             guard term == raft.term, !isPlanted("wholeTimeAgain") else { return }
             if isLeading { shortenLeases(to: rests, now) } else { leadership.handedOver = (term, rests) }
