@@ -32,17 +32,16 @@ struct TransactionPieces: Sendable {
         var taken = EntrySize()
         sent = []
         while key < places.count {
-            let whole = steps[places[key]]
-            let share = whole.operations.dropFirst(operation).first?.part(from: member, within: size)
-            let beginsStep = sent.last?.place != places[key]
-            var head = whole
-            head.operations = []
-            if operation > 0 || member > 0 { head.condition = .always }
-            if beginsStep { taken.add(head) }
+            let operations = steps[places[key]].operations
+            let share = operation < operations.count ? operations[operation].part(from: member, within: size) : nil
+            var head = sent.last?.place == places[key] ? nil : steps[places[key]]
+            head?.operations = []
+            if operation > 0 || member > 0 { head?.condition = .always }
+            if let head { taken.add(head) }
             if let share { taken.add(share.operation) }
             // A home takes a key only with its first piece, so that one must show that the key is written.
-            if !taken.fits(size), let last = piece.last, beginsStep || cutsSteps && last.isWrite { break }
-            if beginsStep {
+            if !taken.fits(size), let last = piece.last, head != nil || cutsSteps && last.isWrite { break }
+            if let head {
                 piece.append(head)
                 sent.append((places[key], []))
             }
@@ -52,7 +51,7 @@ struct TransactionPieces: Sendable {
             }
             member = share?.next ?? 0
             if member == 0 { operation += 1 }
-            guard operation >= whole.operations.count else { continue }
+            guard operation >= operations.count else { continue }
             key += 1
             operation = 0
         }

@@ -38,8 +38,8 @@ extension StreamID: ByteCodable {
 
 /// The fields and values of a stream's entry, as one member's value.
 package enum StreamFields {
-    package static func pack(_ words: some Sequence<[UInt8]>) -> [UInt8] {
-        var writer = ByteWriter()
+    package static func pack(_ words: ArraySlice<[UInt8]>) -> [UInt8] {
+        var writer = ByteWriter(capacity: words.reduce(0) { $0 + $1.count + 1 })
         for word in words { writer.blob(word) }
         return writer.bytes
     }

@@ -193,6 +193,7 @@ extension Command {
 extension Words {
     fileprivate enum Order { case rank, score, name }
 
+    private static let exclusiveOptions: ScoreOptions = [.onlyNew, .onlyGreater, .onlyLess]
     private static let scoreOptions: KeyValuePairs<StaticString, ScoreOptions> = [
         "NX": .onlyNew, "XX": .onlyExisting, "GT": .onlyGreater, "LT": .onlyLess, "CH": .countsChanged,
         "INCR": .increments,
@@ -202,10 +203,10 @@ extension Words {
         var options = options
         while let option = Self.scoreOptions.first(where: { take($0.key) }) { options.insert(option.value) }
         guard !isEmpty, rest.count.isMultiple(of: 2) else { throw .syntax }
-        guard !options.contains([.onlyNew, .onlyExisting]) else {
+        guard !options.contains(.onlyNew) || !options.contains(.onlyExisting) else {
             throw RedisError("XX and NX options at the same time are not compatible")
         }
-        guard options.intersection([.onlyNew, .onlyGreater, .onlyLess]).rawValue.nonzeroBitCount <= 1 else {
+        guard options.intersection(Self.exclusiveOptions).rawValue.nonzeroBitCount <= 1 else {
             throw RedisError("GT, LT, and/or NX options at the same time are not compatible")
         }
         guard !options.contains(.increments) || rest.count == 2 else {

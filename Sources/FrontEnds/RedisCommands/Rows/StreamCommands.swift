@@ -121,7 +121,7 @@ extension Words {
         let id = try newID()
         guard !isEmpty, rest.count.isMultiple(of: 2) else { throw wrongNumber }
         guard id != .exactly(.zero) else { throw RedisError("The ID specified in XADD must be greater than 0-0") }
-        return .append(fields: StreamFields.pack(try all()), id: id, trims: trim, creates: creates)
+        return .append(fields: StreamFields.pack(try all()[...]), id: id, trims: trim, creates: creates)
     }
 
     private mutating func newID() throws(RedisError) -> NewStreamID {
