@@ -113,6 +113,26 @@ struct ScriptRunTests {
         #expect(talk.cache.commits.map(\.steps.count) == [500])
     }
 
+    @Test("a transaction of many short scripts is confirmed on its way only while it has few keys and holds none")
+    func manyScripts() throws {
+        // The long text makes the transaction pause after every few scripts.
+        let script = "string.rep('x', 20000) return redis.call('incr', 'job:' .. redis.call('incr', KEYS[1]))"
+        let count = 2 * LoopTurns.items
+        for isOvertaken in [false, true] {
+            let talk = try CacheTalk()
+            try talk.say("MULTI")
+            for _ in 0..<count { try talk.say(words: "EVAL", script, "1", "a") }
+            talk.cache.beforeCommit = { [a, unowned cache = talk.cache] in
+                if isOvertaken, cache.commits.isEmpty { cache.store(a, Array("0".utf8)) }
+            }
+            try talk.say("EXEC")
+            #expect(try talk.heardLater().hasSuffix("*\(count)/" + String(repeating: ":1/", count: count)))
+            let confirmed = talk.cache.commits.dropLast().map(\.steps.count)
+            #expect(isOvertaken ? confirmed.count == 1 : confirmed.count > 1)
+            #expect(confirmed.allSatisfy { $0 <= LoopTurns.items })
+        }
+    }
+
     @Test("a script that reads many undeclared keys peeks at them, and its commit confirms them all")
     func longRead() throws {
         let talk = try CacheTalk()

@@ -24,8 +24,9 @@ final class LoneAttempt {
     private var isOneMoment = true
     private var pausesSinceConfirmation = 0
     private let earlierSlices: Int
-    /// The body's progress at the last pause.
+    /// The body's progress at the last pause, and the requests that had ended by then.
     private var progress: Int
+    private var endedRequests = 0
 
     init(of run: TransactionRun) {
         self.run = run
@@ -193,6 +194,11 @@ final class LoneAttempt {
         run.convoys = nil
         body.pause()
         if exchange(&progress, with: body.progress) != body.progress || runner.overlay.isWithinRequest { advance() }
+        // A script that has ended was in no endless loop. Confirming a few keys still pays, to find a conflict early.
+        let hasEndedRequest = exchange(&endedRequests, with: body.results.count) != body.results.count
+        if hasEndedRequest, runner.isHolding || runner.overlay.lines.count > LoopTurns.items {
+            pausesSinceConfirmation = 0
+        }
         service.turns.take { [self] in
             if body.isKilled { return perform() }
             // A script that has seen keys of different moments may be in a loop that it would never enter otherwise.
