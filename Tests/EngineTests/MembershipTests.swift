@@ -37,6 +37,24 @@ import Testing
         #expect(hosts(&book, after: "newer:1", 5) == ["newer", "given"])
     }
 
+    @Test("a node that has moved before it could register is found, also once it has registered")
+    func movedEarly() throws {
+        var map = ClusterMap(nodes: [ClusterNode(name: "a")], placement: [[id]], replicas: 1).begun()
+        map.level = ClusterMap.newestLevel
+        let configured = [PeerAddress(name: "a", host: "given", port: 1)]
+        for (incarnation, expected) in [(1, ["given"]), (2, ["told", "given"])] as [(UInt64, [String])] {
+            var book = AddressBook(configured: configured)
+            _ = book.note(.init(name: "a", incarnation: incarnation, address: "told:1", mapVersion: 1), of: id)
+            #expect(book.peers(in: map).map(\.host) == expected)
+            var registration = Registration()
+            registration.peerAddress = "told:1"
+            registration.incarnation = incarnation
+            var state = ClusterState(map: map)
+            _ = state.apply(.register(id, registration), stamp: 0) { _ in false }
+            #expect(book.peers(in: try #require(state.map)).map(\.host) == expected)
+        }
+    }
+
     @Test("a stranger is dialled only while its map is newer")
     func strangers() {
         var (book, map) = (AddressBook(configured: []), map())

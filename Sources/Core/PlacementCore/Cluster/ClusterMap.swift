@@ -106,6 +106,14 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
         return place + 1 < nodes.count && nodes[place + 1].name == name ? "\(name)/\(nodes[place].generation)" : name
     }
 
+    /// Whether a node that tells this address may have left that of its first start. If it was started again before it
+    /// had registered, there is no address to compare with, and from feature level 7 on it counts as moved.
+    package func mayHaveMoved(_ node: ClusterNode, to address: String, incarnation: UInt64) -> Bool {
+        guard !node.hasMoved else { return true }
+        guard node.registration.incarnation == 0 else { return address != node.registration.peerAddress }
+        return level >= Self.pieceLevel && incarnation > 1
+    }
+
     package var activeCount: Int { nodes.count { $0.state == .active } }
 
     /// Whether no shard needs anything of the node.

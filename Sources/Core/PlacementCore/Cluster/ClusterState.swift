@@ -134,9 +134,10 @@ private struct MapEdit {
     }
 
     private mutating func register(_ place: Int, _ registration: Registration) throws(Refusal) {
-        let old = map.nodes[place].registration
-        guard registration.isValid, registration.incarnation > old.incarnation else { return }
-        if old.incarnation > 0, old.peerAddress != registration.peerAddress { map.nodes[place].hasMoved = true }
+        let old = map.nodes[place]
+        guard registration.isValid, registration.incarnation > old.registration.incarnation else { return }
+        let hasMoved = map.mayHaveMoved(old, to: registration.peerAddress, incarnation: registration.incarnation)
+        map.nodes[place].hasMoved = hasMoved
         map.nodes[place].registration = registration
     }
 

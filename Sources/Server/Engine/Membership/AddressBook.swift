@@ -35,18 +35,18 @@ struct AddressBook {
         let members = Set(map.nodes.map(\.id))
         announced = announced.filter { members.contains($0.key) || $0.value.mapVersion > map.version }
         let strangers = announced.filter { !members.contains($0.key) }.sorted { $0.key < $1.key }
-        return map.nodes.flatMap(addresses)
+        return map.nodes.flatMap { addresses(of: $0, in: map) }
             + strangers.compactMap { Self.peer($0.key, $0.value.name, $0.value.address) }
     }
 
     /// An entry of `peers` may be the only way that leads there from here, so it stands until the node has moved.
-    private func addresses(of node: ClusterNode) -> [PeerAddress] {
+    private func addresses(of node: ClusterNode, in map: ClusterMap) -> [PeerAddress] {
         let logged = node.registration
-        let newer = announced[node.id].flatMap { $0.incarnation >= logged.incarnation ? $0.address : nil }
-        let own = Self.peer(node.id, node.name, newer ?? logged.peerAddress).map { [$0] } ?? []
+        let newer = announced[node.id].flatMap { $0.incarnation >= logged.incarnation ? $0 : nil }
+        let own = Self.peer(node.id, node.name, newer?.address ?? logged.peerAddress).map { [$0] } ?? []
         guard let entry = configured.first(where: { $0.name == node.name }) else { return own }
         let given = PeerAddress(id: node.id, name: node.name, host: entry.host, port: entry.port)
-        let hasMoved = node.hasMoved || (logged.incarnation > 0 && newer ?? logged.peerAddress != logged.peerAddress)
+        let hasMoved = newer.map { map.mayHaveMoved(node, to: $0.address, incarnation: $0.incarnation) } ?? node.hasMoved
         return hasMoved && own != [given] ? own + [given] : [given]
     }
 
