@@ -46,7 +46,7 @@ final class LogWriter: Sendable {
     func write(_ operations: [ShardPersist], batch: UInt64, for loop: ShardLoop) {
         let records = operations.reduce(0) { $0 + $1.operations.count }
         metrics.records.increment(by: records)
-        if hasOneLoop, isFast, SyncPlan.isSmall(operations) {
+        if hasOneLoop, board.lastSyncNanoseconds < SyncPlan.loopNanoseconds, SyncPlan.isSmall(operations) {
             switch thread.writeHere(operations) {
             case .success: return loop.batchIsDurable(batch)
             case .failure(let error): return onFailure(error)
@@ -72,10 +72,12 @@ final class LogWriter: Sendable {
 ///
 /// On the loop nothing is woken and nothing handed over, but the loop pauses: right for the few small entries of a
 /// quiet cluster, whose next step waits for this sync anyway. With more of them there is other work to do meanwhile,
-/// and heartbeats must not wait for large ones or for a slow disk.
+/// and heartbeats and cached reads must not wait for large ones or for a slow disk.
 enum SyncPlan {
     static let maxEntries = 4
     static let maxBytes = 64 << 10
+    /// The longest sync that the loop makes itself, and that for which a turn waits to gather a larger batch.
+    static let loopNanoseconds: UInt64 = 500_000
     static let slowNanoseconds: UInt64 = 2_000_000
 
     static func isSmall(_ operations: [ShardPersist]) -> Bool {
