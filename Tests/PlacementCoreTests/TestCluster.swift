@@ -14,6 +14,8 @@ struct TestCluster {
     var movesEnd = true
     /// The zone that each node reports.
     var zones: [String: Zone] = [:]
+    /// The writes a second that each node reports.
+    var writes: [String: UInt32] = [:]
 
     init(nodes: Int = 3, shards: Int = 16, replicas: Int = 3) throws {
         let names = (0..<nodes).map { "node-\($0)" }
@@ -71,6 +73,7 @@ struct TestCluster {
                     node.registration, !full.contains(node.name), true
                 )
                 report.zone = zones[node.name]
+                report.cacheWrites = writes[node.name] ?? 0
                 for shard in map.shardIDs where movesEnd && !map[shard].isSettled && map[shard].holders[0] == node.id {
                     report.moves.append(MoveReport(shard: shard, version: map[shard].version))
                     report.moves[report.moves.count - 1].isComplete = true

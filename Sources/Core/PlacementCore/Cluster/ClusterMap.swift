@@ -89,6 +89,9 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
 
     package var shardIDs: [ShardID] { shards.indices.map { ShardID(UInt16($0)) } }
 
+    /// The shard that has all keys of the cache, or nil if they are spread.
+    package var keyShard: ShardID? { shards.count == 1 ? .system : nil }
+
     /// For each shard, the nodes that may lead it: the holders, and then those who are leaving.
     package var placement: [[NodeID]] { shards.map { $0.holders + $0.leaving } }
 

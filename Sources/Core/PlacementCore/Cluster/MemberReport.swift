@@ -16,13 +16,20 @@ package struct MemberReport: FieldList, Sendable, Equatable {
     package var isDone: Bool = false
     /// The shards that the node leads and that its map does not show as settled.
     package var moves: [MoveReport] = []
+    /// The writes of its cache's clients since its last report. Only a node that knows feature level 7 may be sent any.
+    package var cacheWrites: UInt32 = 0
 
     package init() {}
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
         try coder.field(&mapVersion)
         try coder.field(&registration)
-        try coder.field(&hasRoom)
+        // The byte of the flag also says whether writes follow, so that a report without them has its older bytes.
+        var bits: UInt8 = (hasRoom ? 1 : 0) | (cacheWrites > 0 ? 2 : 0)
+        try coder.byte(&bits)
+        try coder.require(bits <= 3, "flag")
+        hasRoom = bits & 1 == 1
+        if bits >= 2 { try coder.number(&cacheWrites) }
         try coder.flag(&isDone, andZone: &zone)
         try coder.field(&moves)
     }

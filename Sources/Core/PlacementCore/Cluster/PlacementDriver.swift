@@ -38,17 +38,23 @@ package struct PlacementDriver: Sendable {
     /// By the map these nodes may be voters of a shard that has not settled, but its leader has failed to fill them.
     var outsiders = OrderedMap<ShardID, [NodeID]>()
     private var nextReminder = Instant.zero
+    private var writers: WriterWatch
     #if PLANTED_BUGS
         package var plantedBug: PlantedClusterBug?
     #endif
 
-    package init(timing: Timing = Timing(), now: Instant) { (self.timing, began) = (timing, now) }
+    package init(timing: Timing = Timing(), now: Instant) {
+        self.timing = timing
+        began = now
+        writers = WriterWatch(now: now)
+    }
 
     package mutating func heard(_ report: MemberReport, from node: NodeID, _ map: ClusterMap, now: Instant) {
         guard let known = map.node(node), report.registration.incarnation >= known.registration.incarnation else {
             return
         }
         contacts[node] = Contact(heardAt: now, report: report, avoidedUntil: contacts[node]?.avoidedUntil ?? .zero)
+        if map.keyShard != nil { writers.note(report.cacheWrites, of: node) }
         // The room comes back when the replica is called off, and the next one would fill it again.
         if !report.hasRoom, map.shards.contains(where: { $0.arriving.contains(node) }) { avoid(node, now) }
         for move in report.moves where Int(move.shard.rawValue) < map.shards.count {
@@ -68,7 +74,10 @@ package struct PlacementDriver: Sendable {
     }
 
     /// What a node has said may not hold once its link is gone.
-    package mutating func lost(_ node: NodeID) { contacts.modify(node) { $0.report = nil } }
+    package mutating func lost(_ node: NodeID) {
+        contacts.modify(node) { $0.report = nil }
+        writers.lost(node)
+    }
 
     /// Returns what to propose. It is due again only after all of that has been applied.
     ///
@@ -96,8 +105,20 @@ package struct PlacementDriver: Sendable {
         }
         if map.commonLevel > map.level, map.awaitedForUpgrade.isEmpty { commands.append(.raise(level: map.level + 1)) }
         guard commands.isEmpty else { return commands }
+        if let command = followWriters(map, now) { return [command] }
         let isInformed = map.nodes.allSatisfy { $0.state == .down || contacts[$0.id]?.report != nil }
         return isInformed || now.since(began) >= timing.warmUp ? placements(map, stamp: stamp, now) : []
+    }
+
+    /// Only the preference changes, so a node that is drained or unhealthy still does not lead.
+    private mutating func followWriters(_ map: ClusterMap, _ now: Instant) -> ClusterCommand? {
+        guard let id = map.keyShard, case let shard = map[id],
+            let node = writers.successor(of: shard.holders.first, now: now),
+            map[.moves] > 0, shard.isSettled, shard.holders.contains(node), map.node(node)?.state == .active
+        else { return nil }
+        // The old plan would put the former leader back.
+        plan = nil
+        return .place(id, after: shard.version, holders: [node] + shard.holders.filter { $0 != node })
     }
 
     /// Returns once a second the nodes that have not said that they know this map.

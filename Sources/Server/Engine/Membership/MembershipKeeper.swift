@@ -27,6 +27,7 @@ package final class MembershipKeeper {
     private var broadcast = (version: UInt64(0), next: Instant.zero)
     private var nextReport = Instant.zero
     private var reportedMoves: [MoveReport] = []
+    private var reportedWrites: UInt64 = 0
     /// The node has given up everything, and waits to be removed.
     package var isDone = false { didSet { nextReport = .zero } }
 
@@ -178,11 +179,16 @@ package final class MembershipKeeper {
             loop.map.version, registration, context.configuration.zone
         )
         (report.hasRoom, report.isDone, report.moves) = (hasRoom, isDone, moves)
+        let writes = UInt32(
+            clamping: loop.cache.counts.writes - exchange(&reportedWrites, with: loop.cache.counts.writes)
+        )
+        report.cacheWrites = writes
         reportedMoves = moves
         nextReport = now + context.configuration.reportInterval
         loop.step(.system, .cluster(.report(from: context.node, report)))
         for node in loop.map[.system].holders + loop.map[.system].leaving {
             report.zone = loop.peerVersions.supports(.zones, at: node) ? context.configuration.zone : nil
+            report.cacheWrites = loop.peerVersions.supports(.writeReports, at: node) ? writes : 0
             send(.report(report), to: node)
         }
     }
