@@ -177,7 +177,7 @@ stall-figures: $(BUILT) ## Measure how long the largest requests keep a loop fro
 	@scripts/setup.sh python
 	@$(RUN).stall_run $(ARGS)
 
-growth-figures: $(BUILT) ## Measure scaling, restart, replace and idle, or some of them (ARGS=idle).
+growth-figures: $(BUILT) ## Measure scaling, restart, failover, replace and idle, or some of them (ARGS=idle).
 	@scripts/setup.sh python
 	@$(RUN).growth_figures $(ARGS)
 

@@ -61,6 +61,20 @@ extension SmallWorldPlan {
             $0.budget.takeovers = 1
             $0.opening = [.lapse(node: 1), .remove(node: 1), .learn(node: 2), .takeOver(node: 2, kept: 1)]
         },
+        SmallWorldPlan("a home serves on after its removal", [.init(1, [.read, .read]), .init(2, [.set("a")])]) {
+            $0.budget.lapses = 1
+            $0.budget.removals = 1
+            $0.budget.takeovers = 1
+            $0.opening = [.lapse(node: 0), .remove(node: 0)]
+        },
+        SmallWorldPlan("a newcomer beside a removed home", [.init(1, [.read, .read]), .init(2, [.set("a")])]) {
+            $0.members = [0, 1]
+            $0.budget.lapses = 1
+            $0.budget.removals = 1
+            $0.budget.takeovers = 1
+            $0.budget.joins = 1
+            $0.opening = [.lapse(node: 0), .remove(node: 0), .join(node: 2), .grant(node: 2)]
+        },
         SmallWorldPlan("a newcomer that is the home", [.init(2, [.read]), .init(1, [.set("a")])]) {
             $0.members = [0, 1]
             $0.budget.takeovers = 2

@@ -312,7 +312,7 @@ extension SmallWorld {
         if case .write(let key, let write) = request {
             if let response = replica.answers[write.id] {
                 return onHome(home) { machine, context, effects in
-                    machine.replay(member, key, write, response, now: context.now, into: &effects)
+                    machine.replay(member, key, write, response, into: &effects)
                 }
             }
             if write.id.number < replica.floors[write.id.origin] ?? 0 { return }

@@ -12,7 +12,7 @@ struct RenewalTests {
         let view = CacheView()
         let renewals: [RoutedReply] = [
             .answer(.lock(.renewed(milliseconds: 1))), .answer(.queue(QueueAnswer(.renewed(milliseconds: 1)))),
-            .answer(.cache(.lease(isGranted: true, view))),
+            .answer(.cache(.lease(.long, view))),
         ]
         let known = renewals.map(\.isRenewal)
         #expect(known == [true, true, true])

@@ -92,6 +92,7 @@ struct SearchPlan: CustomTestStringConvertible {
                 .cacheSuspected, .cacheEvicted, .cacheNotDone, .cacheUnknown,
             ]
         ),
+        Self("short-leases", seeds: 10, reaches: [.cacheHit, .cacheRemovedEarly, .cacheLeaseLost]),
         Self("cache", seeds: 20, reaches: [.cacheHit, .cacheExpired, .cacheEvicted]),
         Self("host-pause", seeds: 20, reaches: [.cacheHit, .cacheLeaseLost, .leaderDeposed]),
         Self("cache-volatile", seeds: 10, reaches: [.cacheSilentWrite, .cacheSynchronised]),

@@ -32,7 +32,7 @@ struct ReleasedFormatTests {
     ]
     private let responses: [Response] = [
         .queue(QueueAnswer(.page([], next: MessageID(rawValue: 3)), contents: [nil, StoredMessage(bytes: [0, 0])])),
-        .queue(QueueAnswer(.refused(.lanes(2)))), .cache(.lease(isGranted: true, view)), .cache(.count(3)),
+        .queue(QueueAnswer(.refused(.lanes(2)))), .cache(.lease(.long, view)), .cache(.count(3)),
         .cache(.page([key], next: 2)), .cache(.done),
     ]
     private let commands: [ShardCommand] = [
@@ -49,7 +49,7 @@ struct ReleasedFormatTests {
         #expect(formatPin(Samples.records, LogRecord.encode, LogRecord.init(decoding:)) == "2a7820bc e3d6d5e3")
         #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "9d5b096 e633cf94")
         #expect(formatPin(requests, Request.encode, Request.init(decoding:)) == "efa52817 9592c959")
-        #expect(formatPin(responses, Response.encode, Response.init(decoding:)) == "7ee5b0eb cfcd459")
+        #expect(formatPin(responses, Response.encode, Response.init(decoding:)) == "7ee5b0eb d856b7dd")
         #expect(formatPin(commands, ShardCommand.encode, ShardCommand.init(decoding:)) == "a58a1ca0 428d3cdb")
         #expect(formatPin(answers, ShardAnswer.encode, ShardAnswer.init(decoding:)) == "45b6b1de d73b03c6")
     }

@@ -73,7 +73,7 @@ struct TransactionFormatTests {
     func formats() throws {
         let responses: [CacheResponse] = [.commit(.crowded), .finished(id)]
         #expect(try reread(messages) == messages && reread(commands) == commands && reread(responses) == responses)
-        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 563270c5")
+        #expect(formatPin(messages, PeerMessage.encode, PeerMessage.init(decoding:)) == "37df3fe9 ee604624")
         #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "2f0fd8bd db856a27")
         #expect(formatPin(responses, CacheResponse.encode, CacheResponse.init(decoding:)) == "96479003 492e5c8e")
 
@@ -115,7 +115,7 @@ struct TransactionFormatTests {
                 .request(RoutedRequest(shard: ShardID(2), id: Samples.id, acknowledgedBelow: 1, request: $0))
             } + answers.map { .reply(ShardID(2), Samples.id, .answer(.cache($0))) }
         #expect(try reread(all) == all)
-        #expect(formatPin(all, PeerMessage.encode, PeerMessage.init(decoding:)) == "be2e8c0f ebf8c117")
+        #expect(formatPin(all, PeerMessage.encode, PeerMessage.init(decoding:)) == "be2e8c0f 26b55677")
         #expect(requests.allSatisfy { $0.replyInPlaceOfPeer(version: 15, isLeader: true) != nil })
     }
 }

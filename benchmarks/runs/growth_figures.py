@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures what clients feel when members change, how fast a dead node is replaced, and what an idle node costs.
 
-    growth_figures [scaling] [restart] [replace] [idle] [--seconds 10] [--mebibytes 1024]
+    growth_figures [scaling] [restart] [failover] [replace] [idle] [--seconds 10] [--mebibytes 1024]
 
-Without a name it measures all four, which takes about five minutes and needs a quiet machine. The clients are those of
+Without a name it measures all five, which takes about eight minutes and needs a quiet machine. The clients are those of
 checked_load.py, so a figure is printed only if nothing was lost.
 """
 
@@ -11,9 +11,11 @@ import argparse
 import concurrent.futures
 import os
 import pathlib
+import statistics
 import time
 
-from harness import Cluster, eventually
+from harness import Cluster, Node, eventually
+from support.certificates import metric
 from support.checked_load import READS, CheckedLoad, longest
 from support.growth import ask_to_leave, at_rest, change, discard, has_left, join, member, status
 
@@ -106,6 +108,44 @@ def restart():
          f"{', '.join(f'{longest_write(span):.0f}' for span in spans)} ms · {longest_write(before):.0f} ms")
 
 
+def failover() -> None:
+    keys = [f"page:{number}" for number in range(256)]
+
+    def lost_leases(nodes: list[Node]) -> int:
+        return int(sum(metric(node, "cache_lease_losses_total") for node in nodes))
+
+    def wait_for_writes(dead: Node, others: list[Node]) -> float:
+        # A write has to wait longest for a key of which the dead node has a copy.
+        dead.resp().must("MGET", *keys)
+        writers = [node.resp() for node in others]
+
+        def write_all() -> None:
+            dead.kill()
+            for number, key in enumerate(keys):
+                writers[number % 2].send("SET", key, 1)
+            assert all(writers[number % 2].reply() == "OK" for number in range(len(keys))), "a write has failed"
+
+        began, ended = timed(write_all)
+        return float(ended - began)
+
+    waits, losses = [], 0
+    with Cluster(3) as cluster:
+        cluster.start()
+        with CheckedLoad(cluster) as load:
+            for dead in 3 * list(cluster):
+                # The nodes take their shards back, and return to short leases.
+                time.sleep(1.5 * options.seconds)
+                others = [node for node in cluster if node is not dead]
+                before = lost_leases(others)
+                waits.append(wait_for_writes(dead, others))
+                load.advance()
+                losses += lost_leases(others) - before
+                dead.start()
+    show("kill -9 of each node, three times: until all keys take writes, median · longest",
+         f"{statistics.median(waits):.2f} s · {max(waits):.2f} s")
+    show("meanwhile: longest request · caches that the other nodes lost", f"{longest(load.requests):.2f} s · {losses}")
+
+
 def replace():
     with Cluster(3, seeded=True) as cluster:
         cluster.start()
@@ -145,7 +185,7 @@ def idle():
         show(f"three idle nodes with {shards} shards: share of a core", ", ".join(f"{each:.1%}" for each in shares))
 
 
-FIGURES = {figure.__name__: figure for figure in (scaling, restart, replace, idle)}
+FIGURES = {figure.__name__: figure for figure in (scaling, restart, failover, replace, idle)}
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
 parser.add_argument("figures", nargs="*")
 parser.add_argument("--seconds", type=float, default=10, help="A steady state is watched for this long.")

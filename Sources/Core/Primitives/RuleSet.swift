@@ -26,7 +26,8 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable, CaseIterable {
     case eighth = 8
     /// The system shard names the node for Sentinel clients, and a resume ends the waiting receives of its consumer.
     case ninth = 9
-    /// An absent key never has the version of a later entry, and a limit of collections fails a whole transaction.
+    /// An absent key never has the version of a later entry, and a limit of collections fails a whole transaction. The
+    /// system shard records which leases are short.
     case tenth = 10
 
     package static let newest: RuleSet = .tenth

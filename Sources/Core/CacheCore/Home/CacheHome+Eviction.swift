@@ -39,7 +39,7 @@ extension CacheHome {
 
     /// Due on each tick, and as long as `context.room` has an order or writes wait for room.
     package mutating func watchRoom(_ context: HomeContext, into effects: inout HomeEffects) {
-        guard phase != .idle, hasLease(context.now) else { return }
+        guard phase != .idle else { return }
         resumeWaiters(context, &effects)
         advanceGroups(context, &effects)
         guard context.evicts else { return }

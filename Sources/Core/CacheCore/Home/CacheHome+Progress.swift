@@ -305,7 +305,6 @@ extension CacheHome {
             appliedToGroups(index, response, context, &effects)
             return openIfReady(context, &effects)
         }
-        guard hasLease(context.now) else { return rest() }
         var isFirst = false
         if case .written(_, let version, _) = response { isFirst = version.index == index }
         switch proposal.command {
@@ -353,7 +352,6 @@ extension CacheHome {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) {
-        guard hasLease(context.now) else { return rest() }
         guard let place = directory.find(key), let lineOperation = directory[place].lineOperation,
             lineOperation.gid == number, case .filling = lineOperation.log
         else { return }

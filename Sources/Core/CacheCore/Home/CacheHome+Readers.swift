@@ -12,7 +12,7 @@ extension CacheHome {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) -> Bool {
-        guard takesTransactions(now: context.now), let request = transactions.holds[id]?.first else { return false }
+        guard takesTransactions, let request = transactions.holds[id]?.first else { return false }
         let hasStood = transactions.groups[request]?.stamp == stamp
         endHold(id, context, &effects)
         advanceGroups(context, &effects)

@@ -10,7 +10,7 @@ extension CacheHome {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) {
-        guard phase != .idle, view.contains(from), hasLease(context.now) else {
+        guard phase != .idle, view.contains(from) else {
             statistics.staleMessages += 1
             return
         }
@@ -293,7 +293,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
-        guard case .read(let number) = work.kind, hasLease(context.now) else { return }
+        guard case .read(let number) = work.kind else { return }
         let gid = takeGid()
         var state = LineState.invalid
         if !line.holders.isEmpty || directory.count < configuration.maxLines {

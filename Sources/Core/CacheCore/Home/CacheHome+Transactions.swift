@@ -6,7 +6,7 @@ package import SynclinePrimitives
 extension CacheHome {
     /// Whether a request of a transaction may be given to this home. An epoch that ends forgets those that it has not
     /// answered, so they have to be given to the next one.
-    package func takesTransactions(now: Instant) -> Bool { phase == .active && hasLease(now) }
+    package var takesTransactions: Bool { phase == .active }
 
     package var hasGroups: Bool { !transactions.groups.isEmpty || !transactions.prepared.isEmpty }
 
@@ -19,7 +19,7 @@ extension CacheHome {
         _ context: HomeContext,
         into effects: inout HomeEffects
     ) {
-        guard takesTransactions(now: context.now) else { return }
+        guard takesTransactions else { return }
         if let group = transactions.groups[call.id] {
             // Even if its entry is applied, the answer waits until all others have released their lines.
             if group.isHeld { answerHold(group, context, &effects) }
@@ -181,7 +181,6 @@ extension CacheHome {
         _ effects: inout HomeEffects
     ) {
         guard hasGroups else { return }
-        guard hasLease(context.now) else { return rest() }
         if case .finished(let id) = response { freeFinished(of: id, context, &effects) }
         guard let id = transactions.proposed.removeValue(forKey: index) else { return }
         if case .commit(let answer) = response { return setStage(id, .applied(answer)) }

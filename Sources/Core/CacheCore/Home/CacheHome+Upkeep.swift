@@ -35,7 +35,6 @@ extension CacheHome {
     /// Due at least every `HomeConfiguration.resendInterval`.
     package mutating func tick(_ context: HomeContext, into effects: inout HomeEffects) {
         guard phase != .idle else { return }
-        guard hasLease(context.now) else { return rest() }
         repeatSynchronisation(context.now, &effects)
         repeatNotices(context, &effects)
         findExpiries(context)
@@ -69,8 +68,7 @@ extension CacheHome {
     /// Whether a member that owes an answer since then is to be reported. While the connection to it stands, the answer
     /// most likely waits behind large values, and to remove the member would empty its cache because of load.
     private func isOverdue(_ member: CacheMember, since: Instant, _ now: Instant) -> Bool {
-        let isThere = member == own || connected.contains(member.node)
-        return now.since(since) >= configuration.patience * (isThere ? configuration.connectedPatience : 1)
+        now.since(since) >= configuration.patience * (reaches(member) ? configuration.connectedPatience : 1)
     }
 
     private mutating func repeatNotices(_ context: HomeContext, _ effects: inout HomeEffects) {

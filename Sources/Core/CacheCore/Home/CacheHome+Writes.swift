@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import SynclinePrimitives
+import SynclinePrimitives
 
 /// Writes: what the log is asked to carry out, and who has to release the line meanwhile.
 extension CacheHome {
@@ -127,7 +127,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
-        guard hasLease(context.now), !verdicts.isFull, let answer = answers.last else { return }
+        guard !verdicts.isFull, let answer = answers.last else { return }
         let earlier = answers.dropLast().map { CacheOutcome($0, current.version) }
         verdicts.note(write.id, .unchanged(answer, current.version, earlier: earlier))
         let gid = takeGid()
@@ -170,7 +170,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
-        guard hasLease(context.now), view.contains(writer.from) else { return }
+        guard view.contains(writer.from) else { return }
         let held = line.gid(of: writer.from) != nil
         let isOwner = held || earnsLine(writer, key)
         history.noteWrite(key.hash, by: writer.from.node, at: nextGid)
@@ -211,10 +211,9 @@ extension CacheHome {
         _ key: CacheKey,
         _ write: CacheWrite,
         _ response: CacheResponse,
-        now: Instant,
         into effects: inout HomeEffects
     ) {
-        guard phase != .idle, view.contains(from), hasLease(now) else { return }
+        guard phase != .idle, view.contains(from) else { return }
         guard phase == .active else {
             // Others may still read the old value, so the answer waits for the epoch.
             if stalled.count < configuration.maxStalled { stalled.append((from, .write(key, write))) }

@@ -137,6 +137,9 @@ package struct CacheHome: Sendable {
         if isUp { connected.append(node) }
     }
 
+    /// Whether the member is this node, or the connection to it stands.
+    package func reaches(_ member: CacheMember) -> Bool { member == own || connected.contains(member.node) }
+
     /// Whether a quorum should be asked if this node still leads, for an epoch to begin or for newcomers to be taken
     /// in.
     package func wantsConfirmation(now: Instant) -> Bool {
@@ -146,7 +149,9 @@ package struct CacheHome: Sendable {
     /// Goes with the question and comes back with the answer.
     package var ticket: HomeTicket { HomeTicket(own: own, view: view.version) }
 
-    func hasLease(_ now: Instant) -> Bool {
+    /// An epoch begins only under a lease, which shows that the view has the earlier homes. It may then outlast that
+    /// lease, since a later home takes the lines from each member that this one knows.
+    private func hasLease(_ now: Instant) -> Bool {
         guard let own, view.contains(own) else { return false }
         return now < leaseEnd
     }

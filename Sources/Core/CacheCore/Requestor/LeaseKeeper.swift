@@ -3,26 +3,36 @@ package import SynclinePrimitives
 
 /// A node's own lease: asks for it, knows when it ends, and begins anew when it is lost. Pure; the shell sends the
 /// requests to the system shard and reports the answers.
+///
+/// It chooses a short lease while renewals are quick, so that others wait less if the node dies. A short lease that
+/// lapses only pauses the hits. The node stays the same member for as long as a long one would have lasted.
 package struct LeaseKeeper: Sendable {
     package struct Request: Sendable {
         package let member: CacheMember
+        package let choice: LeaseChoice
         fileprivate let sent: Instant
     }
 
     package let node: NodeID
-    /// How long a lease is good from the sending of its request: what the grantor counts, less a margin for clocks that
-    /// drift.
+    /// How long a long lease is good from the sending of its request: what the grantor counts, less a margin for clocks
+    /// that drift.
     package let duration: Interval
     package let interval: Interval
     package private(set) var incarnation: UInt64
     package private(set) var view = CacheView()
+    /// The end of the hits, and that of the incarnation. Each is zero once it has passed.
     package private(set) var leaseEnd = Instant.zero
+    private var memberEnd = Instant.zero
+    /// Whether all nodes know short leases, and there is another node that would gain by one.
+    package var allowsShortLease = false
+    private var choice = LeaseChoice.first
+    private var slowUntil = Instant.zero
     package private(set) var losses: UInt64 = 0
     /// Whether a renewal was refused, and the links have not proved good enough for a new lease since.
     package private(set) var isOnProbation = false
     private var nextRequest = Instant.zero
-    /// The number of requests without an answer. They overlap, or a slow link would have to carry two within a lease.
-    private var open = 0
+    /// The times of the requests without an answer. They overlap, or a slow link would have to carry two within a lease.
+    private var open: [Instant] = []
     private let maxOpen: Int
 
     /// What a node may count of a lease for it to be the first to think that it is over, whatever the clocks do within
@@ -31,7 +41,7 @@ package struct LeaseKeeper: Sendable {
         Interval(nanoseconds: granted.nanoseconds * (1_000 - drift) / (1_000 + drift))
     }
 
-    /// How often a node asks for its lease again.
+    /// How often a node asks for a long lease again.
     package static let interval = Interval.milliseconds(500)
 
     /// How many election timeouts the leader that grants leases may be silent for: its successor has to renew them
@@ -45,6 +55,8 @@ package struct LeaseKeeper: Sendable {
     }
 
     private static let retry = Interval.milliseconds(50)
+    /// The time for which a node keeps to long leases after a slow renewal.
+    package static let slowSpell = Interval.milliseconds(10_000)
 
     /// - Parameter incarnation: greater than any of the node's before.
     package init(node: NodeID, incarnation: UInt64, duration: Interval, interval: Interval, maxOpen: Int = 8) {
@@ -57,33 +69,63 @@ package struct LeaseKeeper: Sendable {
 
     package var member: CacheMember { CacheMember(node: node, incarnation: incarnation) }
 
-    /// Nil while this node is no member with a lease.
-    package func own(now: Instant) -> CacheMember? { now < leaseEnd && view.contains(member) ? member : nil }
+    /// Nil while this node is no member, or has to assume that it is none.
+    package func own(now: Instant) -> CacheMember? { now < memberEnd && view.contains(member) ? member : nil }
+
+    private var shortDuration: Interval { LeaseChoice.shortened(duration) }
+
+    private func wantsShortLease(_ now: Instant) -> Bool { allowsShortLease && now >= slowUntil }
 
     /// The request that is due, if any. A node asks for no lease that it could not keep, since every leader would wait
     /// for it as a member.
     ///
     /// - Parameter roundTrip: that of the link to the leader which grants leases.
     package mutating func tick(now: Instant, roundTrip: Interval = .zero) -> Request? {
-        if leaseEnd != .zero, now >= leaseEnd { lose() }
-        guard now >= nextRequest, open < maxOpen, !isOnProbation, roundTrip <= duration - interval else { return nil }
-        open += 1
-        nextRequest = now + interval
-        return Request(member: member, sent: now)
+        watch(now)
+        guard now >= nextRequest, open.count < maxOpen, !isOnProbation, roundTrip <= duration - interval else {
+            return nil
+        }
+        open.append(now)
+        nextRequest = now + (leaseEnd < memberEnd || wantsShortLease(now) ? interval * 2 / 5 : interval)
+        return Request(member: member, choice: choice, sent: now)
     }
 
-    /// What became of a request. - Parameter isGranted: nil when nobody answered.
-    package mutating func answered(_ request: Request, isGranted: Bool?, view newer: CacheView?, now: Instant) {
-        open -= 1
-        if isGranted == false, newer?.contains(request.member) == true { isOnProbation = true }
-        if leaseEnd != .zero, now >= leaseEnd { lose() }
+    /// What became of a request. - Parameter verdict: nil when nobody answered.
+    package mutating func answered(_ request: Request, _ verdict: LeaseVerdict?, view newer: CacheView?, now: Instant) {
+        if verdict == .refused, newer?.contains(request.member) == true { isOnProbation = true }
+        watch(now)
+        if let place = open.firstIndex(of: request.sent) { open.remove(at: place) }
         if let newer { learn(newer, now: now) }
-        guard request.member == member, isGranted == true, view.contains(member) else {
+        if verdict == .ended, request.member == member { lose() }
+        guard request.member == member, verdict == .long || verdict == .short, view.contains(member) else {
             nextRequest = min(nextRequest, now + Self.retry)
             return
         }
-        let end = request.sent + duration
+        guard request.sent + duration > now else { return }
+        memberEnd = max(memberEnd, request.sent + duration)
+        if isSlow(sent: request.sent, now: now) { chooseLongLease(now) }
+        // If the node has chosen again since it asked, a short lease may still reach the log.
+        let isLong = verdict == .long && request.choice == choice && !wantsShortLease(now)
+        let end = request.sent + (isLong || PlantedLeaseBug.shortLeaseCountedLong.isPlanted ? duration : shortDuration)
         if end > now { leaseEnd = max(leaseEnd, end) }
+        // Nobody is told of a short lease before the last long one has run down to it.
+        if wantsShortLease(now), !choice.isShort, leaseEnd == end { choice = choice.next }
+    }
+
+    private func isSlow(sent: Instant, now: Instant) -> Bool { now.since(sent) > shortDuration / 2 }
+
+    private mutating func watch(_ now: Instant) {
+        guard memberEnd != .zero else { return }
+        if now >= leaseEnd { leaseEnd = .zero }
+        if leaseEnd == .zero || open.contains(where: { isSlow(sent: $0, now: now) }) { chooseLongLease(now) }
+        if now >= memberEnd { lose() }
+    }
+
+    private mutating func chooseLongLease(_ now: Instant) {
+        slowUntil = now + Self.slowSpell
+        guard choice.isShort else { return }
+        choice = choice.next
+        nextRequest = now
     }
 
     package mutating func endProbation() { isOnProbation = false }
@@ -99,13 +141,15 @@ package struct LeaseKeeper: Sendable {
     /// How long the lease still runs is not known: the node's clock has missed some time. Nor does an answer tell that
     /// is still on its way.
     package mutating func giveUp() {
-        if leaseEnd != .zero || open > 0 { lose() }
+        if memberEnd != .zero || !open.isEmpty { lose() }
     }
 
     /// Everything the node holds is void; it comes back as another.
     private mutating func lose() {
-        if leaseEnd != .zero { losses += 1 }
+        if memberEnd != .zero { losses += 1 }
         leaseEnd = .zero
+        memberEnd = .zero
+        choice = .first
         incarnation += 1
         nextRequest = .zero
     }

@@ -28,6 +28,7 @@ extension CacheCommand: ByteCodable {
         case .evict(let entries): writer.put(Byte(20), entries)
         case .removeAll(let databases): writer.put(Byte(21), databases)
         case .stand(let member, let isCandidate): writer.put(Byte(22), member, isCandidate)
+        case .choose(let member, let choice): writer.put(Byte(25), member, choice)
         case .undo(let change): writer.put(Byte(23), change)
         case .commit(.piece(let id, let piece, let part)): writer.put(Byte(24), id, piece, part)
         }
@@ -68,6 +69,7 @@ extension CacheCommand: ByteCodable {
         case 22: self = try .stand(reader.read(), isCandidate: reader.read())
         case 23: self = try .undo(reader.read())
         case 24: self = try .commit(.piece(reader.read(), reader.read(), reader.read()))
+        case 25: self = try .choose(reader.read(), reader.read())
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }

@@ -30,6 +30,8 @@ package enum CacheCommand: Sendable, Equatable {
     case remove(CacheMember)
     /// A member's word on whether Sentinels may name it, from rule set 9 on.
     case stand(CacheMember, isCandidate: Bool)
+    /// A member's choice of its lease, from rule set 10 on.
+    case choose(CacheMember, LeaseChoice)
     indirect case commit(TransactionCommand)
     /// A restore's return to an earlier collection, from feature level 6 on.
     indirect case undo(KeyChange)
@@ -56,7 +58,7 @@ package enum CacheCommand: Sendable, Equatable {
         case .persist(let entries): entries.map(\.key)
         case .expire(let entries), .evict(let entries): entries.map(\.key)
         case .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join,
-            .remove, .stand, .commit, .sets, .undo:
+            .remove, .stand, .choose, .commit, .sets, .undo:
             []
         }
     }
@@ -112,7 +114,7 @@ extension CacheCommand {
         case .sets: true
         case .commit(let command): command.needsRoom
         case .persist, .expire, .evict, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
-            .backingStoreCleared, .join, .remove, .stand, .undo:
+            .backingStoreCleared, .join, .remove, .stand, .choose, .undo:
             false
         }
     }

@@ -8,6 +8,7 @@ package struct CacheState: Sendable {
     package private(set) var store: CacheStore
     package private(set) var view = CacheView()
     package var naming = Naming.vacant
+    package var leaseChoices = LeaseChoices.vacant
     /// The highest fencing token that each guarded key has been written with.
     private var fences = OrderedMap<CacheKey, UInt64>()
     /// Guarded keys that are remembered; above it the one with the lowest token is forgotten.
@@ -137,13 +138,14 @@ package struct CacheState: Sendable {
         case .backingStoreFenced(let mark): backingStore = mark
         case .backingStoreCleared(let cleared): clearings.end(cleared.index)
         case .join(let member):
-            if view.join(member) { announceView(&effects) }
+            if !leaseChoices.hasEnded(member, in: view), view.join(member) { announceView(&effects) }
         case .remove(let member):
             if view.remove(member) { announceView(&effects) }
         case .stand(let member, let isCandidate):
             guard naming.note(member, isCandidate: isCandidate, in: view) else { break }
             view.renew()
             announceView(&effects)
+        case .choose(let member, let choice): leaseChoices.note(choice, of: member, in: view)
         case .commit(let command): return apply(command, version, stamp, &effects)
         }
         return .done
@@ -190,6 +192,7 @@ package struct CacheState: Sendable {
     package mutating func restore(at index: LogIndex) {
         view = CacheView()
         naming = .vacant
+        leaseChoices = .vacant
         restoreTransactions(at: index)
         beginHistory(after: index, hasGap: false)
         guard store.isWrittenBack else { return }

@@ -11,7 +11,8 @@ package struct CacheTimekeeper: Sendable {
         var isSuspected = false
     }
 
-    /// Counted here from the answer to a renewal; a node counts from the sending of its request, and less.
+    /// That of a long lease, and the patience with any member whose connection is open. It is counted here from the
+    /// answer to a renewal; a node counts from the sending of its request, and less.
     package let duration: Interval
     private var leases = OrderedMap<NodeID, Grant>()
     #if PLANTED_BUGS
@@ -52,14 +53,22 @@ package struct CacheTimekeeper: Sendable {
     }
 
     /// Whether a member has missed its renewal, so that writes may be waiting for the end of its lease.
-    package func isAnyLapsing(_ now: Instant) -> Bool {
-        leases.contains { $0.value.lease.remaining(now: now) < duration - duration / 3 }
+    package func isAnyLapsing(_ now: Instant, short: [CacheMember]) -> Bool {
+        leases.contains { $0.value.lease.remaining(now: now) < duration - length(of: $0.value, short: short) / 3 }
+    }
+
+    private func length(of grant: Grant, short: [CacheMember]) -> Interval {
+        short.contains(grant.member) ? LeaseChoice.shortened(duration) : duration
     }
 
     /// Whose lease has certainly run out; each is named once.
-    package mutating func due(_ now: Instant) -> [CacheMember] {
+    /// - Parameter short: The members that are waited for only as long as a short lease lasts.
+    package mutating func due(_ now: Instant, short: [CacheMember]) -> [CacheMember] {
         var due: [CacheMember] = []
-        for (node, grant) in leases where !grant.lease.isExpiring && grant.lease.deadline <= now + earliness {
+        for (node, grant) in leases where !grant.lease.isExpiring {
+            guard grant.lease.deadline <= now + earliness + (duration - length(of: grant, short: short)) else {
+                continue
+            }
             leases[node]?.lease.isExpiring = true
             due.append(grant.member)
         }

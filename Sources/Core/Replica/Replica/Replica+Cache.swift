@@ -3,7 +3,7 @@ package import SynclineCacheCore
 package import SynclinePrimitives
 import SynclineRaftCore
 
-/// The home of the shard's lines while this replica leads, and in the system shard the leases of all caches.
+/// The home of the shard's lines while this replica leads.
 extension Replica {
     func homeContext(_ now: Instant) -> HomeContext {
         HomeContext(
@@ -47,7 +47,7 @@ extension Replica {
                 case .new: break
                 case .waiting, .forgotten: return
                 case .done(.cache(let response)):
-                    leadership.home.replay(from, key, write, response, now: now, into: &leadership.homeEffects)
+                    leadership.home.replay(from, key, write, response, into: &leadership.homeEffects)
                     return emitHome(now, &effects)
                 case .done: return
                 }
@@ -80,12 +80,6 @@ extension Replica {
         keepCommitTime(now, &effects)
         emitHome(now, &effects)
         removeMembers(now, &effects)
-    }
-
-    private mutating func removeMembers(_ now: Instant, _ effects: inout ReplicaEffects) {
-        for member in leadership.cacheTimekeeper.due(now) {
-            if !proposeInternal(.cache(.remove(member)), now, &effects) { leadership.cacheTimekeeper.retry(member) }
-        }
     }
 
     mutating func homeIsConfirmed(_ ticket: HomeTicket, _ now: Instant, _ effects: inout ReplicaEffects) {
@@ -207,6 +201,7 @@ extension Replica {
             reply(.answer(.cache(.peeked(values))), id, to: from, &effects)
         // In the order in which they came: a lease that is asked for before is not granted after.
         case .lease, .leave, .naming, .count, .scan, .stored, .consult:
+            if case .lease(let member, let choice) = query { record(choice, of: member, now, &effects) }
             read(.request(.cache(query), id, from: from), .readIndex, now, &effects)
         }
     }
@@ -247,14 +242,9 @@ extension Replica {
         _ effects: inout ReplicaEffects
     ) {
         switch query {
-        case .lease(let member):
-            let isGranted = leadership.cacheTimekeeper.renew(member, now: now)
-            if !isGranted, shard == .system,
-                (state.cache.view.member(member.node)?.incarnation ?? 0) < member.incarnation
-            {
-                proposeInternal(.cache(.join(member)), now, &effects)
-            }
-            reply(.answer(.cache(.lease(isGranted: isGranted, state.cache.view))), id, to: from, &effects)
+        case .lease(let member, let choice):
+            let verdict = renewLease(of: member, choice: choice, now, &effects)
+            reply(.answer(.cache(.lease(verdict, state.cache.view))), id, to: from, &effects)
         case .naming(let member, let isCandidate):
             reply(.answer(.cache(naming(for: member, isCandidate: isCandidate, now, &effects))), id, to: from, &effects)
         case .leave(let member):

@@ -30,7 +30,7 @@ private enum PlantedClearingBug: String, Plantable {
 extension Replica {
     /// Answers the callers whose entries are applied. An open epoch shows that nobody has a line from before them.
     mutating func answerClearings(_ now: Instant, _ effects: inout ReplicaEffects) {
-        guard !leadership.clearCallers.isEmpty, leadership.home.takesTransactions(now: now) else { return }
+        guard !leadership.clearCallers.isEmpty, leadership.home.takesTransactions else { return }
         for (id, caller) in leadership.clearCallers {
             switch state.requests.lookup(id) {
             case .new where now.since(caller.heardAt) < TransactionCallers.lifetime: continue

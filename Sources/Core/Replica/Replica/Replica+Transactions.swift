@@ -75,7 +75,7 @@ extension Replica {
         guard leadership.transactionCallers.note(call, now) else {
             return refuse(routed, to: from, Self.crowded, &effects)
         }
-        guard leadership.home.takesTransactions(now: now), leadership.transactionCallers.epoch == leadership.home.epoch
+        guard leadership.home.takesTransactions, leadership.transactionCallers.epoch == leadership.home.epoch
         else {
             leadership.transactionCallers.epoch = .none
             return serveTransactions(now, &effects)
@@ -87,7 +87,7 @@ extension Replica {
     mutating func serveTransactions(_ now: Instant, _ effects: inout ReplicaEffects) {
         guard !leadership.transactionCallers.callers.isEmpty,
             leadership.transactionCallers.epoch != leadership.home.epoch,
-            leadership.home.takesTransactions(now: now)
+            leadership.home.takesTransactions
         else {
             return
         }

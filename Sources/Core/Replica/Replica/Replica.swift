@@ -91,8 +91,7 @@ package struct Replica: Sendable {
         switch input {
         case .tick:
             lastTick = now
-            // The next leader would count a dead node's lease from its beginning again.
-            if shard == .system, leadership.cacheTimekeeper.isAnyLapsing(now) { raft.postponeHandover() }
+            if shard == .system { postponeHandoverForLeases(now) }
             drive(.tick, now, &effects)
             if raft.hasForgotten { tellStanding(now, &effects) }
             keepTime(now, &effects)

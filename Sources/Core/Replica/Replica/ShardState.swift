@@ -308,7 +308,7 @@ extension ShardState {
         if !cache.transactions.isUnused { writer.put(cache.transactions) }
         if version == Self.version { cache.encodeHistory(into: &writer) }
         if rules >= .ninth { writer.put(cache.naming) }
-        if rules >= .tenth { writer.put(cache.store.floor) }
+        if rules >= .tenth { writer.put(cache.store.floor, cache.leaseChoices) }
     }
 
     package init(
@@ -359,7 +359,10 @@ extension ShardState {
         }
         if version == Self.version { try cache.decodeHistory(&reader) }
         if rules >= .ninth { cache.naming = try reader.read() }
-        if rules >= .tenth { try cache.decodeFloor(&reader) }
+        if rules >= .tenth {
+            try cache.decodeFloor(&reader)
+            cache.leaseChoices = try reader.read()
+        }
         followRules()
         #if PLANTED_BUGS
             plantedBug = limits.plantedBug

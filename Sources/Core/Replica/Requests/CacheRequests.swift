@@ -5,7 +5,7 @@ package import SynclinePrimitives
 /// What a node asks of a shard's cache beside the protocol itself.
 package enum CacheQuery: Sendable, Equatable {
     /// To the system shard: prolong this member's lease, or take it in.
-    case lease(CacheMember)
+    case lease(CacheMember, LeaseChoice = .first)
     /// To the system shard: a member that renews its lease and does not answer a home.
     case suspect(CacheMember)
     /// Keys of the shard, those that have lapsed included until they are removed.
@@ -43,7 +43,7 @@ package enum CacheQuery: Sendable, Equatable {
 
 package enum CacheInformation: Sendable, Equatable {
     /// To `lease`. Not granted: ask again, as the member that the node is by then.
-    case lease(isGranted: Bool, CacheView)
+    case lease(LeaseVerdict, CacheView)
     case count(UInt64)
     case page([CacheKey], next: UInt64)
     case done
@@ -59,7 +59,8 @@ package enum CacheInformation: Sendable, Equatable {
 extension CacheQuery: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .lease(let member): writer.put(Byte(1), member)
+        case .lease(let member, .first): writer.put(Byte(1), member)
+        case .lease(let member, let choice): writer.put(Byte(15), member, choice)
         case .suspect(let member): writer.put(Byte(2), member)
         case .count(.zero): writer.u8(3)
         case .count(let database): writer.put(Byte(8), database)
@@ -100,6 +101,7 @@ extension CacheQuery: ByteCodable {
         case 11: self = try .naming(reader.read(), isCandidate: reader.read())
         case 12: self = try .peek(reader.list(limit: EntrySize.largest.keys, "keys"), maxBytes: reader.read())
         case 13: self = try .consult(reader.read(), isBehind: reader.read())
+        case 15: self = try .lease(reader.read(), reader.read())
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
     }
@@ -108,7 +110,7 @@ extension CacheQuery: ByteCodable {
 extension CacheInformation: ByteCodable {
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .lease(let isGranted, let view): writer.put(Byte(1), isGranted, view)
+        case .lease(let verdict, let view): writer.put(Byte(1), verdict, view)
         case .count(let count): writer.put(Byte(2), count)
         case .page(let keys, let next): writer.put(Byte(3), keys, next)
         case .done: writer.u8(4)
@@ -121,7 +123,7 @@ extension CacheInformation: ByteCodable {
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         switch try reader.u8() {
-        case 1: self = try .lease(isGranted: reader.read(), reader.read())
+        case 1: self = try .lease(reader.read(), reader.read())
         case 2: self = try .count(reader.read())
         case 3: self = try .page(reader.elements(), next: reader.read())
         case 4: self = .done

@@ -84,6 +84,7 @@ package enum Request: Sendable, Equatable {
         case .queueQuery(let query, _): .rules(query.rules)
         case .cache(.leave): .cacheLeave
         case .cache(.naming): .rules(.ninth)
+        case .cache(.lease(_, let choice)) where choice != .first: .rules(.tenth)
         default: .rules(.first)
         }
     }

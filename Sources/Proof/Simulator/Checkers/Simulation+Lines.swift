@@ -56,6 +56,7 @@ extension Simulation {
     /// The log says that a member is gone. Its node may be stopped and not know it.
     func cacheMemberRemoved(_ member: CacheMember) {
         guard let process = positions[member.node].flatMap({ nodes[$0].process }) else { return }
+        if process.keeper?.own(now: process.localTime) == member { probes.hit(.cacheRemovedEarly) }
         if process.keeper?.member == member { losesLines(process) }
     }
 

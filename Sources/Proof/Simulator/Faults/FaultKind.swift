@@ -69,6 +69,8 @@ package enum FaultKind: Int, Sendable, CaseIterable {
     case clocksBehind
     /// All machines are restored from snapshots of their volumes, which were taken seconds apart while they ran.
     case allDisksGoBack
+    /// A node's connections are closed and stay so, while it runs on and serves its clients.
+    case closedLinks
     case redisDown
     /// One node alone does not reach Redis.
     case redisCutOff

@@ -55,6 +55,7 @@ extension Simulation {
         case .forgetLog, .haltReplica, .wrongWallClock, .oneLink, .failingDisk, .copyDisk: return inflictLasting(kind)
         case .loseZone: return loseZone()
         case .changeZone: return changeZone()
+        case .closedLinks: return closeLinks()
         case .flapping: return flap()
         case .loss, .delay, .duplication, .reordering: return changeWeather(kind)
         case .connectionReset: return resetConnections()
@@ -117,6 +118,16 @@ extension Simulation {
             }
             return isAny
         }
+    }
+
+    /// Closes all of a node's connections, or only that to the leader which grants leases.
+    private func closeLinks() -> Bool {
+        let node = anyNode().index
+        let grantor = nemesis.random.chance(1, in: 2) ? nodes.first { $0.leads(0) }?.index : nil
+        let closed = pairs { ($0 == node || $1 == node) && (grantor == nil || $0 == grantor || $1 == grantor) }
+        guard cut(.closedLinks, closed) else { return false }
+        for (from, to) in closed { breakConnection(from, to) }
+        return true
     }
 
     private func pairs(_ isCut: (Int, Int) -> Bool) -> [(from: Int, to: Int)] {

@@ -68,6 +68,8 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "install-below-floor", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 16),
         PlantedBug(name: "keep-older-line", scenario: "cache", checker: .cacheLines, seeds: 60, knownSeed: 30),
         PlantedBug(name: "remove-before-expiry", scenario: "cache-homes", checker: .cacheLines, seeds: 40),
+        PlantedBug(name: "short-lease-counted-long", scenario: "short-leases", checker: .cacheLines, seeds: 40),
+        PlantedBug(name: "long-lease-ends-early", scenario: "short-leases", checker: .cacheLines, seeds: 40),
         PlantedBug(name: "drop-sent-data", scenario: "cache-volatile", checker: .cacheLines, seeds: 80, knownSeed: 70),
         PlantedBug(name: "one-answer-for-all", scenario: "cache-together", checker: .cacheHistory, seeds: 5),
         PlantedBug(

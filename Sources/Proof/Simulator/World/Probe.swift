@@ -24,7 +24,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case bodyReadFromDisk, messageDrained, publishGathered, runSplit, overloadEnded
     case cacheHit, cacheFilled, cacheWritten, cacheConditionFailed, cacheSilentWrite, cacheExpired
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether
-    case cacheSetsShared, storeEvicted, storeDrained
+    case cacheRemovedEarly, cacheSetsShared, storeEvicted, storeDrained
     /// The histories of keys in which an order was searched, and those among them on which the search gave up.
     case historySearched, historyTooLarge
     case commitDone, commitConflict, commitUnknown, commitSnapshot, commitKeysHeld, commitCrowded, commitDecided

@@ -262,6 +262,17 @@ package struct Scenario: Sendable {
             swarm.cache.workload.add = 40
             swarm.cache.workload.append = 10
         },
+        cache("short-leases", "connections close under nodes that have short leases or long ones") { swarm, random in
+            swarm.nodes = random.chance(1, in: 4) ? 5 : 3
+            swarm.shards = 1 + Int(random.below(3))
+            swarm.prefersFirstLevel = false
+            swarm.faults = [
+                .closedLinks, .closedLinks, .closedLinks, .delay, .loss, .reordering, .connectionReset, .killLeader,
+                .pauseLeader, .transferLeadership,
+            ]
+            swarm.faultMin = .milliseconds(300)
+            swarm.faultMax = .milliseconds(2_500)
+        },
         cache("cache-sets", "many clients set many keys, so that their SETs share entries") { swarm, _ in
             swarm.nodes = 3
             swarm.cache.clients = 12

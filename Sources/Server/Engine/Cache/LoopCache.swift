@@ -3,6 +3,7 @@ import Logging
 import Synchronization
 package import SynclineCacheCore
 import SynclineLoopSupport
+import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineReplica
@@ -37,8 +38,9 @@ package final class LoopCache {
     var inspections = NodePolls<LineInspection>()
     var flushes = NodePolls<CacheFlushReport>()
     package internal(set) var keeper: LeaseKeeper?
-    /// Who the node was when the loop last heard of its lease.
+    /// Who the node was when the loop last heard of its lease, and the end of that.
     private var member: CacheMember?
+    private var leaseEnd = Instant.zero
     /// A home greets a member as soon as the log has it, which is before the member has its lease. The newest greeting
     /// of each shard waits here until then, because the home would repeat it only after a quarter of a second.
     private var greetings = OrderedMap<ShardID, (envelope: CacheNoticeEnvelope, from: NodeID)>()
@@ -223,16 +225,17 @@ package final class LoopCache {
         let before = (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses)
         let roundTrip = loop.router.leader(of: .system).flatMap { loop.upkeep?.links.roundTrip(to: $0) }
         let staysOut = loop.upkeep?.links.staysOutOfCache(hasLease: before.0 != nil) == true
+        keeper.allowsShortLease = loop.map.level >= ClusterMap.pieceLevel && loop.map.nodes.count > 1
         let request = keeper.tick(now: now, roundTrip: staysOut ? keeper.duration : roundTrip ?? .zero)
         self.keeper = keeper
         if before != (keeper.own(now: now), keeper.leaseEnd, keeper.view.version, keeper.losses) { announceLease(now) }
         guard let request else { return }
-        loop.submit(.cache(.lease(request.member)), to: .system, timeout: keeper.duration) { response in
-            var (granted, view): (Bool?, CacheView?) = (nil, nil)
-            if case .cache(.lease(let isGranted, let known)) = response { (granted, view) = (isGranted, known) }
+        loop.submit(.cache(.lease(request.member, request.choice)), to: .system, timeout: keeper.duration) { response in
+            var (verdict, view): (LeaseVerdict?, CacheView?) = (nil, nil)
+            if case .cache(.lease(let given, let known)) = response { (verdict, view) = (given, known) }
             let now = self.loop.leaseTime()
             let wasOnProbation = self.keeper?.isOnProbation == true
-            self.keeper?.answered(request, isGranted: granted, view: view, now: now)
+            self.keeper?.answered(request, verdict, view: view, now: now)
             if self.keeper?.isOnProbation == true, !wasOnProbation { self.tryLinks() }
             self.announceLease(now)
         }
@@ -291,7 +294,9 @@ package final class LoopCache {
     func endHits() { for stripe in cache.stripes { stripe.requestor.withLock { $0.endLease() } } }
 
     func membership(_ view: CacheView, _ own: CacheMember?, _ end: Instant, _ now: Instant) {
-        if own != member {
+        // After a short lease the node keeps its lines, but writes may no longer wait for it or its clients.
+        let hasLapsed = exchange(&leaseEnd, with: end) != .zero && end == .zero
+        if own != member || hasLapsed {
             member = own
             // In one word, instead of shard by shard.
             tellOwnTrackers(.everything)
