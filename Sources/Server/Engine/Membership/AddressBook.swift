@@ -46,7 +46,8 @@ struct AddressBook {
         let own = Self.peer(node.id, node.name, newer?.address ?? logged.peerAddress).map { [$0] } ?? []
         guard let entry = configured.first(where: { $0.name == node.name }) else { return own }
         let given = PeerAddress(id: node.id, name: node.name, host: entry.host, port: entry.port)
-        let hasMoved = newer.map { map.mayHaveMoved(node, to: $0.address, incarnation: $0.incarnation) } ?? node.hasMoved
+        let hasMoved =
+            newer.map { map.mayHaveMoved(node, to: $0.address, incarnation: $0.incarnation) } ?? node.hasMoved
         return hasMoved && own != [given] ? own + [given] : [given]
     }
 
