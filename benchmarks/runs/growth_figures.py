@@ -141,7 +141,7 @@ def failover() -> None:
                 load.advance()
                 losses += lost_leases(others) - before
                 dead.start()
-    show("kill -9 of each node, three times: until all keys take writes, median · longest",
+    show("kill -9 of each node, three times: until keys take writes, median · longest",
          f"{statistics.median(waits):.2f} s · {max(waits):.2f} s")
     show("meanwhile: longest request · caches that the other nodes lost", f"{longest(load.requests):.2f} s · {losses}")
 
