@@ -31,7 +31,7 @@ package struct LeaseKeeper: Sendable {
     /// Whether a renewal was refused, and the links have not proved good enough for a new lease since.
     package private(set) var isOnProbation = false
     private var nextRequest = Instant.zero
-    /// The times of the requests without an answer. They overlap, or a slow link would have to carry two within a lease.
+    /// The times of the unanswered requests. They overlap, or a slow link would have to carry two within a lease.
     private var open: [Instant] = []
     private let maxOpen: Int
 

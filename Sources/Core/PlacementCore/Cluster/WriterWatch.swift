@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
 
-/// Finds the node whose clients make most of the cache's writes. Each of them is spared a round trip if that node leads.
+/// Finds the node whose clients make most of the cache's writes. Each write is spared a round trip if that node leads.
 ///
 /// Misses do not count, because a change of leader empties the caches and would thus be the cause of the next.
 struct WriterWatch: Sendable {
