@@ -71,6 +71,7 @@ private struct BackingStoreWorld {
             }
         case .invalidate(let key, let gid), .recall(let key, let gid, _, _): pendingAcks.append((key, gid))
         case .refused(_, let number, _, let reason): wrong.append("\(number) was refused: \(reason)")
+        case .stored: wrong.append("no read named a version")
         case .setsDone: wrong.append("no SET came in the short form")
         case .changes: wrong.append("nobody has subscribed")
         case .putDone, .synchronise: break

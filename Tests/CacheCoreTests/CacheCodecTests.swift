@@ -194,7 +194,7 @@ struct CacheCodecTests {
         let requests = (0..<60).map { _ in samples.request() }
         #expect(formatPin(requests, HomeRequest.encode, HomeRequest.init(decoding:)) == "f8135956 e620c076")
         let notices = (0..<60).map { _ in samples.notice() }
-        #expect(formatPin(notices, CacheNotice.encode, CacheNotice.init(decoding:)) == "99a24a8f 10b3b66c")
+        #expect(formatPin(notices, CacheNotice.encode, CacheNotice.init(decoding:)) == "99a24a8f af4b8b07")
         let commands = (0..<60).map { _ in samples.command() }
         #expect(formatPin(commands, CacheCommand.encode, CacheCommand.init(decoding:)) == "5ad2eb26 bc534827")
     }

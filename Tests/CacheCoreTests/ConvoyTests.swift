@@ -127,7 +127,7 @@ struct ConvoyTests {
         #expect(lost["s"].isEmpty)
         var crowded = CrowdedKeys()
         for key in others[...CrowdedKeys.capacity] { crowded.note([key]) }
-        let waits = (0...CrowdedKeys.credit).map { _ in crowded.takeShards(of: others, count: 1).count }
+        let waits = (0...CrowdedKeys.credit).map { _ in crowded.takeShards(of: others, in: KeyLayout(slots: 1)).count }
         #expect(waits == Array(repeating: 1, count: CrowdedKeys.credit) + [0])
     }
 

@@ -208,7 +208,7 @@ struct HomeTable {
     private mutating func note(_ member: CacheMember, _ notice: CacheNotice) {
         let text: String
         switch notice {
-        case .data(_, _, let grant, let data):
+        case .data(_, _, let grant, let data), .stored(_, _, let grant, let data):
             gids[member] = grant.state == .invalid ? nil : grant.gid
             text = "\(data.value.map { "\($0[0])" } ?? "nothing") as \(letter(grant.state))"
         case .written(_, _, let grant, let answer, _, _, _):

@@ -32,6 +32,33 @@ struct RequestorTests {
         #expect(pair.state.current(CacheKey("b"))?.value == Array("after".utf8))
     }
 
+    @Test("a reply without a line does not answer the reads that came while it was on its way")
+    func lateReaders() {
+        let pair = LinePair()
+        let key = CacheKey("a")
+        let data = LineData(value: nil, version: .zero)
+        var effects = RequestorEffects()
+        for token: UInt64 in 1...3 {
+            let call = CacheCall(token: token, kind: .read, deadline: .distantFuture)
+            pair.requestor.read(key, call, now: pair.now, into: &effects)
+        }
+        for (number, answered): (UInt64, [UInt64]) in [(1, [1]), (2, [2, 3])] {
+            #expect(effects.send == [.read(key, number: number)])
+            effects.removeAll()
+            let reply = CacheNotice.data(key, number: number, LineGrant(gid: number, state: .invalid), data)
+            let epoch = pair.home.epoch
+            pair.requestor.receive(
+                reply,
+                from: NodeID(1),
+                epoch: epoch,
+                to: LinePair.member,
+                now: pair.now,
+                into: &effects
+            )
+            #expect(effects.completed.map(\.token) == answered)
+        }
+    }
+
     @Test("once its lease has ended no line is read, nor written without the log")
     func leaseEnded() {
         let pair = owning("a")

@@ -209,7 +209,7 @@ extension WorldHash {
     mutating func add(_ work: HomeWork) {
         add(work.from)
         switch work.kind {
-        case .read(let number):
+        case .read(let number, _):
             add(1 as UInt64)
             add(number)
         case .write(let write):

@@ -194,8 +194,7 @@ extension SmallWorld {
             if entry.proposal.command == .removeAll(.zero) { history.clearing = new.version }
         case .sets: fail("SETs are checked one by one")
         case .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join, .remove,
-            .stand, .choose, .undo,
-            .commit:
+            .stand, .choose, .undo, .commit, .slot:
             fail("a home does not propose \(entry.proposal.command)")
         }
     }

@@ -138,7 +138,7 @@ struct TransactionStateTests {
         #expect(refusal([TransactionStep(a, appends), TransactionStep(b, [set("1")])]) == .tooLarge)
         #expect(refusal([TransactionStep(a, [.append(value + [0])])]) == .tooLarge)
         let both = CacheTransaction([TransactionStep(a, [.append(value)]), TransactionStep(b, [.append(value)])])
-        #expect(!both.fitsEntries(of: .largest, shardCount: 1) && both.fitsEntries(of: .largest, shardCount: 1_021))
+        #expect([1, 1_021].map { both.fitsEntries(of: .largest, in: KeyLayout(slots: $0)) } == [false, true])
     }
 
     @Test("pieces count from their finish on, one by one, and as the first finish says", arguments: [true, false])

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
-import SynclinePrimitives
 import SynclineReplica
 import Testing
 
@@ -16,33 +15,33 @@ struct ScanCursorsTests {
             1, 2, 3, 16, 17, 32, 1_000, 1_024,
         ]
     )
-    func places(shards: Int) throws {
-        let cursors = ScanCursors(shards: shards)
-        for shard in [0, shards / 2, shards - 1].map({ ShardID(UInt16($0)) }) {
-            var before = cursors.cursor(shard, 0)
-            #expect(shard.rawValue == 0 ? before == 0 : before == cursors.cursor(after: ShardID(shard.rawValue - 1)))
+    func places(slots: Int) throws {
+        let cursors = ScanCursors(slots: slots)
+        for slot in [0, slots / 2, slots - 1] {
+            var before = cursors.cursor(slot, 0)
+            #expect(slot == 0 ? before == 0 : before == cursors.cursor(after: slot - 1))
             for place in [
                 1 << 20, 1 << 47, Self.last, CacheQuery.backingStoreCursor + 1,
                 CacheQuery.backingStoreCursor + 0xffff_ffff,
             ] {
-                let cursor = cursors.cursor(shard, place)
+                let cursor = cursors.cursor(slot, place)
                 #expect(cursor > before && cursor < 1 << 53 && UInt64(Double(cursor)) == cursor)
                 let found = try #require(cursors.place(cursor))
-                #expect(found.shard == shard && found.place <= place && cursors.cursor(shard, found.place) == cursor)
+                #expect(found.slot == slot && found.place <= place && cursors.cursor(slot, found.place) == cursor)
                 // Nothing of a place in the memory is rounded, and nothing at all where there is room.
-                if place > Self.last || shards <= 16 { #expect(found.place == place) }
+                if place > Self.last || slots <= 16 { #expect(found.place == place) }
                 before = cursor
             }
         }
-        #expect(cursors.cursor(after: ShardID(UInt16(shards - 1))) == 0)
+        #expect(cursors.cursor(after: slots - 1) == 0)
         #expect(cursors.place(.max) == nil)
     }
 
-    @Test("with up to 16 shards they are those of the first release, so that a walk outlives an upgrade")
+    @Test("with up to 16 slots they are those of the first release, so that a walk outlives an upgrade")
     func released() {
-        #expect(ScanCursors(shards: 16).cursor(ShardID(5), 0x1234_5678_9abc) == 5 << 49 | 0x1234_5678_9abc)
+        #expect(ScanCursors(slots: 16).cursor(5, 0x1234_5678_9abc) == 5 << 49 | 0x1234_5678_9abc)
         #expect(
-            ScanCursors(shards: 16).cursor(ShardID(5), CacheQuery.backingStoreCursor + 7) == 5 << 49 | 1 << 48 | 7
+            ScanCursors(slots: 16).cursor(5, CacheQuery.backingStoreCursor + 7) == 5 << 49 | 1 << 48 | 7
         )
     }
 }

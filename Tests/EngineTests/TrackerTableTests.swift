@@ -14,7 +14,7 @@ struct TrackerTableTests {
     }
 
     private static let shards = 4
-    private var table = TrackerTable(shards: shards)
+    private var table = TrackerTable(slots: shards)
     private let first = Client()
     private let second = Client()
     private let watcher = Client()
@@ -54,6 +54,13 @@ struct TrackerTableTests {
         #expect(Self.told(table.take(.shard(ShardID(1))), second) == [moved[0]])
     }
 
+    @Test("a shard that has several slots takes the keys of all of them")
+    mutating func slots() {
+        let keys = (0..<3).map { Self.keys(1, of: $0)[0] }
+        for key in keys { table.track(key, first) }
+        #expect(table.take(.shard(ShardID(1))) { _ in [1, 2] }.map(\.keys) == [[keys[1]], [keys[2]]])
+    }
+
     @Test("with more keys of the shard than are named, everything goes, and is told once")
     mutating func many() {
         for key in Self.keys(TrackerTable.maxNamedKeys, of: 0) { table.track(key, second) }
@@ -91,4 +98,8 @@ struct TrackerTableTests {
         #expect(table.trackerCount == 0)
         #expect(table.take(.shard(ShardID(0))).isEmpty && table.take(.everything).isEmpty)
     }
+}
+
+extension TrackerTable {
+    fileprivate mutating func take(_ departure: Departure) -> [Notice] { take(departure) { [Int($0.rawValue)] } }
 }

@@ -78,7 +78,7 @@ struct MemberTests {
             #expect(
                 reply.json?["settings"]?.text
                     == #"{"replicas":3,"moves":false,"moves_in":2,"moves_out":2,"move_bytes":67108864,"#
-                    + #""replace_after_ms":0}"#
+                    + #""replace_after_ms":0,"key_shards":0}"#
             )
         }
     }

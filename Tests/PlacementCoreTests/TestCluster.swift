@@ -11,6 +11,7 @@ struct TestCluster {
     var silent: [String] = []
     var full: [String] = []
     var leased: [String] = []
+    var needsRoom = false
     var movesEnd = true
     /// The zone that each node reports.
     var zones: [String: Zone] = [:]
@@ -72,8 +73,10 @@ struct TestCluster {
                 (report.registration, report.hasRoom, report.isDone) = (
                     node.registration, !full.contains(node.name), true
                 )
+                report.needsRoom = needsRoom
                 report.zone = zones[node.name]
                 report.cacheWrites = writes[node.name] ?? 0
+                report.slots = map.layout.places.filter(\.isMoving).map { $0.reaching(SlotPlace.end) }
                 for shard in map.shardIDs where movesEnd && !map[shard].isSettled && map[shard].holders[0] == node.id {
                     report.moves.append(MoveReport(shard: shard, version: map[shard].version))
                     report.moves[report.moves.count - 1].isComplete = true

@@ -173,5 +173,9 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("narrow-home", seeds: 8, reaches: [.cacheLeaseLost, .servedInTrouble]),
         Self("lost-transfer", reaches: [.transferRepeated]),
         Self("zone-outage", reaches: [.zoneAwaited, .zoneReturned]),
+        Self("slots", seeds: 24, reaches: [.slotMoved]),
+        Self("slot-commits", seeds: 24, reaches: [.slotMoved, .rangeInPieces, .commitRedirected]),
+        Self("slot-commands", seeds: 24, reaches: [.slotMoved, .rangeInPieces]),
+        Self("slot-counts", seeds: 12, reaches: [.slotMoved]),
     ]
 }

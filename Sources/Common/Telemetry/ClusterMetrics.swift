@@ -17,6 +17,9 @@ package struct ClusterMetrics: Sendable {
     package let shardsAtZoneRisk =
         Gauge("cluster_zone_risk_shards", "The number of shards that would not survive the loss of one zone.")
     package let moves = Gauge("cluster_moves", "The number of shards that are moving.")
+    package let keyShards = Gauge("cluster_key_shards", "The number of shards that have keys of the cache.")
+    package let slotsToMove =
+        Gauge("cluster_slots_to_move", "The number of slots that are not yet in the shard where they are wanted.")
     package let endedMoves = LabelledCounters(
         "cluster_moves_total",
         "The number of moves of shards that have ended.",

@@ -34,7 +34,7 @@ extension Raft {
         }
         let cost = Entry(term: term, index: .zero, kind: .command, payload: payload).cost
         // One entry is always let in, or one larger than the limit could never be.
-        let full = uncommitted > 0 && uncommitted + cost > configuration.maxUncommittedBytes
+        let full = uncommitted > 0 && (uncommitted + cost) / uncommittedWeight > configuration.maxUncommittedBytes
         guard !full else {
             effects.proposal = .busy
             return

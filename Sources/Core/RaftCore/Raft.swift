@@ -33,6 +33,8 @@ package struct Raft: Sendable {
     /// The bytes of committed entries or of a snapshot that may be on their way to one follower. All shards of a node
     /// share the link to it, so the owner divides one window among them.
     package var catchUpWindow = 1 << 20
+    /// The factor on `maxUncommittedBytes`, for a shard that does the work of several.
+    package var uncommittedWeight = 1
 
     var quorum: Quorum
     var goal: MembershipGoal?

@@ -61,6 +61,9 @@ struct RestoreCommand: AsyncParsableCommand {
             if !outcome.isCertain {
                 Console.out("the shards do not remember enough, so a transaction over several may be restored in part")
             }
+            if outcome.mayLackKeys {
+                Console.out("keys were moving between shards during the backup, so some of them may be missing")
+            }
             if !outcome.lackingPrefixes.isEmpty {
                 Console.error(
                     "this node will refuse the encrypted keys under "

@@ -37,7 +37,14 @@ package struct ClusterGrowth: Sendable {
         package let waitsFor: String
     }
 
+    /// Where the keys of one slot are, and where they are to be.
+    package struct SlotView: Sendable {
+        package let place: SlotPlace
+        package let wanted: ShardID
+    }
+
     package var moves: [Move] = []
+    package var slots: [SlotView] = []
     package var warnings: [String] = []
 }
 
@@ -56,6 +63,7 @@ extension ClusterGrowth {
                     ? "the shard to have a leader that answers" : Self.obstacle(placed, current, map, silent)
             )
         }
+        slots = map.layout.places.map { SlotView(place: $0, wanted: map.wantedShard(of: $0.slot)) }
         guard map.canGrow else { return }
         warnings = leads[.system]?.warnings ?? []
         let up = map.names(map.nodes.filter { $0.state == .active || $0.state == .draining }.map(\.id))

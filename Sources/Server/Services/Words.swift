@@ -41,6 +41,7 @@ extension ClusterOption {
         case .movesIn: "moves_in"
         case .movesOut: "moves_out"
         case .moveBytes: "move_bytes"
+        case .keyShards: "key_shards"
         case .replaceAfter: "replace_after_ms"
         }
     }

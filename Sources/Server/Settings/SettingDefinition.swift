@@ -4,6 +4,8 @@
 package enum SettingKind: Sendable, Equatable {
     /// A decimal number in this range.
     case integer(ClosedRange<Int>)
+    /// The same, or `auto`, which is kept as zero.
+    case integerOrAuto(ClosedRange<Int>)
     /// A number of bytes in this range; `KiB`, `MiB` and `GiB` may follow it.
     case bytes(ClosedRange<Int>)
     /// `true` or `false` (also `yes`, `no`, `on`, `off`, `1`, `0`); as a flag alone it means true.
@@ -34,6 +36,7 @@ package enum SettingKind: Sendable, Equatable {
     var summary: String {
         switch self {
         case .integer(let range): "integer \(range.lowerBound)–\(range.upperBound)"
+        case .integerOrAuto(let range): "auto, or \(Self.integer(range).summary)"
         case .bytes(let range): "bytes \(Self.bytesText(range.lowerBound))–\(Self.bytesText(range.upperBound))"
         case .boolean: "true, false"
         case .choice(let names): names.joined(separator: ", ")

@@ -20,6 +20,8 @@ enum SettingValue: Sendable, Equatable {
         let text = if case .text = kind { written } else { written.trimmingSpaces }
         switch kind {
         case .integer(let range): self = .integer(try Self.integer(text, in: range))
+        case .integerOrAuto(let range):
+            self = .integer(text.lowercased() == "auto" ? 0 : try Self.integer(text, in: range))
         case .bytes(let range): self = .integer(try Self.bytes(text, in: range))
         case .boolean: self = .boolean(try Self.boolean(text))
         case .choice(let names): self = .text(try Self.word(text, among: names))

@@ -34,6 +34,8 @@ package struct Settings: Sendable {
     package var clusterID: [UInt8]? { values.hexadecimal("cluster-id") }
     package var shards: Int { values.integer("shards") }
     package var replicas: Int { values.integer("replicas") }
+    /// It is 0 for `auto`.
+    package var keyShards: Int { values.integer("key-shards") }
     package var virtualNodes: Int { values.integer("virtual-nodes") }
 
     package var seeds: [HostPort] { values.addresses("seeds").map { $0.withDefault(port: peerPort) } }

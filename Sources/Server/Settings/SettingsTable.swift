@@ -29,7 +29,7 @@ extension SettingDefinition {
             ),
         Self("shards", .integer(1...1024), default: "16")
             .common(
-                "The number of shards over which locks, queues and keys are spread. Each shard is a Raft group "
+                "The number of shards over which locks, queues and keys can be spread. Each shard is a Raft group "
                     + "with its own leader."
             )
             .fixedAtFirstStart,
@@ -37,6 +37,11 @@ extension SettingDefinition {
             .common(
                 "The number of replicas of each shard of a new cluster, at most one on each node. Later, `syncline "
                     + "cluster set` changes the number."
+            ),
+        Self("key-shards", .integerOrAuto(1...1024), default: "auto")
+            .advanced(
+                "The number of shards that have the keys of a new cluster, unless Redis is its backing store. `auto` "
+                    + "keeps them in one while each node holds everything. Later, `syncline cluster set` changes it."
             ),
         Self("virtual-nodes", .integer(1...10_000), default: "150")
             .advanced(

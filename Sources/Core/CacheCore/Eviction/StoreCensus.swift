@@ -119,8 +119,18 @@ package struct StoreCensus: Sendable {
         }
     }
 
+    /// The most that any node holds.
+    package var mostBytes: Int { nodes.reduce(0) { max($0, $1.bytes) } }
+
     /// The most that any node holds of keys that cannot be evicted.
     package var mostKeptBytes: Int { nodes.reduce(0) { max($0, $1.keptBytes) } }
+
+    /// Whether each node that would get more keys by a move between the two shards is below the limit.
+    package func hasRoom(forMoveFrom source: ShardID, to target: ShardID, limit: Int) -> Bool {
+        shards[Int(target.rawValue)].holders.allSatisfy {
+            nodes[$0].keptBytes < limit || shards[Int(source.rawValue)].holders.contains($0)
+        }
+    }
 
     /// Brings the room up to date, and leaves its order as it is.
     package func update(_ room: inout StoreRoom, of shard: ShardID) {

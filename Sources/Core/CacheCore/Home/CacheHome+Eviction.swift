@@ -60,8 +60,11 @@ extension CacheHome {
     private var sparedPolicies: [StorePolicies] { leavesOut(.evictDespiteDissent) ? [] : agreement.otherPolicies }
 
     private var freeKeys: (CacheKey) -> Bool {
-        { [directory, takesBusy = leavesOut(.evictBusyLines)] key in
-            takesBusy || directory.find(key).map { directory[$0].isAtRest } ?? true
+        {
+            [directory, slots, end = slots?.closedEnd ?? mover.draining?.end, takesBusy = leavesOut(.evictBusyLines)]
+            key in
+            guard slots?.isLeaving(key.hash, before: end ?? 0) != true else { return false }
+            return takesBusy || directory.find(key).map { directory[$0].isAtRest } ?? true
         }
     }
 

@@ -35,7 +35,7 @@ extension CacheHome {
     /// Returns false, and does nothing, unless the SET is new and its key is not in the directory.
     mutating func pipeline(_ set: PlainSet, _ from: CacheMember, _ context: HomeContext) -> Bool {
         let demand = StoreDemand(bytes: set.bytes + CacheEntry.overhead)
-        guard phase == .active, context.sharesEntries, judge(demand, context) == .taken,
+        guard phase == .active, context.sharesEntries, serves(set.key), judge(demand, context) == .taken,
             case .new = verdicts.lookup(set.id, floor: set.floor, from: from),
             let place = directory.insertVacant(set.key)
         else { return false }
@@ -110,13 +110,12 @@ extension CacheHome {
     /// Answers the SETs of one entry, those of one node that follow each other in one message.
     mutating func applied(
         _ sets: [PlainSet],
-        at index: UInt64,
+        as version: CacheVersion,
         _ response: CacheResponse,
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
         guard case .setsDone(let positions) = response else { invariantFailure("SETs were applied as something else") }
-        let version = CacheVersion(index: index)
         var skipped = positions[...]
         var (receiver, numbers): (CacheMember?, [UInt64]) = (nil, [])
         for (position, set) in sets.enumerated() {

@@ -181,6 +181,7 @@ extension CacheHome {
         if case .commit(let command) = proposal.command, let id = proposal.id {
             return placed(command, of: id, at: index, refusal)
         }
+        if case .slot = proposal.command { return placedMove(at: index, context, &effects) }
         if let index { proposed[index] = proposal }
         if index != nil, case .expire(let entries) = proposal.command { proposedRemovals += entries.count }
         if index == nil, !refusePipelined(proposal, refusal, context, &effects) {
@@ -271,7 +272,7 @@ extension CacheHome {
         goOn(key, &line, context, &effects)
     }
 
-    private mutating func refuse(
+    mutating func refuse(
         _ work: HomeWork,
         _ key: CacheKey,
         _ reason: HomeRefusal?,
@@ -282,7 +283,8 @@ extension CacheHome {
         guard let reason else { return }
         switch work.kind {
         case .write(let write): refuse(write.id, key, work.from, reason, &effects)
-        case .read(let number): effects.send.append((work.from, .refused(key, number: number, isWrite: false, reason)))
+        case .read(let number, _):
+            effects.send.append((work.from, .refused(key, number: number, isWrite: false, reason)))
         case .put, .expire, .evict, .group, .prepared: break
         }
     }
@@ -306,7 +308,8 @@ extension CacheHome {
             return openIfReady(context, &effects)
         }
         var isFirst = false
-        if case .written(_, let version, _) = response { isFirst = version.index == index }
+        let own = CacheVersion(index: index &+ (slots?.versionOffset ?? 0))
+        if case .written(_, let version, _) = response { isFirst = version.index == own.index }
         switch proposal.command {
         case .write(let key, _):
             if let (place, writer) = takePipelined(proposal.id, key) {
@@ -314,7 +317,7 @@ extension CacheHome {
             } else {
                 applied(key, response, isFirst, context, &effects)
             }
-        case .sets: applied(proposal.sets, at: index, response, context, &effects)
+        case .sets: applied(proposal.sets, as: own, response, context, &effects)
         case .removeAll: forgetExpiries()
         case .expire(let entries):
             proposedRemovals -= entries.count

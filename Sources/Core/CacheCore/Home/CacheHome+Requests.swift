@@ -22,15 +22,15 @@ extension CacheHome {
             unsynchronised[from] = nil
             openIfReady(context, &effects)
         case .put(let key, let gid, .restore, let data):
-            let isAwaited = phase == .synchronising
+            let isAwaited = phase == .synchronising && serves(key)
             if isAwaited { restoring += 1 }
             let work = HomeWork(from: from, kind: .put(gid: gid, .restore, data), isAwaited: isAwaited)
             accept(work, key, context, &effects)
         case .sets(let sets):
             for set in sets where !pipeline(set, from, context) { receive(from, set.request, context, into: &effects) }
         case _ where phase == .synchronising: stall(from, request, &effects)
-        case .read(let key, let number):
-            accept(HomeWork(from: from, kind: .read(number: number)), key, context, &effects)
+        case .read(let key, let number, let stored):
+            accept(HomeWork(from: from, kind: .read(number: number, stored: stored)), key, context, &effects)
         case .write(let key, let write):
             guard !repeatVerdict(write, key, from, &effects) else { return }
             accept(HomeWork(from: from, kind: .write(write)), key, context, &effects)
@@ -46,10 +46,10 @@ extension CacheHome {
     }
 
     private mutating func stall(_ from: CacheMember, _ request: HomeRequest, _ effects: inout HomeEffects) {
-        if stalled.count < configuration.maxStalled { return stalled.append((from, request)) }
+        if stalled.count < configuration.maxStalled * weight { return stalled.append((from, request)) }
         let reason = HomeRefusal.busy(reason: "too many requests are waiting for the shard's home")
         switch request {
-        case .read(let key, let number):
+        case .read(let key, let number, _):
             effects.send.append((from, .refused(key, number: number, isWrite: false, reason)))
         // It may be in the log already, which the request table knows only when that is applied.
         case .write(let key, let write) where !hasUnapplied:
@@ -102,7 +102,7 @@ extension CacheHome {
     ) {
         guard let place = directory.find(key) else {
             var line = DirectoryLine()
-            if !pipeline(work, key, &line, context, &effects) { start(work, key, &line, context, &effects) }
+            if !proceed(work, key, &line, context, &effects) { line.queue.append(work) }
             goOn(key, &line, context, &effects)
             if !line.isIdle { directory.insert(key, consume line) }
             return
@@ -129,7 +129,7 @@ extension CacheHome {
         }
         if directory[place].queue.count < configuration.maxQueue { return directory[place].queue.append(work) }
         switch work.kind {
-        case .read(let number):
+        case .read(let number, _):
             effects.send.append((work.from, .refused(key, number: number, isWrite: false, Self.crowded)))
         case .write(let write): refuse(write.id, key, work.from, Self.crowded, &effects)
         case .group(let id): turnAway(id, from: key, Self.crowded)
@@ -165,7 +165,7 @@ extension CacheHome {
         }
     }
 
-    /// Returns false if the work has to wait for the line's pipelined writes.
+    /// Returns false if the work has to wait for the line's pipelined writes, or for its range.
     private mutating func proceed(
         _ work: HomeWork,
         _ key: CacheKey,
@@ -173,6 +173,7 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) -> Bool {
+        guard serves(key) else { return divert(work, key, &effects) }
         if pipeline(work, key, &line, context, &effects) { return true }
         guard line.pipelined.isEmpty || leavesOut(.startWhilePipelined) else { return false }
         start(work, key, &line, context, &effects)
@@ -293,10 +294,10 @@ extension CacheHome {
         _ context: HomeContext,
         _ effects: inout HomeEffects
     ) {
-        guard case .read(let number) = work.kind else { return }
+        guard case .read(let number, let stored) = work.kind else { return }
         let gid = takeGid()
         var state = LineState.invalid
-        if !line.holders.isEmpty || directory.count < configuration.maxLines {
+        if !line.holders.isEmpty || grantsLine(of: key) {
             // An owner that asks has lost its line, or has the answer by now: it stays what it was to this home.
             let isAlone = line.holders.allSatisfy { $0.member == work.from }
             state = isAlone && (line.isExclusive || !history.isShared(key.hash)) ? .exclusive : .shared
@@ -306,13 +307,18 @@ extension CacheHome {
         }
         statistics.reads += 1
         if current.value != nil, !agreement.reportsReads { noteUse(KeyTag(key.hash), context) }
-        let data = LineData(
+        var data = LineData(
             value: current.isExpired(context.stamp) ? nil : current.value,
             version: current.version,
             remaining: current.remaining(context.stamp),
             collection: current.isExpired(context.stamp) ? nil : current.collection?.line
         )
-        effects.send.append((work.from, .data(key, number: number, LineGrant(gid: gid, state: state), data)))
+        let grant = LineGrant(gid: gid, state: state)
+        guard stored == data.version, data.value != nil, data.collection == nil else {
+            return effects.send.append((work.from, .data(key, number: number, grant, data)))
+        }
+        data.value = nil
+        effects.send.append((work.from, .stored(key, number: number, grant, data)))
     }
 }
 

@@ -35,6 +35,7 @@ extension CacheHome {
         switch call.request {
         case .release(let id):
             endHold(id, context, &effects)
+            dropParkedHolds(of: id, &effects)
             return effects.answers.append((call.id, .answer(.ended)))
         // The pieces that follow the first must get through, since the clearing waits for their end.
         case .prepare, .piece:
@@ -44,11 +45,18 @@ extension CacheHome {
         case .hold, .commit, .decide: break
         case .finish, .outcome, .confirm, .renew: return
         }
-        guard transactions.groups.count + transactions.prepared.count < configuration.maxGroups else {
+        guard transactions.groups.count + transactions.prepared.count < configuration.maxGroups * weight else {
             let reason = "too many transactions are waiting for the shard's home"
             return effects.answers.append((call.id, .failed(.busy(reason: reason))))
         }
         var group = HomeGroup(call, kept: context.transactions.tables.prepared[call.request.id]?.lastChange?.key)
+        if slots != nil {
+            if let place = group.keys.lazy.compactMap({ [slots] in slots?.detour(for: $0.key) }).first {
+                group.stage = .failed(.answer(.moved(place)))
+            } else if parkIfInRange(group) {
+                return
+            }
+        }
         if case .share = call.request { group.stamp = HoldStamp(epoch: epoch, number: takeGid()) }
         if !call.request.isLogged, transactions.holds.modify(call.request.id, { $0.append(call.id) }) == nil {
             transactions.holds[call.request.id] = [call.id]
@@ -80,10 +88,12 @@ extension CacheHome {
             end(group, .answer(answer), context, &effects)
         case .failed(.answer(let answer)) where group.isFinal:
             // A repetition may be under way, which must not be carried out after the caller was told that nothing was.
-            var refusal: TransactionRefusal?
-            if case .refused(let reason) = answer { refusal = reason }
             free(group, context, &effects)
-            propose(.refuse(refusal), group, &effects)
+            switch answer {
+            case .refused(let reason): propose(.refuse(reason), group, &effects)
+            case .moved(let place): propose(.redirect(place), group, &effects)
+            default: propose(.refuse(nil), group, &effects)
+            }
         case .failed(let reply): end(group, reply, context, &effects)
         }
     }
@@ -245,6 +255,7 @@ extension TransactionReply {
         switch refusal {
         case .busy(let reason): self = .failed(.busy(reason: reason))
         case .backingStoreDown: self = .answer(.refused(.backingStoreDown))
+        case .moved(let place): self = .answer(.moved(place))
         }
     }
 }

@@ -114,7 +114,7 @@ extension CacheHome {
 
     private mutating func expireDue(_ context: HomeContext, _ effects: inout HomeEffects) {
         guard let own else { return }
-        var room = configuration.maxRemovals - proposedRemovals - gatheredRemovals.count
+        var room = configuration.maxRemovals * weight - proposedRemovals - gatheredRemovals.count
         while room > 0, let key = expiries.popDue(context.now) {
             room -= 1
             guard let current = context.store.current(key), current.expiresAt != 0, current.value != nil else {

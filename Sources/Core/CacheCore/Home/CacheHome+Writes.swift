@@ -159,7 +159,7 @@ extension CacheHome {
         guard !writer.hasCollections, let age = history.age(ofWrite: key.hash, by: writer.from.node, at: nextGid) else {
             return false
         }
-        return (!writer.isLogged || age <= configuration.ownershipWindow) && directory.count < configuration.maxLines
+        return (!writer.isLogged || age <= configuration.ownershipWindow) && grantsLine(of: key)
     }
 
     mutating func answerWrite(
@@ -216,7 +216,7 @@ extension CacheHome {
         guard phase != .idle, view.contains(from) else { return }
         guard phase == .active else {
             // Others may still read the old value, so the answer waits for the epoch.
-            if stalled.count < configuration.maxStalled { stalled.append((from, .write(key, write))) }
+            if stalled.count < configuration.maxStalled * weight { stalled.append((from, .write(key, write))) }
             return
         }
         if let place = directory.find(key), case .write(let present)? = directory[place].lineOperation?.work.kind,

@@ -83,6 +83,15 @@ package struct CacheHome: Sendable {
     /// The least that the store has held above its limit when a script began by removing.
     var drainedTo = Int.max
     var feeds = ChangeFeeds()
+    /// The state's own, as of the last entry that was applied.
+    var slots: ShardSlots?
+    package internal(set) var weight = 1
+    /// The table of the cluster map, and the entry that it calls for in this shard.
+    var mapped: ShardSlots?
+    var wanted: SlotCommand?
+    var mover = SlotMover()
+    /// The number of requests that have gone to targets, in whichever term.
+    var slotRequests: UInt64 = 0
     /// Tables that take long to free. The replica takes them away, for another thread.
     package var discarded: [any Sendable] = []
 
@@ -112,6 +121,7 @@ package struct CacheHome: Sendable {
         evictor = StoreEvictor()
         admitted = AdmittedBytes()
         drainedTo = .max
+        mover = SlotMover()
         rest()
     }
 
@@ -151,7 +161,7 @@ package struct CacheHome: Sendable {
 
     /// An epoch begins only under a lease, which shows that the view has the earlier homes. It may then outlast that
     /// lease, since a later home takes the lines from each member that this one knows.
-    private func hasLease(_ now: Instant) -> Bool {
+    func hasLease(_ now: Instant) -> Bool {
         guard let own, view.contains(own) else { return false }
         return now < leaseEnd
     }
@@ -175,6 +185,7 @@ package struct CacheHome: Sendable {
         epoch.round += 1
         phase = .synchronising
         statistics.epochs += 1
+        mover.clearedFor = slots?.leaving
         takePrepared(context)
         for member in view.members { synchronise(member, context.now, &effects) }
         findExpiries(context)
@@ -210,6 +221,7 @@ package struct CacheHome: Sendable {
         unsynchronised = OrderedMap()
         restoring = 0
         stalled = []
+        mover.parked = []
         forgetExpiries()
         nextGid = 1
         transactions = HomeTransactions()
@@ -220,7 +232,7 @@ package struct CacheHome: Sendable {
     package mutating func backingStoreWasLost() { rest() }
 
     /// FLUSHALL and FLUSHDB: a new epoch, in which nobody has kept anything, begins once the keys are removed. Nothing
-    /// happens while there is no epoch to do it in, or while keys are prepared.
+    /// happens while there is no epoch to do it in, or while keys are prepared or between two shards.
     package mutating func removeAll(
         by proposals: [HomeProposal],
         _ context: HomeContext,
@@ -228,7 +240,8 @@ package struct CacheHome: Sendable {
     ) {
         guard phase == .active, newcomers.isEmpty, hasLease(context.now) else { return }
         transactions.isClearWanted = true
-        guard lastApplied >= lastPrepare, context.transactions.preparedCount == 0 else { return }
+        pauseMoves(now: context.now)
+        guard lastApplied >= lastPrepare, context.transactions.preparedCount == 0, !isRangeInTransit else { return }
         begin(context, &effects)
         phase = .synchronising
         effects.proposals += proposals

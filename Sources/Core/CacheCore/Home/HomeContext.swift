@@ -19,7 +19,7 @@ package struct HomeContext {
     let evicts: Bool
     /// Whether other nodes vote in the shard.
     let hasPeers: Bool
-    /// The index of the last entry that was applied.
+    /// The index of the version of the last entry that was applied.
     let index: UInt64
 
     package init(

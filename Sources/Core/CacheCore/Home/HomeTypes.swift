@@ -14,11 +14,16 @@ package struct HomeEffects: Sendable {
     package var answers: [(id: RequestID, reply: TransactionReply)] = []
     /// The writes that have waited for the epoch. They must pass the request table again, since the log may have them.
     package var resumed: [(from: CacheMember, request: HomeRequest)] = []
+    /// Requests for the target of a move. Each answer comes back with its number.
+    package var slotRequests: [(shard: ShardID, number: UInt64, request: SlotRequest)] = []
+    /// Whether the home has left requests of transactions unanswered for a range, and wants them again.
+    package var wantsCallsAgain = false
 
     package init() {}
 
     package var isEmpty: Bool {
         send.isEmpty && proposals.isEmpty && suspects.isEmpty && fills.isEmpty && answers.isEmpty && resumed.isEmpty
+            && slotRequests.isEmpty && !wantsCallsAgain
     }
 
     package mutating func removeAll() {
@@ -28,6 +33,8 @@ package struct HomeEffects: Sendable {
         fills.clear()
         answers.clear()
         resumed = []
+        slotRequests.clear()
+        wantsCallsAgain = false
     }
 }
 
@@ -90,6 +97,12 @@ package struct HomeConfiguration: Sendable {
     package var outcomeDelay: Interval = .milliseconds(500)
     /// The same for a transaction in pieces, from its last piece or renewal on.
     package var pieceDelay: Interval = .milliseconds(2_000)
+    /// The size of a range that moves, and of each of its pieces.
+    package var range = EntrySize.piece
+    /// A range opens again if transactions have not left it within this time, and the move rests for as long.
+    package var drainTime: Interval = .milliseconds(250)
+    /// The time after a flush for which no range is closed.
+    package var movePause: Interval = .milliseconds(1_000)
 
     #if PLANTED_BUGS
         package var plantedBug: PlantedCacheBug?
@@ -174,7 +187,7 @@ struct HomeWriter: Sendable {
 /// Something to be done with one line, one at a time.
 struct HomeWork: Sendable {
     enum Kind: Sendable {
-        case read(number: UInt64)
+        case read(number: UInt64, stored: CacheVersion? = nil)
         case write(CacheWrite)
         indirect case put(gid: UInt64, PutReason, LineData)
         /// The home's own: the value's time has come.
@@ -199,7 +212,7 @@ struct HomeWork: Sendable {
     /// A write keeps its number when its node comes back as another member.
     func repeats(_ other: HomeWork) -> Bool {
         switch (kind, other.kind) {
-        case (.read(let mine), .read(let yours)): from == other.from && mine == yours
+        case (.read(let mine, _), .read(let yours, _)): from == other.from && mine == yours
         case (.write(let mine), .write(let yours)): mine.id == yours.id
         default: false
         }

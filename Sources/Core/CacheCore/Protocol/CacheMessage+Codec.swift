@@ -71,7 +71,8 @@ extension HomeRequest: ByteCodable {
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .read(let key, let number): writer.put(Byte(1), key, number)
+        case .read(let key, let number, nil): writer.put(Byte(1), key, number)
+        case .read(let key, let number, let stored?): writer.put(Byte(12), key, number, stored)
         case .write(let key, let write): writer.put(Byte(2), key, write)
         case .hints(let hints):
             writer.put(Byte(3), UInt64(hints.count))
@@ -106,6 +107,7 @@ extension HomeRequest: ByteCodable {
         case 10: self = try .subscribe(reader.read())
         case 11:
             self = try .synchronised(view: reader.read(), policies: reader.u64(), terms: StoreTerms(decoding: &reader))
+        case 12: self = try .read(reader.read(), number: reader.read(), stored: CacheVersion(decoding: &reader))
         case let tag: throw .unknownTag(what: "cache request", value: UInt64(tag))
         }
     }
@@ -125,6 +127,7 @@ extension CacheNotice: ByteCodable {
         case .refused(let key, let number, let isWrite, let refusal): writer.put(Byte(7), key, number, isWrite, refusal)
         case .setsDone(let numbers, let version): writer.put(Byte(8), numbers, version)
         case .changes(let report): writer.put(Byte(9), report)
+        case .stored(let key, let number, let grant, let data): writer.put(Byte(10), key, number, grant, data)
         }
     }
 
@@ -156,6 +159,7 @@ extension CacheNotice: ByteCodable {
         case 4: self = try .recall(key, gid: reader.read(), toShared: reader.read(), reader.read())
         case 5: self = try .putDone(key, gid: reader.read(), reader.read(), isStored: reader.read())
         case 7: self = try .refused(key, number: reader.read(), isWrite: reader.read(), reader.read())
+        case 10: self = try .stored(key, number: reader.read(), reader.read(), reader.read())
         default: throw .unknownTag(what: "cache notice", value: UInt64(tag))
         }
     }
@@ -166,11 +170,16 @@ extension HomeRefusal: ByteCodable {
         switch self {
         case .busy(let reason): writer.put(Byte(1), reason)
         case .backingStoreDown(let reason): writer.put(Byte(2), reason)
+        case .moved(let place): writer.put(Byte(3), place)
         }
     }
 
     package init(decoding reader: inout ByteReader) throws(DecodingError) {
         let tag = try reader.u8()
+        guard tag != 3 else {
+            self = try .moved(reader.read())
+            return
+        }
         let reason = try reader.text(limit: 1_024, "reason")
         switch tag {
         case 1: self = .busy(reason: reason)

@@ -98,8 +98,8 @@ package enum PutReason: UInt8, ByteCodable, Sendable {
 
 /// From a node to a shard's home.
 package enum HomeRequest: Sendable, Equatable {
-    /// GetS.
-    case read(CacheKey, number: UInt64)
+    /// GetS. From peer version 18 on, it can name the version of a long value that the sender's replica has.
+    case read(CacheKey, number: UInt64, stored: CacheVersion? = nil)
     case write(CacheKey, CacheWrite)
     /// Replicated writes of keys of which the sender holds nothing, from peer version 9 on.
     case sets([PlainSet])
@@ -119,7 +119,7 @@ package enum HomeRequest: Sendable, Equatable {
 
     package static func == (left: HomeRequest, right: HomeRequest) -> Bool {
         switch (left, right) {
-        case (.read(let a, let b), .read(let c, let d)): a == c && b == d
+        case (.read(let a, let b, let c), .read(let d, let e, let f)): a == d && b == e && c == f
         case (.write(let a, let b), .write(let c, let d)): a == c && b == d
         case (.sets(let a), .sets(let b)): a == b
         case (.hints(let a), .hints(let b)):
@@ -153,6 +153,8 @@ package struct LineGrant: Sendable, Equatable {
 package enum CacheNotice: Sendable, Equatable {
     /// Data, DataE.
     indirect case data(CacheKey, number: UInt64, LineGrant, LineData)
+    /// The same without the value, which is the one that the reader has named.
+    indirect case stored(CacheKey, number: UInt64, LineGrant, LineData)
     /// DataM, UpgAck, WAck, and the answer to a PutReq. `data` is what stands now when the receiver cannot know it.
     /// `earlier`: of the write's earlier operations, in their order.
     indirect case written(
@@ -185,4 +187,6 @@ package enum HomeRefusal: Sendable, Equatable {
     case busy(reason: String)
     /// The backing store cannot be reached.
     case backingStoreDown(reason: String)
+    /// Another shard has the key. This also answers a `put`, with the number zero.
+    indirect case moved(SlotPlace)
 }

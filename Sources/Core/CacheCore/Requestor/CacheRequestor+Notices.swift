@@ -40,6 +40,8 @@ extension CacheRequestor {
             effects.settled.append((key, version, isStored))
             finishPut(key, gid, version, now, &effects)
         case .changes(let report): subscriber.receive(report, &effects)
+        // The node's replica has lost the value that it named, so the read is sent again as if no answer had come.
+        case .stored: statistics.staleMessages += 1
         case .synchronise: break
         case .refused(let key, let number, let isWrite, let refusal):
             refused(key, number, isWrite, refusal, now, &effects)
@@ -67,6 +69,12 @@ extension CacheRequestor {
         }
         // Nobody will tell this node of a change: a client must not keep a copy either.
         if state == .invalid { effects.departed.append(key) }
+        if grant.state == .invalid, !PlantedRequestorBug.lateReadersAnswered.isPlanted {
+            // Nor was it told of one while the reply was on its way, so whoever came later asks again.
+            let late = lineOperations[place].readers.suffix(Int(lineOperations[place].lateReaders))
+            lineOperations[place].readers.removeLast(late.count)
+            lineOperations[place].queue.insert(contentsOf: late, at: 0)
+        }
         for call in lineOperations[place].readers { complete(call, .read(data, state), &effects) }
         close(place, now, &effects)
     }
@@ -188,11 +196,14 @@ extension CacheRequestor {
         _ effects: inout RequestorEffects
     ) {
         guard let place = lineOperations.find(key) else { return }
-        let failure: CacheCallFailure =
-            switch refusal {
-            case .busy(let reason): .busy(reason: reason)
-            case .backingStoreDown(let reason): .backingStoreDown(reason: reason)
-            }
+        let failure: CacheCallFailure
+        switch refusal {
+        case .busy(let reason): failure = .busy(reason: reason)
+        case .backingStoreDown(let reason): failure = .backingStoreDown(reason: reason)
+        case .moved(let other):
+            if lineOperations[place].isAsked(number, isWrite: isWrite) { divert(place, to: other, &effects) }
+            return
+        }
         switch lineOperations[place].kind {
         case .reading(number) where !isWrite:
             for call in lineOperations[place].readers { complete(call, .failed(failure), &effects) }
@@ -395,6 +406,9 @@ extension CacheRequestor {
     mutating func close(_ place: Slot, _ now: Instant, _ effects: inout RequestorEffects) {
         let key = lineOperations.key(place)
         var queue = lineOperations.remove(place).queue
+        guard !queue.isEmpty else { return }
+        // The next request leaves only after this step.
+        defer { if let next = lineOperations.find(key) { lineOperations[next].lateReaders = 0 } }
         while !queue.isEmpty {
             let call = queue.removeFirst()
             switch call.kind {

@@ -33,6 +33,8 @@ package struct CacheRequestor: ~Copyable {
     package internal(set) var callCount = 0
     /// What the waiting calls want to write.
     private var callBytes = 0
+    /// The factor on their bound, which is `ShardSlots.weight`.
+    package var weight = 1
     /// Uses of lines, counted over the node; the caller keeps it.
     package var tick: UInt64 = 0
 
@@ -75,6 +77,7 @@ package struct CacheRequestor: ~Copyable {
         nextCheck = other.nextCheck
         callCount = other.callCount
         callBytes = other.callBytes
+        weight = other.weight
         tick = other.tick
     }
 
@@ -122,6 +125,7 @@ package struct CacheRequestor: ~Copyable {
         }
         if case .reading = lineOperations[place].kind, mayJoin(lineOperations[place], now) {
             lineOperations[place].readers.append(call)
+            if lineOperations[place].sentAt != nil { lineOperations[place].lateReaders += 1 }
         } else {
             lineOperations[place].queue.append(call)
         }
@@ -357,9 +361,9 @@ package struct CacheRequestor: ~Copyable {
         callCount += 1
         callBytes += call.bytes
         let reason: String
-        if callCount > configuration.maxCalls {
+        if callCount > configuration.maxCalls * weight {
             reason = "too many calls are waiting for the shard's home"
-        } else if call.bytes > 0, callBytes > configuration.maxCallBytes, callBytes > call.bytes {
+        } else if call.bytes > 0, callBytes / weight > configuration.maxCallBytes, callBytes > call.bytes {
             reason = "too many bytes are waiting for the shard's home"
         } else {
             return true
@@ -368,7 +372,7 @@ package struct CacheRequestor: ~Copyable {
         return false
     }
 
-    private mutating func release(_ call: CacheCall) {
+    mutating func release(_ call: CacheCall) {
         callCount -= 1
         callBytes -= call.bytes
     }

@@ -7,4 +7,6 @@ enum PlantedRequestorBug: String, Plantable {
     case copyLifeIsTimeToLive
     /// What a pop takes after its timeout is not put back.
     case latePopDropped
+    /// A reply without a line answers the reads that came while it was on its way.
+    case lateReadersAnswered
 }

@@ -67,6 +67,7 @@ package struct RequestorEffects: Sendable {
     package var settled: [(key: CacheKey, version: CacheVersion, isStored: Bool)] = []
     /// What pops have taken after their callers' time was up, in the order in which it is to be put back.
     package var unclaimed: [PoppedMembers] = []
+    package var detours: [Detour] = []
 
     package init() {}
 
@@ -124,6 +125,7 @@ package struct RequestorEffects: Sendable {
         journal.clear()
         settled.clear()
         unclaimed.clear()
+        detours.clear()
     }
 }
 
@@ -193,6 +195,8 @@ struct LineOperation: KeyRecord {
     var isInvalidated = false
     /// Reads that the reply answers.
     var readers: [CacheCall] = []
+    /// The number of those at their end that came after the request had left.
+    var lateReaders: Int32 = 0
     /// The callers of the write's operations, in their order, or the one caller of all; nil once one was told that its
     /// time is up.
     var writers: [CacheCall?] = []
@@ -214,6 +218,15 @@ struct LineOperation: KeyRecord {
     var abandonedPops: [(offset: Int, element: CacheOperation)] {
         guard case .writing(let write) = kind, write.earlier.count + 1 == writers.count else { return [] }
         return write.payload.operations.enumerated().filter { writers[$0.offset] == nil && $0.element.isPop }
+    }
+
+    /// Whether a refusal with this number is meant for it.
+    func isAsked(_ number: UInt64, isWrite: Bool) -> Bool {
+        switch kind {
+        case .reading(let own): own == number && !isWrite
+        case .writing(let write): write.id.number == number && isWrite
+        case .putting: number == 0
+        }
     }
 
     /// Queues those who wanted a read behind the line operation, which is no read any more.

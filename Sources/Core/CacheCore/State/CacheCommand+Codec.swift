@@ -31,6 +31,8 @@ extension CacheCommand: ByteCodable {
         case .choose(let member, let choice): writer.put(Byte(25), member, choice)
         case .undo(let change): writer.put(Byte(23), change)
         case .commit(.piece(let id, let piece, let part)): writer.put(Byte(24), id, piece, part)
+        case .slot(let command): writer.put(Byte(26), command)
+        case .commit(.redirect(let place)): writer.put(Byte(27), place)
         }
     }
 
@@ -70,6 +72,8 @@ extension CacheCommand: ByteCodable {
         case 23: self = try .undo(reader.read())
         case 24: self = try .commit(.piece(reader.read(), reader.read(), reader.read()))
         case 25: self = try .choose(reader.read(), reader.read())
+        case 26: self = try .slot(reader.read())
+        case 27: self = try .commit(.redirect(reader.read()))
         case let tag: throw .unknownTag(what: "cache command", value: UInt64(tag))
         }
     }
@@ -83,6 +87,8 @@ extension CacheResponse: ByteCodable {
         case .commit(let answer): writer.put(Byte(3), answer)
         case .finished(let id): writer.put(Byte(4), id)
         case .setsDone(let skipped): writer.put(Byte(6), skipped)
+        case .slot(let answer): writer.put(Byte(7), answer)
+        case .cleared(let tally): writer.put(Byte(8), tally)
         }
     }
 
@@ -93,6 +99,8 @@ extension CacheResponse: ByteCodable {
         case 3: self = try .commit(reader.read())
         case 4: self = try .finished(reader.read())
         case 6: self = try .setsDone(skipped: reader.list(limit: CacheCommand.maxBatch, "sets"))
+        case 7: self = try .slot(reader.read())
+        case 8: self = try .cleared(reader.read())
         case let tag: throw .unknownTag(what: "cache response", value: UInt64(tag))
         }
     }

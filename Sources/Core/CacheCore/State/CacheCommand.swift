@@ -35,6 +35,7 @@ package enum CacheCommand: Sendable, Equatable {
     indirect case commit(TransactionCommand)
     /// A restore's return to an earlier collection, from feature level 6 on.
     indirect case undo(KeyChange)
+    indirect case slot(SlotCommand)
 
     /// Entries of one `sets`, `persist`, `expire`, `flushed` or `released`.
     package static let maxBatch = 1_024
@@ -58,7 +59,7 @@ package enum CacheCommand: Sendable, Equatable {
         case .persist(let entries): entries.map(\.key)
         case .expire(let entries), .evict(let entries): entries.map(\.key)
         case .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced, .backingStoreCleared, .join,
-            .remove, .stand, .choose, .commit, .sets, .undo:
+            .remove, .stand, .choose, .commit, .sets, .undo, .slot:
             []
         }
     }
@@ -95,13 +96,16 @@ package enum CacheResponse: Sendable, Equatable {
     case finished(TransactionID)
     /// The answer to `sets`, with the positions of those that were repetitions or given up, in ascending order.
     case setsDone(skipped: [Int])
+    case slot(SlotAnswer)
+    /// The answer to `removeAll` in a shard that has taken part in a move.
+    indirect case cleared(ShardTally)
 
     /// The answer to a `TransactionRequest`, if the entry was one.
     package var commitAnswer: TransactionAnswer? {
         switch self {
         case .commit(let answer): answer
         case .finished: .ended
-        case .written, .done, .setsDone: nil
+        case .written, .done, .setsDone, .slot, .cleared: nil
         }
     }
 }
@@ -114,7 +118,7 @@ extension CacheCommand {
         case .sets: true
         case .commit(let command): command.needsRoom
         case .persist, .expire, .evict, .removeAll, .flushed, .released, .backingStoreChanged, .backingStoreFenced,
-            .backingStoreCleared, .join, .remove, .stand, .choose, .undo:
+            .backingStoreCleared, .join, .remove, .stand, .choose, .undo, .slot:
             false
         }
     }

@@ -46,6 +46,7 @@ extension CacheState {
             for id in ids { transactions.tables.decided[id] = nil }
             return .done
         case .refuse(let refusal): return .commit(refusal.map { .refused($0) } ?? .crowded)
+        case .redirect(let place): return .commit(.moved(place))
         }
         return .commit(.done(run.outcomes))
     }

@@ -5,13 +5,13 @@ package import SynclinePrimitives
 /// The cache's part of a shard's state machine: the backing store, or with Redis as backing store what Redis may lack,
 /// and in the system shard who may hold lines.
 package struct CacheState: Sendable {
-    package private(set) var store: CacheStore
+    package internal(set) var store: CacheStore
     package private(set) var view = CacheView()
     package var naming = Naming.vacant
     package var leaseChoices = LeaseChoices.vacant
     /// The highest fencing token that each guarded key has been written with.
-    private var fences = OrderedMap<CacheKey, UInt64>()
-    /// Guarded keys that are remembered; above it the one with the lowest token is forgotten.
+    var fences = OrderedMap<CacheKey, UInt64>()
+    /// Guarded keys that are remembered for each slot; above it the one with the lowest token is forgotten.
     package static let maxFences = 65_536
     /// The bytes of popped members after which the further operations of an entry are left to the next.
     static let sharedAnswerBytes = 1 << 20
@@ -24,6 +24,9 @@ package struct CacheState: Sendable {
     /// An index before which no key was left to the backing store alone. Only scans read it, so replicas may differ.
     private var firstRelease = UInt64.max
     package internal(set) var transactions = TransactionLedger()
+    package internal(set) var slots: ShardSlots?
+    /// The ranges of which only some pieces have come, by their slots.
+    var arriving = OrderedMap<Int, ArrivingRange>()
     /// The history, from rule set 4 on.
     var history: TransactionHistory?
     /// Whether an operation beyond a limit fails its transaction, whose others may remove what it was to read.
@@ -49,6 +52,8 @@ package struct CacheState: Sendable {
         }
         if store.floor.minor > 0 { hash = StableHash.combine(hash, UInt64(store.floor.minor)) }
         if !transactions.isUnused { hash = StableHash.combine(hash, transactions.digest) }
+        if let slots { hash = StableHash.combine(StableHash.combine(hash, slots.digest), store.floors.digest) }
+        for range in arriving.values { hash = StableHash.combine(hash, range.keys.digest) }
         return StableHash.combine(hash, UInt64(fences.count))
     }
 
@@ -93,7 +98,7 @@ package struct CacheState: Sendable {
         stamp: UInt64,
         into effects: inout CacheEffects
     ) -> CacheResponse {
-        let version = CacheVersion(index: index.rawValue)
+        let version = version(at: index)
         switch command {
         case .write(let key, let payload): return write(key, payload, version, stamp, &effects)
         case .sets(let sets): return apply(sets, index: index, stamp: stamp, into: &effects) { _ in true }
@@ -122,6 +127,7 @@ package struct CacheState: Sendable {
             store.removeAll(in: databases, at: version)
             history?.forget(databases)
             if store.isWrittenBack { clearings.begin(databases, at: index.rawValue) }
+            if let tally = tally(of: .zero) { return .cleared(tally) }
         case .flushed(let entries):
             for entry in entries { store.markFlushed(entry.key, hash: entry.key.hash, version: entry.version) }
         case .released(let entries):
@@ -147,6 +153,7 @@ package struct CacheState: Sendable {
             announceView(&effects)
         case .choose(let member, let choice): leaseChoices.note(choice, of: member, in: view)
         case .commit(let command): return apply(command, version, stamp, &effects)
+        case .slot(let command): return apply(command, index, stamp, &effects)
         }
         return .done
     }
@@ -166,6 +173,7 @@ package struct CacheState: Sendable {
     ) -> CacheResponse {
         var skipped: [Int] = []
         var position = 0
+        let version = version(at: index)
         sets.visit { set, key, value in
             defer { position += 1 }
             guard admits(set) else { return skipped.append(position) }
@@ -173,7 +181,7 @@ package struct CacheState: Sendable {
                 key: key,
                 hash: CacheKey.hash(of: key),
                 value: value,
-                version: CacheVersion(index: index.rawValue),
+                version: version,
                 expiresAt: set.lifetime == 0 ? 0 : stamp &+ UInt64(set.lifetime),
                 isDirty: store.isWrittenBack
             )
@@ -193,6 +201,7 @@ package struct CacheState: Sendable {
         view = CacheView()
         naming = .vacant
         leaseChoices = .vacant
+        slots?.versionOffset = 0
         restoreTransactions(at: index)
         beginHistory(after: index, hasGap: false)
         guard store.isWrittenBack else { return }
@@ -272,14 +281,25 @@ package struct CacheState: Sendable {
         return .written(last.answer, last.version, earlier: outcomes)
     }
 
-    private mutating func raiseFence(_ key: CacheKey, _ token: UInt64) -> Bool {
+    mutating func raiseFence(_ key: CacheKey, _ token: UInt64) -> Bool {
         guard token != 0 else { return true }
         if let highest = fences[key], token < highest { return false }
         fences[key] = token
-        if fences.count > Self.maxFences, let lowest = fences.min(by: { $0.value < $1.value }) {
-            fences[lowest.key] = nil
-        }
+        if fences.count > Self.maxFences { forgetLowestFences() }
         return true
+    }
+
+    /// The search takes longer in a shard with several slots, so that forgets several fences at once.
+    private mutating func forgetLowestFences() {
+        let count = slots?.weight ?? 1
+        guard fences.count > Self.maxFences * count else { return }
+        let batch = min(count * count, 256)
+        var lowest: [(key: CacheKey, value: UInt64)] = []
+        for fence in fences where lowest.count < batch || fence.value < lowest[batch - 1].value {
+            lowest.insert(fence, at: partitionPoint(to: lowest.count) { lowest[$0].value <= fence.value })
+            if lowest.count > batch { lowest.removeLast() }
+        }
+        for fence in lowest { fences[fence.key] = nil }
     }
 
     /// What an owner wrote without the log, if it is newer.
@@ -333,6 +353,8 @@ package struct CacheEffects: Sendable {
     package var view: CacheView?
     /// The transaction that was prepared, decided or finished. The entry has a response too.
     package var commit: TransactionID?
+    /// The entry was one of a slot's move. It has a response too.
+    package var hasMovedSlot = false
     /// The store that FLUSHALL has replaced. To free it takes long, so it leaves for another thread.
     package var discarded: [any Sendable] = []
 
@@ -348,6 +370,7 @@ package struct CacheEffects: Sendable {
         discarded.clear()
         view = nil
         commit = nil
+        hasMovedSlot = false
     }
 }
 
@@ -369,7 +392,7 @@ extension CacheState {
     package init(decoding reader: inout ByteReader, policies: StorePolicies = .none) throws(DecodingError) {
         store = try CacheStore(decoding: &reader, policies: policies)
         view = try CacheView(decoding: &reader)
-        for _ in 0..<(try reader.count(limit: Self.maxFences, "fences")) {
+        for _ in 0..<(try reader.count(limit: reader.remaining, "fences")) {
             let key = try CacheKey(decoding: &reader)
             if let last = fences.last, last.key >= key { throw .invalidValue(what: "order of fences") }
             fences[key] = try reader.varint()

@@ -16,13 +16,15 @@ package enum TransactionCommand: Sendable, Equatable {
     /// Changes nothing but the request table, so that a repetition of the request is not carried out after all. Without
     /// a reason the keys were crowded.
     case refuse(TransactionRefusal?)
+    /// The same for a request with a key that has moved.
+    case redirect(SlotPlace)
 
     /// A full disk takes what ends a transaction, and transactions that only read or remove.
     var needsRoom: Bool {
         switch self {
         case .commit(let part), .prepare(_, _, let part), .decide(_, _, let part), .piece(_, _, let part):
             part.steps.contains { $0.operations.contains(where: \.needsRoom) }
-        case .finish, .abandon, .forget, .refuse: false
+        case .finish, .abandon, .forget, .refuse, .redirect: false
         }
     }
 }

@@ -10,6 +10,8 @@ package struct TransactionRepair: Sendable {
         package var undone = 0
         /// False if the shards lie further apart than their histories reach.
         package var isCertain = true
+        /// Whether a source and its target differ on a range, whose keys may then be missing.
+        package var mayLackKeys = false
     }
 
     /// One shard's part of a transaction.
@@ -26,6 +28,8 @@ package struct TransactionRepair: Sendable {
     private var partsByID = LookupTable<TransactionID, [Int]>()
     /// The parts that have each key and are not known to be undone, in ascending order.
     private var uses = LookupTable<CacheKey, [Int]>()
+    /// The tables of the shards that have taken part in a move.
+    private var slots: [ShardSlots] = []
     private var (lacksHistory, hasTransactions) = (false, false)
 
     package init() {}
@@ -43,6 +47,7 @@ package struct TransactionRepair: Sendable {
             add(TransactionHistory.Record(id: id, partners: [prepared.decider], undo: keys), isPrepared: true)
         }
         histories.append((history, stamp))
+        if let own = state.slots { slots.append(own) }
     }
 
     private mutating func add(_ record: TransactionHistory.Record, isPrepared: Bool) {
@@ -89,7 +94,18 @@ package struct TransactionRepair: Sendable {
         }
         plan.undone = parts.indices.count { parts[$0].isUndone && firstDone(of: $0) == $0 }
         plan.isCertain = plan.isCertain && !(lacksHistory && hasTransactions) && partnersAgree
+        reconcileSlots(&plan)
         return plan
+    }
+
+    /// A range that one shard has and the other has not given up goes to the first. One that neither has is lost.
+    private func reconcileSlots(_ plan: inout Plan) {
+        guard var layout = slots.first?.layout else { return }
+        for place in slots.flatMap(\.layout.places) { layout.learn(place) }
+        for shard in plan.commands.indices {
+            plan.commands[shard].append(.slot(.adopt(layout, own: ShardID(UInt16(shard)))))
+        }
+        plan.mayLackKeys = slots.reduce(0) { $0 &+ $1.coverage } != 0
     }
 
     private mutating func undo(_ first: [Int]) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import SynclinePrimitives
 
 /// A part of a pass over a store's keys.
 package struct CacheStorePage: Sendable, Equatable {
@@ -22,26 +23,34 @@ extension CacheStore {
     /// - Parameters:
     ///   - count: entries to look at, which bounds the work; a page may hold fewer keys, even none, and not be last.
     ///   - now: what has lapsed by then is left out.
+    ///   - slot: the only one to look at, as far as it lies below `end`, if the store may have several.
     package func scan(
         cursor: UInt64,
         count: Int,
         now: UInt64,
         in database: CacheDatabase = .zero,
-        only type: KeyType? = nil
+        only type: KeyType? = nil,
+        of slot: (number: Int, among: Int) = (0, 1),
+        before end: UInt64 = SlotPlace.end
     ) -> CacheStorePage {
-        var page = CacheStorePage(keys: [], next: 0)
-        guard cursor < 1 << UInt64(Self.cursorBits), database.number < tables.count else { return page }
+        var page = CacheStorePage(keys: [], next: end % SlotPlace.end)
+        guard cursor < end, database.number < tables.count else { return page }
         let shift = UInt64(64 - Self.cursorBits)
         var (seen, place) = (0, cursor)
         let next = tables[database.number].walk(from: cursor << shift) { record in
-            guard seen < max(1, count) || record.hash >> shift == place else { return false }
-            (seen, place) = (seen + 1, record.hash >> shift)
+            let hasRoom = seen / slot.among < max(1, count) || record.hash >> shift == place
+            guard hasRoom, record.hash >> shift < end else { return false }
+            place = record.hash >> shift
+            let isOfSlot = KeyLayout.slot(of: record.hash, count: slot.among) == slot.number
+            // A key of another slot costs little, but the work has to be bounded.
+            seen += isOfSlot ? slot.among : 1
+            guard isOfSlot else { return true }
             if record.exists, type ?? record.type == record.type, record.expiresAt == 0 || record.expiresAt > now {
                 page.keys.append(record.key)
             }
             return true
         }
-        page.next = (next ?? 0) >> shift
+        if let next { page.next = min(next >> shift, end) }
         return page
     }
 

@@ -20,6 +20,7 @@ package struct CacheStore: Sendable {
     private var collectionCount = 0
     /// Not below the version of any removed key, so the version of every absent one.
     package internal(set) var floor = CacheVersion.zero
+    var floors = KeyFloors.vacant
     /// Whether the floor can lie between two log indexes, as it can from rule set 10 on. Rounded up, it is the version
     /// that the next entry gives to its value.
     var hasExactFloor = false
@@ -108,9 +109,14 @@ package struct CacheStore: Sendable {
         return look(at: (table, place)) { $0.isCollection }
     }
 
+    func versionOfString(_ key: CacheKey, fromBytes least: Int) -> CacheVersion? {
+        find(key, key.hash).flatMap { look(at: $0) { $0.cost >= least && !$0.isCollection ? $0.version : nil } }
+    }
+
     /// What stands under the key; nil when only Redis knows.
     package func current(_ key: CacheKey) -> CacheCurrent? {
-        get(key, hash: key.hash) ?? (isWrittenBack ? nil : absent)
+        get(key, hash: key.hash)
+            ?? (isWrittenBack ? nil : CacheCurrent(value: nil, version: floors.version(of: key.hash) ?? floor))
     }
 
     package func holds(_ key: CacheKey) -> Bool { find(key, key.hash) != nil }
@@ -147,7 +153,7 @@ package struct CacheStore: Sendable {
                 guard look(at: found, { $0.version < version }) else { return false }
                 drop(found)
             }
-            raiseFloor(to: version)
+            raiseFloor(to: version, of: hash)
             return true
         }
     }
@@ -218,9 +224,12 @@ package struct CacheStore: Sendable {
             return false
         }
         drop(found)
-        raiseFloor(to: version)
+        raiseFloor(to: version, of: entry.key.hash)
         return true
     }
+
+    /// Forgets a key that is another shard's now.
+    mutating func drop(_ key: CacheKey) { if let found = find(key, key.hash) { drop(found) } }
 
     /// Empties the databases, also of what was not written back yet.
     package mutating func removeAll(in databases: DatabaseSet = .all, at version: CacheVersion) {
@@ -232,8 +241,10 @@ package struct CacheStore: Sendable {
         raiseFloor(to: version)
     }
 
-    private mutating func raiseFloor(to version: CacheVersion) {
+    /// - Parameter hash: That of the key that is gone, or nil for any key.
+    mutating func raiseFloor(to version: CacheVersion, of hash: UInt64? = nil) {
         floor = max(floor, hasExactFloor ? version : version.roundedUp)
+        floors.raise(to: version, of: hash)
     }
 
     // MARK: Writing back

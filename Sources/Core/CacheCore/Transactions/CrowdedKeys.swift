@@ -18,11 +18,11 @@ struct CrowdedKeys: Sendable {
     }
 
     /// Returns the shards that a commit of these keys should wait for.
-    mutating func takeShards(of keys: [CacheKey], count: Int) -> [ShardID] {
+    mutating func takeShards(of keys: [CacheKey], in layout: KeyLayout) -> [ShardID] {
         keys.compactMap { key in
             guard let credit = credits[key.hash] else { return nil }
             credits[key.hash] = credit > 1 ? credit - 1 : nil
-            return CacheKey.shard(hash: key.hash, count: count)
+            return layout.shard(of: key.hash)
         }
     }
 }

@@ -10,7 +10,7 @@ extension TransactionCoordinator {
         -> TransactionResult?
     {
         let waits = job.held.isEmpty
-        if waits { beginAttempt(&job) } else { job.divide(shardCount: configuration.shardCount) }
+        if waits { beginAttempt(&job) } else { job.divide() }
         statistics.prepares += 1
         job.outcomes = Array(repeating: StepOutcome([], .zero), count: job.keys.count)
         job.pieces = TransactionPieces(size: configuration.piece, cutsSteps: !configuration.isWrittenBack)

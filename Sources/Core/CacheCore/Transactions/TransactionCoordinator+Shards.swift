@@ -11,7 +11,7 @@ extension TransactionCoordinator {
     mutating func attempt(_ job: inout TransactionJob, _ now: Instant, _ effects: inout TransactionEffects)
         -> TransactionResult?
     {
-        if job.held.isEmpty { beginAttempt(&job) } else { job.divide(shardCount: configuration.shardCount) }
+        if job.held.isEmpty { beginAttempt(&job) } else { job.divide() }
         job.outcomes = Array(repeating: StepOutcome([], .zero), count: job.keys.count)
         guard job.parts.count > 1 else {
             return decide(&job, .commit(job.id, job.steps(of: 0), waits: job.held.isEmpty), &effects)
@@ -60,7 +60,7 @@ extension TransactionCoordinator {
     /// Each attempt has an id of its own, so that nothing of an earlier one can be taken for a part of it.
     mutating func beginAttempt(_ job: inout TransactionJob, onlyBusyKeys: Bool = false) {
         job.id = TransactionID(origin: configuration.origin, number: takeNumber())
-        job.divide(shardCount: configuration.shardCount, onlyBusyKeys: onlyBusyKeys)
+        job.divide(onlyBusyKeys: onlyBusyKeys)
     }
 
     private mutating func hold(
@@ -227,9 +227,23 @@ extension TransactionCoordinator {
         switch reply {
         case .answer(.conflict(let key)) where job.isCommit: .conflict(key)
         case .answer(.refused(let refusal)): .refused(refusal)
+        case .answer(.moved): follow(&job, now, &effects)
         case .answer: job.isLarge && job.isCommit ? repeatPieces(&job, now, &effects) : order(&job, now, &effects)
         case .failed(.unknown(let reason)): .failed(.unavailable(reason: reason))
         case .failed(let failure): .failed(failure)
         }
+    }
+
+    /// Begins anew at the shards that have the keys now, of which one may get more than an entry takes.
+    private mutating func follow(_ job: inout TransactionJob, _ now: Instant, _ effects: inout TransactionEffects)
+        -> TransactionResult?
+    {
+        let hasLearnt = exchange(&job.layout, with: layout) != layout
+        guard job.isCommit else { return order(&job, now, &effects) }
+        job.isLarge = job.isLarge || !CacheTransaction(job.steps).fitsEntries(of: configuration.entry, in: layout)
+        guard job.isLarge else { return order(&job, now, &effects) }
+        guard hasLearnt else { return repeatPieces(&job, now, &effects) }
+        giveBack(&job, &effects)
+        return beginPieces(&job, now, &effects)
     }
 }

@@ -57,6 +57,7 @@ package struct TransactionCoordinator: Sendable {
 
     package let configuration: TransactionConfiguration
     package var reach: Reach = .full
+    package var layout: KeyLayout
     /// Whether all nodes know pieces, renewals and overdrafts.
     package var hasPieces = true
     package internal(set) var statistics = TransactionStatistics()
@@ -69,7 +70,10 @@ package struct TransactionCoordinator: Sendable {
     private var woken: [UInt64] = []
     private var lastNumber: UInt64 = 0
 
-    package init(configuration: TransactionConfiguration) { self.configuration = configuration }
+    package init(configuration: TransactionConfiguration) {
+        self.configuration = configuration
+        layout = KeyLayout(slots: configuration.shardCount)
+    }
 
     package var isIdle: Bool { jobs.isEmpty }
 
@@ -88,20 +92,17 @@ package struct TransactionCoordinator: Sendable {
         now: Instant,
         into effects: inout TransactionEffects
     ) {
-        var job = TransactionJob(number: takeNumber(), token: token, deadline: deadline, now: now)
+        var job = TransactionJob(number: takeNumber(), token: token, deadline: deadline, layout: layout, now: now)
         var refusal: TransactionRefusal?
         switch task {
         case .commit(let commit, let durability, let hold):
             if let hold, case .lent? = jobs[hold.number]?.phase, let lent = jobs.removeValue(forKey: hold.number) {
-                job = TransactionJob(number: lent.number, token: token, deadline: deadline, now: now)
+                job = TransactionJob(number: lent.number, token: token, deadline: deadline, layout: layout, now: now)
                 (job.phase, job.round, job.id, job.held) = (.lent, lent.round, lent.id, lent.held)
             }
             if let patience = commit.patience, commit.steps.count > 1 { job.deadline = min(deadline, now + patience) }
             refusal = commit.validate()
-            job.isLarge = !commit.fitsEntries(
-                of: hasPieces ? configuration.entry : .largest,
-                shardCount: configuration.shardCount
-            )
+            job.isLarge = !commit.fitsEntries(of: hasPieces ? configuration.entry : .largest, in: layout)
             if job.isLarge, !hasPieces { refusal = refusal ?? .needsUpgrade }
             (job.goal, job.steps, job.keys) = (.commit(durability), commit.steps, commit.steps.map(\.key))
             if hasPieces { job.steps = commit.markedSteps(isHeld: !job.held.isEmpty && !configuration.isWrittenBack) }
@@ -140,6 +141,7 @@ package struct TransactionCoordinator: Sendable {
         now: Instant,
         into effects: inout TransactionEffects
     ) {
+        if case .answer(.moved(let place)) = reply { layout.learn(place) }
         guard let call = takeAwaited(token) else { return }
         step(call.job, now, &effects) { $0.answered(&$1, call.place, reply, now, &$2) }
     }
@@ -268,7 +270,7 @@ package struct TransactionCoordinator: Sendable {
         case .commit where job.isLarge: return beginPieces(&job, now, &effects)
         case .commit where !job.held.isEmpty: return attempt(&job, now, &effects)
         case .commit where job.keys.count > 1 && job.writes:
-            let shards = crowded.takeShards(of: job.keys, count: configuration.shardCount)
+            let shards = crowded.takeShards(of: job.keys, in: job.layout)
             return shards.isEmpty ? attempt(&job, now, &effects) : order(&job, only: shards, now, &effects)
         case .commit(let durability):
             guard let payload = job.singleWrite else {

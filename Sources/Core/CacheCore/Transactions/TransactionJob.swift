@@ -43,6 +43,8 @@ struct TransactionJob: Sendable {
     /// The caller allowed this much time in all.
     var timeout: Interval
     var goal: Goal
+    /// Whether its steps fit into entries depends on this, so it changes only between attempts.
+    var layout: KeyLayout
     /// The keys, each once.
     var keys: [CacheKey] = []
     /// For a transaction, and for a consistent read that is being confirmed, each key has its step.
@@ -82,7 +84,8 @@ struct TransactionJob: Sendable {
     var pieces: TransactionPieces?
     var renewsAt = Instant.zero
 
-    init(number: UInt64, token: UInt64, deadline: Instant, now: Instant) {
+    init(number: UInt64, token: UInt64, deadline: Instant, layout: KeyLayout, now: Instant) {
+        self.layout = layout
         (self.number, self.token, self.deadline) = (number, token, deadline)
         (timeout, goal) = (deadline.since(now), .consistentRead)
     }
@@ -107,10 +110,10 @@ struct TransactionJob: Sendable {
         awaited = 0
     }
 
-    mutating func divide(shardCount: Int, onlyBusyKeys: Bool = false) {
+    mutating func divide(onlyBusyKeys: Bool = false) {
         var places = OrderedMap<ShardID, [Int]>()
         for place in keys.indices.sorted(by: { keys[$0] < keys[$1] }) where !onlyBusyKeys || isBusy[place] {
-            let shard = CacheKey.shard(hash: keys[place].hash, count: shardCount)
+            let shard = layout.shard(of: keys[place].hash)
             if places.modify(shard, { $0.append(place) }) == nil { places[shard] = [place] }
         }
         parts = places.map { Part(shard: $0.key, places: $0.value) }

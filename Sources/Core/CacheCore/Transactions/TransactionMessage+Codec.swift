@@ -51,6 +51,7 @@ extension TransactionAnswer: ByteCodable {
         case .ended: writer.u8(8)
         case .shared(let stamp, let values): writer.put(Byte(9), stamp, values)
         case .confirmed: writer.u8(10)
+        case .moved(let place): writer.put(Byte(11), place)
         }
     }
 
@@ -66,6 +67,7 @@ extension TransactionAnswer: ByteCodable {
         case 8: self = .ended
         case 9: self = try .shared(reader.read(), reader.perKey())
         case 10: self = .confirmed
+        case 11: self = try .moved(reader.read())
         case let tag: throw .unknownTag(what: "commit answer", value: UInt64(tag))
         }
     }

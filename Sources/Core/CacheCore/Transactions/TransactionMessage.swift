@@ -117,6 +117,8 @@ package enum TransactionAnswer: Sendable, Equatable {
     /// The answer to `share`, with the values in the order of the request.
     case shared(HoldStamp, [LineData])
     case confirmed
+    /// Another shard has one of the keys, and nothing was done.
+    indirect case moved(SlotPlace)
 }
 
 /// What the router brings back for a `TransactionRequest`.

@@ -47,10 +47,9 @@ package struct CacheKey: Sendable {
         database.needsMark(name) ? CacheKey(name, in: database).hash : hash(of: name)
     }
 
-    /// - Parameter hash: `hash(of:)` of the key.
+    /// Returns the shard that has the key as long as its slot has not moved.
     package static func shard(hash: UInt64, count: Int) -> ShardID {
-        // The high bits: tables index by the low ones.
-        ShardID(UInt16(truncatingIfNeeded: (hash >> 32) % UInt64(count)))
+        ShardID(UInt16(truncatingIfNeeded: KeyLayout.slot(of: hash, count: count)))
     }
 }
 

@@ -51,7 +51,7 @@ package struct CacheTransaction: Sendable, Equatable {
     }
 
     /// Whether each shard can take its steps in one entry.
-    package func fitsEntries(of size: EntrySize, shardCount: Int) -> Bool {
+    package func fitsEntries(of size: EntrySize, in layout: KeyLayout) -> Bool {
         guard steps.count <= size.keys, steps.reduce(0, { $0 + $1.operations.count }) <= size.operations else {
             return false
         }
@@ -60,8 +60,8 @@ package struct CacheTransaction: Sendable, Equatable {
             !steps.contains(where: { $0.operations.contains(where: \.needsPieces) })
         else { return false }
         if total.fits(size) { return true }
-        var sizes = Array(repeating: EntrySize(), count: shardCount)
-        for step in steps { sizes[Int(CacheKey.shard(hash: step.key.hash, count: shardCount).rawValue)].add(step) }
+        var sizes = Array(repeating: EntrySize(), count: layout.places.count)
+        for step in steps { sizes[Int(layout.shard(of: step.key.hash).rawValue)].add(step) }
         return sizes.allSatisfy { $0.fits(size) }
     }
 }

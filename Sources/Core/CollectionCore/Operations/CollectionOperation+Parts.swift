@@ -63,6 +63,13 @@ extension CollectionValue {
         return slice
     }
 
+    /// Adds the next slice. Returns false, and does nothing, if its members cannot follow those that are there.
+    package mutating func append(_ slice: CollectionValue) -> Bool {
+        guard slice.type == type, slice.count > 0, precedes(slice) else { return false }
+        apply(.splice(count..<count, slice.items))
+        return true
+    }
+
     /// Whether the slice's members can follow its own without breaking their order or repeating a name.
     func precedes(_ slice: CollectionValue) -> Bool {
         guard type != .list else { return true }

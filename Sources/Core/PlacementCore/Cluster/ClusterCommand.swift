@@ -30,6 +30,15 @@ package enum ClusterCommand: Sendable, Equatable {
     case raise(level: UInt64)
     /// It needs feature level 4.
     case setZone(NodeID, Zone?)
+    /// Slots begin or have ended their moves. It needs feature level 7.
+    case placeSlots([SlotPlace])
+    /// The cluster's own choice of a number of shards for the keys. It needs feature level 7.
+    case chooseKeyShards(UInt64)
+
+    /// Whether it says in how many shards the keys are to be.
+    package var movesKeys: Bool {
+        if case .configure(let settings) = self { settings.contains { $0.option == .keyShards } } else { false }
+    }
 }
 
 package enum ClusterAnswer: Sendable, Equatable {
@@ -71,6 +80,8 @@ extension ClusterCommand: ByteCodable {
         case .forget(let node): writer.put(Byte(13), node)
         case .raise(let level): writer.put(Byte(14), level)
         case .setZone(let node, let zone): writer.put(Byte(15), node, zone)
+        case .placeSlots(let places): writer.put(Byte(16), places)
+        case .chooseKeyShards(let count): writer.put(Byte(17), count)
         }
     }
 
@@ -97,6 +108,8 @@ extension ClusterCommand: ByteCodable {
         case 13: self = try .forget(reader.read())
         case 14: self = try .raise(level: reader.position("level"))
         case 15: self = try .setZone(reader.read(), reader.read())
+        case 16: self = try .placeSlots(reader.list(limit: PlacementLimits.shards, "slots"))
+        case 17: self = try .chooseKeyShards(reader.read())
         case let tag: throw .unknownTag(what: "cluster command", value: UInt64(tag))
         }
     }

@@ -47,7 +47,11 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     /// The ids that never come back.
     package internal(set) var removed: [NodeID] = []
     package private(set) var virtualNodes: Int
-    private var options: [UInt64] = ClusterOption.allCases.map(\.initial)
+    private var options: [UInt64] = ClusterOption.first.map(\.initial)
+    /// The moves of slots that have begun, and those that have ended. It does not follow the ranges between.
+    package internal(set) var layout: KeyLayout
+    /// The number of shards that are to have the keys, by the operator's or the cluster's choice. With 0 they stay.
+    package private(set) var keyGoal = 0
 
     /// Makes the map of feature level 1.
     package init(
@@ -59,6 +63,7 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
         self.nodes = nodes
         self.virtualNodes = virtualNodes
         shards = placement.map { ShardPlacement(founders: $0) }
+        layout = KeyLayout(slots: placement.count)
         self[.replicas] = UInt64(replicas)
         sortNodes()
     }
@@ -79,8 +84,11 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
     package var canGrow: Bool { level >= Self.growingLevel }
 
     package subscript(option: ClusterOption) -> UInt64 {
-        get { options[Int(option.rawValue)] }
-        set { options[Int(option.rawValue)] = newValue }
+        get { option.rawValue < options.count ? options[Int(option.rawValue)] : option.initial }
+        set {
+            options += ClusterOption.allCases.prefix(Int(option.rawValue) + 1).dropFirst(options.count).map(\.initial)
+            options[Int(option.rawValue)] = newValue
+        }
     }
 
     package var replicas: Int { Int(self[.replicas]) }
@@ -89,8 +97,11 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
 
     package var shardIDs: [ShardID] { shards.indices.map { ShardID(UInt16($0)) } }
 
-    /// The shard that has all keys of the cache, or nil if they are spread.
-    package var keyShard: ShardID? { shards.count == 1 ? .system : nil }
+    mutating func aimKeys(at count: Int) {
+        keyGoal = count
+        // A map writes its goal and its layout only beside this option.
+        self[.keyShards] = self[.keyShards]
+    }
 
     /// For each shard, the nodes that may lead it: the holders, and then those who are leaving.
     package var placement: [[NodeID]] { shards.map { $0.holders + $0.leaving } }
@@ -148,7 +159,8 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
         return (1...PlacementLimits.members).contains(ids.count) && ids.areDistinct && nodes.allSatisfy(\.isValid)
             && (1...PlacementLimits.shards).contains(shards.count)
             && (1...PlacementLimits.virtualNodes).contains(virtualNodes)
-            && (level >= Self.zoneLevel || !hasZones) && options.count >= ClusterOption.allCases.count
+            && (level >= Self.zoneLevel || !hasZones) && options.count >= ClusterOption.first.count
+            && layout.places.count == shards.count
             && ClusterOption.allCases.allSatisfy { $0.range.contains(self[$0]) }
             && shards.allSatisfy { shard in
                 [shard.founders, shard.holders, shard.voters].allSatisfy(\.canHoldShard)
@@ -164,6 +176,12 @@ package struct ClusterMap: FieldList, Sendable, Equatable {
         try coder.field(&removed)
         try coder.field(&virtualNodes)
         try coder.field(&options)
+        if level >= Self.pieceLevel, options.count > ClusterOption.first.count {
+            try coder.field(&layout)
+            try coder.number(&keyGoal, limit: shards.count)
+        } else if layout.places.count != shards.count {
+            layout = KeyLayout(slots: shards.count)
+        }
         try coder.require(isValid, "cluster map")
     }
 }

@@ -15,6 +15,11 @@ package enum ClusterOption: UInt8, ByteCodable, Sendable, CaseIterable {
     case moveBytes = 4
     /// A node is replaced after this many milliseconds of silence, and with 0 never.
     case replaceAfter = 5
+    /// The number of shards that are to have the cache's keys. With 0 the cluster chooses.
+    case keyShards = 6
+
+    /// The options that every map lists. A map has further ones only from feature level 7 on, once one is set.
+    static let first = allCases.prefix(6)
 
     package var range: ClosedRange<UInt64> {
         switch self {
@@ -23,6 +28,7 @@ package enum ClusterOption: UInt8, ByteCodable, Sendable, CaseIterable {
         case .movesIn, .movesOut: 1...64
         case .moveBytes: (1 << 20)...(1 << 40)
         case .replaceAfter: 0...2_592_000_000
+        case .keyShards: 0...UInt64(PlacementLimits.shards)
         }
     }
 
@@ -33,6 +39,7 @@ package enum ClusterOption: UInt8, ByteCodable, Sendable, CaseIterable {
         case .movesIn, .movesOut: 2
         case .moveBytes: 64 << 20
         case .replaceAfter: 600_000
+        case .keyShards: 0
         }
     }
 }

@@ -91,6 +91,12 @@ private struct MapEdit {
         case .setZone(let node, let zone):
             let place = try position(of: node)
             if map.level >= ClusterMap.zoneLevel { map.nodes[place].zone = zone }
+        case .placeSlots(let places):
+            guard map.level >= ClusterMap.pieceLevel else { return }
+            for place in places where map.layout.learn(place) { map.aimKeys(at: map.keyGoal) }
+        case .chooseKeyShards(let count):
+            guard map.level >= ClusterMap.pieceLevel, map[.keyShards] == 0, count <= map.shards.count else { return }
+            map.aimKeys(at: Int(count))
         }
     }
 
@@ -221,7 +227,23 @@ private struct MapEdit {
                     "the active nodes (\(map.activeCount)) cannot hold \(setting.value) copies; add nodes first"
                 )
             }
+            if setting.option == .keyShards {
+                try check(keyShards: setting.value)
+                if setting.value > 0 { map.aimKeys(at: Int(setting.value)) }
+            }
             map[setting.option] = setting.value
+        }
+    }
+
+    private func check(keyShards count: UInt64) throws(Refusal) {
+        guard map.level >= ClusterMap.pieceLevel else {
+            throw Refusal(
+                .upgradeFirst,
+                "keys move from level 7 on; syncline cluster upgrade shows what that waits for"
+            )
+        }
+        guard count <= map.shards.count else {
+            throw Refusal(.invalid, "the cluster has no more shards than \(map.shards.count)")
         }
     }
 

@@ -18,18 +18,24 @@ package struct MemberReport: FieldList, Sendable, Equatable {
     package var moves: [MoveReport] = []
     /// The writes of its cache's clients since its last report. Only a node that knows feature level 7 may be sent any.
     package var cacheWrites: UInt32 = 0
+    /// The moves of slots that the node knows to have begun or ended, and its map does not.
+    package var slots: [SlotPlace] = []
+    /// Whether a node's store is more than half full. Only a node that knows feature level 7 may be told so.
+    package var needsRoom = false
 
     package init() {}
 
     package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
         try coder.field(&mapVersion)
         try coder.field(&registration)
-        // The byte of the flag also says whether writes follow, so that a report without them has its older bytes.
-        var bits: UInt8 = (hasRoom ? 1 : 0) | (cacheWrites > 0 ? 2 : 0)
+        // The byte of the flag also says what follows, so that a report without writes and slots has its older bytes.
+        var bits: UInt8 = (hasRoom ? 1 : 0) | (cacheWrites > 0 ? 2 : 0) | (slots.isEmpty ? 0 : 4) | (needsRoom ? 8 : 0)
         try coder.byte(&bits)
-        try coder.require(bits <= 3, "flag")
+        try coder.require(bits <= 15, "flag")
         hasRoom = bits & 1 == 1
-        if bits >= 2 { try coder.number(&cacheWrites) }
+        needsRoom = bits & 8 != 0
+        if bits & 2 != 0 { try coder.number(&cacheWrites) }
+        if bits & 4 != 0 { try coder.field(&slots) }
         try coder.flag(&isDone, andZone: &zone)
         try coder.field(&moves)
     }

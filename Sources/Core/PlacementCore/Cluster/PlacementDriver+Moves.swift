@@ -13,6 +13,7 @@ extension PlacementDriver {
             var avoided: [NodeID]
             var replicas: Int
             var pins: [UInt64]
+            var keyShard: ShardID?
         }
 
         var grounds: Grounds
@@ -43,7 +44,8 @@ extension PlacementDriver {
             zones: map.nodes.map(\.zone),
             avoided: avoided,
             replicas: map.replicas,
-            pins: map.shards.filter(\.isPinned).map(\.version)
+            pins: map.shards.filter(\.isPinned).map(\.version),
+            keyShard: map.keyShard
         )
         if plan?.grounds != grounds || isOvertaken(map) {
             plan = Plan(grounds: grounds, holders: PlacementPlanner.adapt(map, avoiding: avoided))

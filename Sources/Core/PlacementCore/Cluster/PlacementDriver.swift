@@ -105,9 +105,23 @@ package struct PlacementDriver: Sendable {
         }
         if map.commonLevel > map.level, map.awaitedForUpgrade.isEmpty { commands.append(.raise(level: map.level + 1)) }
         guard commands.isEmpty else { return commands }
-        if let command = followWriters(map, now) { return [command] }
+        if let command = moveSlots(map) ?? followWriters(map, now) { return [command] }
         let isInformed = map.nodes.allSatisfy { $0.state == .down || contacts[$0.id]?.report != nil }
         return isInformed || now.since(began) >= timing.warmUp ? placements(map, stamp: stamp, now) : []
+    }
+
+    /// Notes what the shards have done, and otherwise begins the next move. One slot moves at a time.
+    private func moveSlots(_ map: ClusterMap) -> ClusterCommand? {
+        guard map.level >= ClusterMap.pieceLevel else { return nil }
+        let reports = contacts.values.compactMap(\.report)
+        var known = map.layout
+        for place in reports.flatMap(\.slots) { known.learn(place) }
+        guard known == map.layout else { return .placeSlots(known.places.filter { $0 != map.layout.places[$0.slot] }) }
+        if map.gainsBySpreading, reports.contains(where: \.needsRoom) {
+            return .chooseKeyShards(UInt64(map.shards.count))
+        }
+        guard map[.moves] > 0, !map.layout.places.contains(where: \.isMoving) else { return nil }
+        return map.movesToBegin.first.map { .placeSlots([$0]) }
     }
 
     /// Only the preference changes, so a node that is drained or unhealthy still does not lead.
@@ -204,7 +218,7 @@ package struct PlacementDriver: Sendable {
             return .refused(.conflict, reason: "\(node.name) takes no copies because \(reason); choose another node")
         case .finishUpgrade(let without): return vetUpgrade(&command, without: without, map, now)
         case .leave, .cancelLeave, .configure: break
-        case .begin, .register, .setState, .place, .settle, .forget, .raise, .setZone:
+        case .begin, .register, .setState, .place, .settle, .forget, .raise, .setZone, .placeSlots, .chooseKeyShards:
             return .refused(.invalid, reason: "only the placement driver may propose this change")
         }
         return nil

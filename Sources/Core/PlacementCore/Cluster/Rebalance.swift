@@ -152,6 +152,8 @@ private struct Rebalance {
     mutating func spreadLeaders() -> Bool {
         var led: [[Int]] = ids.map { _ in [] }
         for (shard, nodes) in holders.enumerated() { if let first = nodes.first { led[first].append(shard) } }
+        // The leader of a shard with all keys follows its writers.
+        let followed = map.keyShard.map { Int($0.rawValue) }
         let fewest = led.map(\.count).min() ?? 0
         for start in ids.indices.sorted(by: { (led[$1].count, $0) < (led[$0].count, $1) }) {
             guard led[start].count >= fewest + 2 else { break }
@@ -167,7 +169,7 @@ private struct Rebalance {
                     }
                     return true
                 }
-                for shard in led[node] {
+                for shard in led[node] where shard != followed {
                     for other in holders[shard] where other != start && reached[other] == nil {
                         reached[other] = (node, shard)
                         queue.append(other)

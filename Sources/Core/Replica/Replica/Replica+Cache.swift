@@ -17,7 +17,7 @@ extension Replica {
             sharesEntries: nextRules >= .fourth,
             knowsEviction: nextRules >= .fifth,
             hasPeers: !raft.isOnlyVoter,
-            index: state.applied.rawValue
+            index: state.cache.version(at: state.applied).index
         )
     }
 
@@ -45,6 +45,7 @@ extension Replica {
             if case .write(let key, let write) = request {
                 switch state.requests.lookup(write.id) {
                 case .new: break
+                case _ where PlantedSlotBug.movedBeforeRepetition.isPlanted && !state.cache.serves(key): break
                 case .waiting, .forgotten: return
                 case .done(.cache(let response)):
                     leadership.home.replay(from, key, write, response, into: &leadership.homeEffects)
@@ -63,6 +64,8 @@ extension Replica {
             resolve(now, &effects) { resolver, _, wanted in
                 resolver.answered(shard, request, reply, now: now, into: &wanted)
             }
+        case .slotAnswer(let number, let answer):
+            leadership.home.answered(slotRequest: number, with: answer, now: now, into: &leadership.homeEffects)
         }
         emitHome(now, &effects)
     }
@@ -79,6 +82,7 @@ extension Replica {
         answerStoreWaiters(now, &effects)
         keepCommitTime(now, &effects)
         emitHome(now, &effects)
+        moveSlot(now, &effects)
         removeMembers(now, &effects)
     }
 
@@ -95,6 +99,7 @@ extension Replica {
             effects.cacheView = view
         }
         guard !shardEffects.cache.isEmpty else { return }
+        if shardEffects.cache.hasMovedSlot { followSlots(now, &effects) }
         for (key, expiresAt) in shardEffects.cache.expiries {
             leadership.home.noteExpiry(key, expiresAt, homeContext(now))
         }
@@ -131,6 +136,8 @@ extension Replica {
             effects.cacheFills.append(CacheFill(key: key, number: number, epoch: leadership.home.epoch))
         }
         for (id, answer) in leadership.homeEffects.answers { answerCommit(id, answer, &effects) }
+        effects.slotRequests.take(from: &leadership.homeEffects.slotRequests)
+        if leadership.homeEffects.wantsCallsAgain { leadership.transactionCallers.epoch = .none }
         let resumed = exchange(&leadership.homeEffects.resumed, with: [])
         leadership.homeEffects.removeAll()
         for (from, request) in resumed { cache(.request(from: from, leadership.home.epoch, request), now, &effects) }
@@ -199,8 +206,9 @@ extension Replica {
             var room = min(Int(clamping: maxBytes), ConvoyLimits.bytes)
             let values = keys.map { room < 0 ? nil : peek($0, now: now)?.fitting(&room) }
             reply(.answer(.cache(.peeked(values))), id, to: from, &effects)
+        case .take: invariantFailure("a change was taken for a read")
         // In the order in which they came: a lease that is asked for before is not granted after.
-        case .lease, .leave, .naming, .count, .scan, .stored, .consult:
+        case .lease, .leave, .naming, .count, .scan, .stored, .consult, .mayTake:
             if case .lease(let member, let choice) = query { record(choice, of: member, now, &effects) }
             read(.request(.cache(query), id, from: from), .readIndex, now, &effects)
         }
@@ -216,7 +224,7 @@ extension Replica {
     ) {
         switch query {
         case .count, .scan: if awaitTransactions(query, id, from: from, now, &effects) { return }
-        case .lease, .leave, .naming, .stored, .suspect, .removeAll, .peek, .consult: break
+        case .lease, .leave, .naming, .stored, .suspect, .removeAll, .peek, .consult, .mayTake, .take: break
         }
         answerAtOnce(query, id, from: from, now, &effects)
     }
@@ -255,32 +263,20 @@ extension Replica {
         case .count(let database) where state.cache.store.isWrittenBack:
             effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: .count, database: database))
         case .count(let database):
-            reply(
-                .answer(.cache(.count(UInt64(state.cache.store.figures(of: database).count)))),
-                id,
-                to: from,
-                &effects
-            )
-        case .scan(let cursor, let count, let database, _)
+            let count = CacheInformation.count(UInt64(state.cache.store.figures(of: database).count))
+            reply(.answer(.cache(state.cache.tally(of: database).map { .tally($0) } ?? count)), id, to: from, &effects)
+        case .scan(let cursor, let count, let database, _, _)
         where cursor >= CacheQuery.backingStoreCursor && state.cache.store.isWrittenBack:
             let kind = BackingStoreWalk.Kind.scan(cursor: cursor - CacheQuery.backingStoreCursor, count: Int(count))
             effects.backingStoreWalks.append(BackingStoreWalk(id: id, node: from, kind: kind, database: database))
         case .consult(let question, _):
             reply(.answer(.cache(.consulted(consult(question, now: now)))), id, to: from, &effects)
         case .stored(let key, let version): awaitStore(StoreWaiter(id, from, key, version, since: now), &effects)
-        case .scan(let cursor, let count, let database, let type):
-            let page = state.cache.store.scan(
-                cursor: cursor,
-                count: Int(count),
-                now: clock.stamp(at: now),
-                in: database,
-                only: type
-            )
-            // After the keys that are held come those that only the backing store has.
-            let isLast = page.next == 0 && state.cache.store.isWrittenBack
-            let next = isLast ? CacheQuery.backingStoreCursor : page.next
-            reply(.answer(.cache(.page(page.keys, next: next))), id, to: from, &effects)
-        case .suspect, .removeAll, .peek: break
+        case .scan(let cursor, let count, let database, let type, let slot):
+            let page = scan(slot ?? Int(shard.rawValue), from: cursor, count: Int(count), database, only: type, now)
+            reply(page, id, to: from, &effects)
+        case .mayTake(let slot): reply(.answer(.cache(.slot(readiness(for: slot, now)))), id, to: from, &effects)
+        case .suspect, .removeAll, .peek, .take: break
         }
     }
 }
@@ -297,6 +293,8 @@ package enum CacheInput: Sendable {
     case room
     /// The reply to one of `ReplicaEffects.transactionRequests`.
     indirect case outgoing(ShardID, TransactionRequest, TransactionReply)
+    /// The answer to one of `ReplicaEffects.slotRequests`, or nil if none has come.
+    case slotAnswer(number: UInt64, SlotAnswer?)
 }
 
 package struct CacheNoticeEnvelope: Sendable, Equatable {

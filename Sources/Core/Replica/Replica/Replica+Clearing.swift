@@ -34,6 +34,8 @@ extension Replica {
         for (id, caller) in leadership.clearCallers {
             switch state.requests.lookup(id) {
             case .new where now.since(caller.heardAt) < TransactionCallers.lifetime: continue
+            case .done(.cache(.cleared(let tally))):
+                reply(.answer(.cache(.tally(tally))), id, to: caller.node, &effects)
             case .done: reply(.answer(.cache(.done)), id, to: caller.node, &effects)
             // Its client has been told of a timeout, and may have written again since.
             case .new, .waiting, .forgotten: break

@@ -70,11 +70,12 @@ extension Replica {
             replacement.follow(map[shard])
             let goal = MembershipGoal(holders: map[shard].holders, version: map[shard].version)
             (placementState.goal, placementState.isMoving) = (goal, !map[shard].isSettled)
+            leadership.home.follow(map: map.layout, as: shard)
             drive(.goal(goal), now, &effects)
         case .report(let node, let report):
             guard let map = state.cluster.map else { return }
             placementState.driver?.heard(report, from: node, map, now: now)
-            if !report.moves.isEmpty { placementState.nextStep = now }
+            if !report.moves.isEmpty || !report.slots.isEmpty { placementState.nextStep = now }
         case .retire:
             halt("the copy was deleted", &effects)
             // Nothing is wrong that an operator would have to hear of.
@@ -109,7 +110,8 @@ extension Replica {
             effects.uninformed += driver.uninformed(of: map, now: now)
             placementState.driver = driver
         } else if let first = configuration.firstMap, first.canGrow || upgradeWait(now: now) == .zero {
-            commands = [.begin(withKnownLevels(first).begun())]
+            let begun = withKnownLevels(first).begun()
+            commands = [.begin(begun)] + (configuration.firstKeyShards.map(begun.firstLayout) ?? [])
         }
         for command in commands where proposeInternal(.cluster(command), now, &effects) {
             placementState.awaited = raft.lastIndex
@@ -122,7 +124,7 @@ extension Replica {
         let refusal: ClusterAnswer?
         if let map = state.cluster.map {
             guard let driver = placementState.driver else { return .notLeader(hint: nil) }
-            refusal = driver.vet(&command, map, now: now)
+            refusal = refusalWithRedis(command) ?? driver.vet(&command, map, now: now)
         } else if case .finishUpgrade(let without) = command, let first = configuration.firstMap {
             refusal = finishUpgrade(&command, first, without: without)
         } else if configuration.firstMap?.canGrow == true
@@ -134,6 +136,11 @@ extension Replica {
             refusal = ClusterState.notBegun
         }
         return refusal.map { .answer(.cluster($0)) }
+    }
+
+    private func refusalWithRedis(_ command: ClusterCommand) -> ClusterAnswer? {
+        guard command.movesKeys, state.cache.store.isWrittenBack else { return nil }
+        return .refused(.conflict, reason: "keys cannot move between shards while Redis is the backing store")
     }
 
     private func finishUpgrade(_ command: inout ClusterCommand, _ first: ClusterMap, without: [NodeID])

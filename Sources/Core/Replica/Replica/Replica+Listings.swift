@@ -30,7 +30,7 @@ extension Replica {
             leadership.listings[id] = WaitingListing(
                 query: query,
                 node: from,
-                index: state.applied.rawValue,
+                index: state.cache.version(at: state.applied).index,
                 heardAt: now
             )
         } else {

@@ -20,6 +20,7 @@ extension Replica {
         guard isLeading || raft.leader != nil && last == raft.lastIndex && !Self.mayChange(key, unapplied) else {
             return nil
         }
+        guard state.cache.serves(key) else { return nil }
         var current = state.cache.current(key)
         if let (id, prepared) = state.cache.transactions.preparedChange(of: key, in: state.cache.store) {
             // Most transactions commit, and the leader has nobody whom it could ask instead.

@@ -31,6 +31,7 @@ extension Replica {
             reply(found, id, to: node, &effects)
         case .access(let response): reply(.answer(.access(response)), id, to: node, &effects)
         case .cluster(let answer): reply(.answer(.cluster(answer)), id, to: node, &effects)
+        case .cache(.slot(let answer)): reply(.answer(.cache(.slot(answer))), id, to: node, &effects)
         case .cache(let response):
             if let answer = response.commitAnswer { reply(.answer(.cache(.commit(answer))), id, to: node, &effects) }
         }

@@ -89,8 +89,8 @@ extension Replica {
             placementState.awaited = raft.lastIndex
             return
         }
-        if nextRules < .newest, case .queue(let change) = command, change.rules > nextRules {
-            return refuse(routed, to: from, nextRules < .sixth ? Self.olderRules : Response.beforeEighthRules, &effects)
+        if nextRules < .newest, let reason = lackOfRules(for: command) {
+            return refuse(routed, to: from, reason, &effects)
         }
         if let refusal = state.validate(command, by: nextRules) {
             return reply(refusal, routed.id, to: from, &effects)
@@ -117,6 +117,15 @@ extension Replica {
         case .appended: leadership.callers.note(routed.id, node: from)
         case .notLeader(let hint): reply(.notLeader(hint: hint), routed.id, to: from, &effects)
         case .busy: refuse(routed, to: from, Self.crowded, &effects)
+        }
+    }
+
+    private func lackOfRules(for command: ShardCommand) -> String? {
+        switch command {
+        case .queue(let change) where change.rules > nextRules:
+            nextRules < .sixth ? Self.olderRules : Response.beforeEighthRules
+        case .cache(.slot) where nextRules < .tenth: Self.olderRules
+        default: nil
         }
     }
 

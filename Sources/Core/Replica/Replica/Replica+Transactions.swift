@@ -25,12 +25,12 @@ struct TransactionCallers: Sendable {
     var epoch = CacheEpoch.none
 
     /// Returns false if there is no room.
-    mutating func note(_ call: TransactionCall, _ now: Instant) -> Bool {
+    mutating func note(_ call: TransactionCall, weight: Int, _ now: Instant) -> Bool {
         guard callers.modify(call.id, { $0.heardAt = now }) == nil else { return true }
         var size = call.request.steps.reduce(Self.overhead) { $0 + $1.bytes }
         if case .hold(_, let keys, _, _) = call.request { size = keys.reduce(size) { $0 + $1.key.bytes.count } }
         if case .share(_, let keys, _) = call.request { size = keys.reduce(size) { $0 + $1.bytes.count } }
-        guard callers.isEmpty || bytes + size <= Self.maxBytes else { return false }
+        guard callers.isEmpty || bytes + size <= Self.maxBytes * weight else { return false }
         callers[call.id] = Caller(call: call, bytes: size, heardAt: now)
         bytes += size
         return true
@@ -72,7 +72,7 @@ extension Replica {
             from: from,
             request
         )
-        guard leadership.transactionCallers.note(call, now) else {
+        guard leadership.transactionCallers.note(call, weight: leadership.home.weight, now) else {
             return refuse(routed, to: from, Self.crowded, &effects)
         }
         guard leadership.home.takesTransactions, leadership.transactionCallers.epoch == leadership.home.epoch

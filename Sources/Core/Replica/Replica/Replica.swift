@@ -184,6 +184,7 @@ package struct Replica: Sendable {
         answerClearings(now, &effects)
         serveTransactions(now, &effects)
         proposeGathered(now, &effects)
+        moveSlot(now, &effects)
         raft.flush(now: now, into: &raftEffects)
         absorb(now, &effects)
         effects.discarded.take(from: &leadership.home.discarded)
@@ -228,6 +229,7 @@ package struct Replica: Sendable {
 
     private mutating func beginLeading(_ now: Instant, _ effects: inout ReplicaEffects) {
         leadership.begin(state, term: raft.term, keepsOldTime: keepsOldTime, now: now)
+        followSlots(now, &effects)
         orphan(state.queues.waitingRequests.filter { !leadership.callers.contains($0) }, now)
         beginTime(now, &effects)
     }

@@ -31,6 +31,8 @@ package struct ReplicaConfiguration: Sendable {
     /// break.
     package var firstMap: ClusterMap?
     package var upgradeDelay: Interval = .milliseconds(600_000)
+    /// The `key-shards` with which `firstMap` begins, or nil if the keys are to stay where they are.
+    package var firstKeyShards: Int?
     /// Whether the cluster has just been restored. One program has done that, so absent members are not waited for.
     package var isRestored = false
     /// The newest rules to which a leader raises its shard.

@@ -193,6 +193,10 @@ package struct ReplicaEffects: Sendable {
     package var backingStoreWalks: [BackingStoreWalk] = []
     /// Requests that go through the node's router to other shards. Each reply comes back as `CacheInput.outgoing`.
     package var transactionRequests: [(shard: ShardID, request: TransactionRequest)] = []
+    /// The same for the target of a slot's move, whose answers come back as `CacheInput.slotAnswer`.
+    package var slotRequests: [(shard: ShardID, number: UInt64, request: SlotRequest)] = []
+    /// What the shard knows of where the slots are, for its node.
+    package var layout: KeyLayout?
     /// Members that do not answer the home: for the system shard's leader.
     package var suspects: [CacheMember] = []
     /// From the system shard's leader to all nodes: who may hold lines.
@@ -235,6 +239,8 @@ package struct ReplicaEffects: Sendable {
         dirtyKeys.clear()
         backingStoreWalks.clear()
         transactionRequests.clear()
+        slotRequests.clear()
+        layout = nil
         suspects.clear()
         cacheView = nil
         uninformed.clear()

@@ -149,7 +149,7 @@ package struct ShardState: Sendable {
         _ index: LogIndex,
         _ effects: inout CacheEffects
     ) {
-        let answer = ShardAnswer.cache(.written(.done, CacheVersion(index: index.rawValue)))
+        let answer = ShardAnswer.cache(.written(.done, cache.version(at: index)))
         var single = envelope
         #if PLANTED_BUGS
             let isUnchecked = plantedBug == .setsUnchecked
@@ -308,7 +308,9 @@ extension ShardState {
         if !cache.transactions.isUnused { writer.put(cache.transactions) }
         if version == Self.version { cache.encodeHistory(into: &writer) }
         if rules >= .ninth { writer.put(cache.naming) }
-        if rules >= .tenth { writer.put(cache.store.floor, cache.leaseChoices) }
+        guard rules >= .tenth else { return }
+        writer.put(cache.store.floor, cache.leaseChoices)
+        cache.encodeSlots(into: &writer)
     }
 
     package init(
@@ -362,6 +364,7 @@ extension ShardState {
         if rules >= .tenth {
             try cache.decodeFloor(&reader)
             cache.leaseChoices = try reader.read()
+            try cache.decodeSlots(&reader)
         }
         followRules()
         #if PLANTED_BUGS

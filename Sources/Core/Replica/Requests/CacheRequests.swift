@@ -11,7 +11,8 @@ package enum CacheQuery: Sendable, Equatable {
     /// Keys of the shard, those that have lapsed included until they are removed.
     case count(CacheDatabase)
     /// - Parameter cursor: zero begins; below two to the power of `cursorBits`.
-    case scan(cursor: UInt64, count: UInt32, in: CacheDatabase = .zero, only: KeyType? = nil)
+    /// - Parameter slot: nil for the slot that has the shard's own number.
+    case scan(cursor: UInt64, count: UInt32, in: CacheDatabase = .zero, only: KeyType? = nil, slot: Int? = nil)
     /// FLUSHALL or FLUSHDB, for this shard.
     case removeAll(DatabaseSet)
     /// Answered once the backing store (Redis) has this version of the key, or a later one.
@@ -24,6 +25,9 @@ package enum CacheQuery: Sendable, Equatable {
     case peek([CacheKey], maxBytes: UInt64)
     /// A question about a collection. If the asker's replica is behind, it is sent a heartbeat before the answer.
     indirect case consult(Consultation, isBehind: Bool)
+    /// The two requests of a slot's source to its target.
+    case mayTake(slot: Int)
+    indirect case take(SlotPiece)
 
     /// Cursors from here on walk the backing store, with Redis as backing store.
     package static let backingStoreCursor: UInt64 = 1 << UInt64(CacheStore.cursorBits)
@@ -34,9 +38,9 @@ package enum CacheQuery: Sendable, Equatable {
     /// Whether only nodes of feature level 5 understand it.
     package var needsDatabases: Bool {
         switch self {
-        case .count(let database), .scan(_, _, let database, _): database != .zero
+        case .count(let database), .scan(_, _, let database, _, _): database != .zero
         case .removeAll(let databases): databases != .zero
-        case .lease, .suspect, .stored, .leave, .naming, .peek, .consult: false
+        case .lease, .suspect, .stored, .leave, .naming, .peek, .consult, .mayTake, .take: false
         }
     }
 }
@@ -54,6 +58,10 @@ package enum CacheInformation: Sendable, Equatable {
     case peeked([LineData?])
     /// The answer to `consult`, or nil if the version or the copy is gone.
     indirect case consulted(HomeFinding?)
+    case slot(SlotAnswer)
+    /// The answer to `scan` if another shard has the keys at the cursor.
+    indirect case moved(SlotPlace)
+    indirect case tally(ShardTally)
 }
 
 extension CacheQuery: ByteCodable {
@@ -64,7 +72,10 @@ extension CacheQuery: ByteCodable {
         case .suspect(let member): writer.put(Byte(2), member)
         case .count(.zero): writer.u8(3)
         case .count(let database): writer.put(Byte(8), database)
-        case .scan(let cursor, let count, let database, let type):
+        case .scan(let cursor, let count, let database, let type, let slot?):
+            writer.put(Byte(18), cursor, UInt64(count))
+            writer.put(database, type, UInt64(slot))
+        case .scan(let cursor, let count, let database, let type, nil):
             writer.put(Byte(type != nil ? 14 : database == .zero ? 4 : 9), cursor)
             writer.u32(count)
             if let type { writer.put(database, type) } else if database != .zero { writer.put(database) }
@@ -75,6 +86,8 @@ extension CacheQuery: ByteCodable {
         case .naming(let member, let isCandidate): writer.put(Byte(11), member, isCandidate)
         case .peek(let keys, let maxBytes): writer.put(Byte(12), keys, maxBytes)
         case .consult(let question, let isBehind): writer.put(Byte(13), question, isBehind)
+        case .mayTake(let slot): writer.put(Byte(16), UInt64(slot))
+        case .take(let piece): writer.put(Byte(17), piece)
         }
     }
 
@@ -102,6 +115,16 @@ extension CacheQuery: ByteCodable {
         case 12: self = try .peek(reader.list(limit: EntrySize.largest.keys, "keys"), maxBytes: reader.read())
         case 13: self = try .consult(reader.read(), isBehind: reader.read())
         case 15: self = try .lease(reader.read(), reader.read())
+        case 16: self = try .mayTake(slot: reader.count(limit: Int(UInt16.max), "slot"))
+        case 17: self = try .take(reader.read())
+        case 18:
+            self = try .scan(
+                cursor: reader.read(),
+                count: UInt32(reader.count(limit: Int(Self.maxScanCount), "scanned keys")),
+                in: reader.read(),
+                only: reader.read(),
+                slot: reader.count(limit: Int(UInt16.max), "slot")
+            )
         case let tag: throw .unknownTag(what: "cache inquiry", value: UInt64(tag))
         }
     }
@@ -118,6 +141,9 @@ extension CacheInformation: ByteCodable {
         case .naming(let naming, let version): writer.put(Byte(6), naming, version)
         case .peeked(let values): writer.put(Byte(7), values)
         case .consulted(let finding): writer.put(Byte(8), finding)
+        case .slot(let answer): writer.put(Byte(9), answer)
+        case .moved(let place): writer.put(Byte(10), place)
+        case .tally(let tally): writer.put(Byte(11), tally)
         }
     }
 
@@ -131,6 +157,9 @@ extension CacheInformation: ByteCodable {
         case 6: self = try .naming(reader.read(), version: reader.read())
         case 7: self = try .peeked(reader.list(limit: EntrySize.largest.keys, "keys"))
         case 8: self = try .consulted(reader.read())
+        case 9: self = try .slot(reader.read())
+        case 10: self = try .moved(reader.read())
+        case 11: self = try .tally(reader.read())
         case let tag: throw .unknownTag(what: "cache information", value: UInt64(tag))
         }
     }

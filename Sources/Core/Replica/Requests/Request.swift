@@ -20,7 +20,7 @@ package enum Request: Sendable, Equatable {
     indirect case queue(QueueCommand)
     indirect case queueQuery(QueueQuery, ReadMode)
     case renewConsumer(Name)
-    /// Of the cache. Only `removeAll` is a change, which the home proposes.
+    /// Of the cache. The only changes are `take`, and `removeAll`, which the home proposes.
     case cache(CacheQuery)
     /// A change of the principals. Whoever asks addresses it to the system shard.
     indirect case access(AccessCommand)
@@ -52,6 +52,7 @@ package enum Request: Sendable, Equatable {
         case .access(let command): .access(command)
         case .cluster(let command): .cluster(command)
         case .commit(let request): request.command.map { .cache(.commit($0)) }
+        case .cache(.take(let piece)): .cache(.slot(.take(piece)))
         case .lockQuery, .renew, .queueQuery, .renewConsumer, .cache, .accessTable: nil
         }
     }
@@ -69,7 +70,9 @@ package enum Request: Sendable, Equatable {
     var requiredFeature: PeerFeature {
         switch self {
         case .access(let command) where command.needsChannels: .collections
-        case .cache(.consult), .cache(.scan(_, _, _, only: _?)): .collections
+        case .cache(.mayTake), .cache(.take), .cache(.scan(_, _, _, _, slot: _?)): .slotMoves
+        case .cluster(let command) where command.movesKeys: .slotMoves
+        case .cache(.consult), .cache(.scan(_, _, _, only: _?, _)): .collections
         case .access(let command) where command.needsDatabases: .databases
         case .access, .accessTable: .principals
         // An older leader would call the upgrade finished, although it is among the nodes that lack it.
@@ -119,7 +122,7 @@ package enum Request: Sendable, Equatable {
     /// Whether an unanswered request may have changed something.
     package var isMutation: Bool {
         switch self {
-        case .lock, .queue, .access, .cluster, .cache(.removeAll): true
+        case .lock, .queue, .access, .cluster, .cache(.removeAll), .cache(.take): true
         case .commit(let request): request.isLogged
         case .lockQuery, .renew, .queueQuery, .renewConsumer, .cache, .accessTable: false
         }

@@ -95,6 +95,7 @@ const shardTable = new Table("Shards", { key: shard => shard.shard, pageSize: 8 
   textColumn("Leader", shard => shard.leader ?? "",
     ({ leader }) => (leader ? nodeLabel(leader) : badge("bad", "none"))),
   { label: "Replicas", show: shard => shard.replicas.join(", ") },
+  numberColumn("Slots", shard => shard.slots),
   numberColumn("Term", shard => Math.max(...replicaFigures(shard, "term"))),
   numberColumn("Applied", newestEntry),
   numberColumn("Lag", shard => newestEntry(shard) - Math.min(...replicaFigures(shard, "applied_index"))),
@@ -109,7 +110,16 @@ const moveTable = new Table("Moves", { key: move => move.shard, pageSize: 8 }, [
   textColumn("Waits for", move => move.waits_for),
 ]);
 
-function clusterSummary({ nodes, shards, moves }) {
+const slotTable = new Table("Slots to move", { key: slot => slot.slot, pageSize: 8 }, [
+  { label: "Slot", value: slot => slot.slot, show: slot => slot.slot },
+  { label: "From shard", show: slot => slot.shard },
+  { label: "To shard", show: slot => slot.moving_to ?? slot.wanted },
+  { label: "State", show: slot => (slot.moving_to === null ? badge("plain", "waiting") : badge("warn", "moving")) },
+]);
+
+function clusterSummary({ nodes, shards, moves, slots }) {
+  const toMove = slots.filter(slot => slot.moving_to !== null || slot.shard !== slot.wanted);
+  const withSlots = shards.map(shard => ({ ...shard, slots: slots.filter(slot => slot.shard === shard.shard).length }));
   const reachable = nodes.filter(node => node.connected).length;
   return [
     definitions("tiles", [
@@ -124,7 +134,8 @@ function clusterSummary({ nodes, shards, moves }) {
     card("Memory", memoryTable.render(nodes.filter(node => node.report?.memory_limit_bytes))),
     card("Keys by type", typeTable.render(nodes.filter(node => node.report?.string_keys >= 0))),
     moves.length > 0 && card("Moves", moveTable.render(moves)),
-    box("split", card("Ring", ring({ nodes, shards })), card("Shards", shardTable.render(shards))),
+    toMove.length > 0 && card("Slots to move", slotTable.render(toMove)),
+    box("split", card("Ring", ring({ nodes, shards })), card("Shards", shardTable.render(withSlots))),
     box("columns",
       chart("Requests per second", seriesByNode(timeline => timeline.rates("requests_total"))),
       chart("Work per second", [clusterRates("Grants", "grants_total"), clusterRates("Published", "published_total"),

@@ -82,6 +82,8 @@ extension ClusterOption {
         case .movesOut: "The number of replicas that may be on their way off one node."
         case .moveBytes: "The most bytes of snapshots that a node sends for moves in a second."
         case .replaceAfter: "The length of silence after which a node is replaced, or 0 for never."
+        case .keyShards:
+            "The number of shards that are to have the keys of the cache, or 0 to spread them when they need room."
         }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePlacementCore
 import SynclinePorts
+import SynclinePrimitives
 package import SynclineServices
 
 extension ClusterNode.State: Worded {
@@ -10,6 +11,7 @@ extension ClusterNode.State: Worded {
 extension ClusterGrowth {
     static let members: [Member<Self>] = [
         Member("moves", \.moves),
+        Member("slots", \.slots, "The parts into which the keys of the cache are divided."),
         Member("warnings", \.warnings, "The risks of zones, and the reasons why replicas are not replaced."),
     ]
 }
@@ -20,6 +22,20 @@ extension ClusterGrowth.Move: ReplyFormatted {
         Member("shard", \.shard), Member("arriving", \.arriving), Member("leaving", \.leaving),
         Member("percent", \.percent, "The share of its replica that the receiving node has."),
         Member("waits_for", \.waitsFor, "The obstacle, as text for people. It may change."),
+    ]
+}
+
+extension ClusterGrowth.SlotView: ReplyFormatted {
+    static let view = ReplyFormat.record(members, named: "Slot")
+    private static let members: [Member<Self>] = [
+        Member("slot", \.place.slot),
+        Member("shard", { $0.place.shard(at: SlotPlace.end - 1) }, "The shard that has the keys, or the last of them."),
+        Member(
+            "moving_to",
+            { $0.place.isMoving ? $0.place.target : nil },
+            "The shard that is taking the keys, or null."
+        ),
+        Member("wanted", \.wanted, "The shard in which the keys are to be."),
     ]
 }
 

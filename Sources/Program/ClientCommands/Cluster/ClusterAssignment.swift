@@ -23,9 +23,7 @@ enum ClusterAssignment {
             }
             guard seen.insert(option).inserted else { throw ValidationError("\(parts[0]) is given twice") }
             guard let value = value(parts[1], of: option), option.range.contains(value) else {
-                let (low, high) = (text(option.range.lowerBound, option), text(option.range.upperBound, option))
-                let allowed = option == .moves ? "on or off" : "between \(low) and \(high)"
-                throw ValidationError("\(parts[0]) must be \(allowed)")
+                throw ValidationError("\(parts[0]) must be \(allowed(option))")
             }
             members.append("\"\(option.word)\":\(option == .moves ? "\(value == 1)" : "\(value)")")
         }
@@ -37,11 +35,20 @@ enum ClusterAssignment {
             (.replicas, settings.replicas), (.moves, settings.moves ? 1 : 0), (.movesIn, settings.movesIn),
             (.movesOut, settings.movesOut), (.moveBytes, settings.moveBytes), (.replaceAfter, settings.replaceAfter),
         ]
-        return values.map { "\(name($0))=\(text($1, $0))" }.joined(separator: " ")
+        let newer = settings.keyShards.map { [(ClusterOption.keyShards, $0)] } ?? []
+        return (values + newer).map { "\(name($0))=\(text($1, $0))" }.joined(separator: " ")
     }
 
     private static func name(_ option: ClusterOption) -> String {
         option.word.replacing("_ms", with: "").replacing("_", with: "-")
+    }
+
+    private static func allowed(_ option: ClusterOption) -> String {
+        switch option {
+        case .moves: "on or off"
+        case .keyShards: "auto or a number of shards"
+        default: "between \(text(option.range.lowerBound, option)) and \(text(option.range.upperBound, option))"
+        }
     }
 
     private static func units(of option: ClusterOption) -> Units {
@@ -50,6 +57,7 @@ enum ClusterAssignment {
 
     private static func value(_ text: String, of option: ClusterOption) -> UInt64? {
         if option == .moves { return ["on": 1, "off": 0][text] }
+        if option == .keyShards, text == "auto" { return 0 }
         let digits = text.prefix { $0.isASCII && $0.isNumber }
         let word = text.dropFirst(digits.count).lowercased()
         guard let number = UInt64(digits), let unit = units(of: option).first(where: { $0.name.lowercased() == word })
@@ -60,6 +68,7 @@ enum ClusterAssignment {
 
     private static func text(_ value: UInt64, _ option: ClusterOption) -> String {
         if option == .moves { return value == 0 ? "off" : "on" }
+        if option == .keyShards, value == 0 { return "auto" }
         let unit = units(of: option).first { value > 0 && value.isMultiple(of: $0.size) }
         return unit.map { "\(value / $0.size)\($0.name)" } ?? "0"
     }

@@ -4,6 +4,33 @@ import SynclineClient
 import SynclineCommandSupport
 
 extension ClusterCommand {
+    private static let pollPause = Duration.milliseconds(250)
+    /// A wait outlasts a restart of the only node that this machine can reach.
+    private static let outageLimit = Duration.seconds(30)
+
+    /// Looks at the maps from this version on, and returns false if the time is up before one is done.
+    private static func wait(
+        _ timeout: TimeSpan,
+        at addresses: [Endpoint],
+        from version: UInt64,
+        until isDone: (ClusterView) throws -> Bool
+    ) async throws -> Bool {
+        let began = ContinuousClock.now
+        var answered = began
+        defer { Console.status("") }
+        while timeout.duration.map({ began.duration(to: .now) < $0 }) ?? true {
+            do {
+                let cluster = try await ClusterRequests.cluster(addresses)
+                answered = .now
+                if cluster.mapVersion ?? 0 >= version, try isDone(cluster) { return true }
+            } catch let error as HTTPError where !error.isDenial && answered.duration(to: .now) < outageLimit {
+                Console.status("no node answers")
+            }
+            try await Task.sleep(for: pollPause)
+        }
+        return false
+    }
+
     struct Leave: ClusterSubcommand {
         static let configuration = CommandConfiguration(
             abstract: "Make a node give its copies away and leave the cluster.",
@@ -12,10 +39,6 @@ extension ClusterCommand {
                 than replicas would be left.
                 """
         )
-
-        private static let pollPause = Duration.milliseconds(250)
-        /// The wait outlasts a restart of the only node that this machine can reach.
-        private static let outageLimit = Duration.seconds(30)
 
         @Argument(help: "The node that leaves. By default it is the one that is asked.")
         var node: String?
@@ -63,18 +86,13 @@ extension ClusterCommand {
         }
 
         private func awaitEnd(of name: String, since version: UInt64, _ addresses: [Endpoint]) async throws {
-            let began = ContinuousClock.now
-            var answered = began
-            defer { Console.status("") }
-            while timeout.duration.map({ began.duration(to: .now) < $0 }) ?? true {
-                do {
-                    let cluster = try await ClusterRequests.cluster(addresses)
-                    answered = .now
-                    if cluster.mapVersion ?? 0 >= version, try Self.hasLeft(name, cluster) { return }
-                } catch let error as HTTPError where !error.isDenial && answered.duration(to: .now) < Self.outageLimit {
-                    Console.status("no node answers")
-                }
-                try await Task.sleep(for: Self.pollPause)
+            if try await ClusterCommand.wait(
+                timeout,
+                at: addresses,
+                from: version,
+                until: { try Self.hasLeft(name, $0) }
+            ) {
+                return
             }
             throw ExitStatus.failure.reporting(
                 "\(name) has not left within \(timeout.text), and it goes on leaving\n"
@@ -152,6 +170,7 @@ extension ClusterCommand {
                 moves-out=2        This many copies may be on their way off one node.
                 move-bytes=64MiB   A node sends this much for moves in a second.
                 replace-after=10m  A silent node is then replaced, and with 0 never.
+                key-shards=auto    The keys move into this many shards; auto spreads them for room.
 
                 These are the defaults, and syncline cluster status shows what is set.
                 """
@@ -160,13 +179,38 @@ extension ClusterCommand {
         @Argument(help: ArgumentHelp("The settings to change. The others are kept.", valueName: "name=value"))
         var settings: [String]
 
+        @Flag(help: "Whether to wait until the keys are in as many shards as key-shards says.")
+        var wait = false
+
+        @Option(help: .time("The longest time to wait. The keys go on moving."))
+        var timeout = TimeSpan(.seconds(3_600))
+
         @OptionGroup var options: ClusterOptions
 
         func validate() throws { _ = try ClusterAssignment.body(settings) }
 
         func run(_ addresses: [Endpoint]) async throws {
             let done = try await ClusterRequests.change("PATCH", "", body: ClusterAssignment.body(settings), addresses)
+            if wait { try await awaitKeys(since: done.mapVersion, addresses) }
             options.report("the cluster has \(settings.joined(separator: " "))", done)
+        }
+
+        private func awaitKeys(since version: UInt64, _ addresses: [Endpoint]) async throws {
+            let members = try await ClusterRequests.cluster(addresses).nodes
+            let all = addresses + members.compactMap { addresses.member(at: $0.httpAddress) }
+            let isDone = try await ClusterCommand.wait(timeout, at: all, from: version) { cluster in
+                guard let slots = cluster.slots, slots.countToMove > 0 else { return true }
+                guard cluster.settings?.moves != false || slots.contains(where: { $0.movingTo != nil }) else {
+                    throw ExitStatus.failure.reporting("the keys stay where they are while the cluster has moves=off")
+                }
+                Console.status("the keys are \(slots.whereabouts)")
+                return false
+            }
+            guard !isDone else { return }
+            throw ExitStatus.failure.reporting(
+                "the keys have not arrived within \(timeout.text), and they go on moving\n"
+                    + "  → follow them with: syncline cluster status"
+            )
         }
     }
 }

@@ -31,6 +31,7 @@ extension ClusterCommand {
                 lines.append("level \(level), map version \(version), \(copies) missing")
             }
             if let settings = cluster.settings { lines.append(ClusterAssignment.text(settings)) }
+            if let slots = cluster.slots { lines.append("the keys are \(slots.whereabouts)") }
             let hasZones = cluster.nodes.contains { $0.zone != nil }
             let nodes = cluster.nodes.map { node -> [String] in
                 let row: [String] = [

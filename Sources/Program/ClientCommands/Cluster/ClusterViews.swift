@@ -50,6 +50,8 @@ struct ClusterView: Codable, Sendable {
     struct Settings: Codable, Sendable {
         var moves: Bool
         var replicas, movesIn, movesOut, moveBytes, replaceAfter: UInt64
+        /// A field that older versions do not tell.
+        var keyShards: UInt64?
 
         enum CodingKeys: String, CodingKey {
             case moves, replicas
@@ -57,6 +59,7 @@ struct ClusterView: Codable, Sendable {
             case movesOut = "moves_out"
             case moveBytes = "move_bytes"
             case replaceAfter = "replace_after_ms"
+            case keyShards = "key_shards"
         }
     }
 
@@ -84,11 +87,12 @@ struct ClusterView: Codable, Sendable {
     var missingCopies: Int?
     var settings: Settings?
     var moves: [Move]?
+    var slots: [SlotView]?
     var warnings: [String]?
     var zoneRisks: [ZoneRisk]?
 
     enum CodingKeys: String, CodingKey {
-        case node, shards, nodes, version, formats, level, settings, moves, warnings
+        case node, shards, nodes, version, formats, level, settings, moves, slots, warnings
         case mapVersion = "map_version"
         case missingCopies = "missing_copies"
         case zoneRisks = "zone_risks"

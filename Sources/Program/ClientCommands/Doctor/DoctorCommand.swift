@@ -37,9 +37,10 @@ struct DoctorCommand: AsyncParsableCommand {
         if survey.outage == nil {
             findings += await network.ports() + network.links() + network.services()
             findings += ShardQuorum.findings(shards, survey) + MachineChecks(survey: survey, earlier: earlier).all
-            findings +=
-                survey.newest.map { MemberChecks.findings($0.status) + ZoneChecks.findings($0.status, shards: shards) }
-                ?? []
+            if let newest = survey.newest {
+                findings += MemberChecks.findings(newest.status) + ZoneChecks.findings(newest.status, shards: shards)
+                findings += KeyChecks.findings(newest, survey, earlier: earlier)
+            }
         }
         let report = DoctorReport(findings, shards: shards)
         Console.out(options.isJSON ? JSONText.encode(report) : report.text())

@@ -4,8 +4,8 @@ import SynclineCommandSupport
 /// A finding is one result of one of the doctor's checks.
 struct Finding: Encodable, Sendable {
     enum Check: String, Encodable, CaseIterable {
-        case nodes, ports, links, quorum, requests, members, zones, services, clocks, sync, space, memory, store
-        case limits, threads, damage, certificates, sealing, versions
+        case nodes, ports, links, quorum, requests, members, zones, keys, services, clocks, sync, space, memory
+        case store, limits, threads, damage, certificates, sealing, versions
     }
 
     enum Status: String, Encodable {

@@ -19,16 +19,22 @@ struct ThreadLoad {
     }
 }
 
+extension ThreadLoad {
+    init?(_ node: NodeSample, since earlier: ClusterSurvey) {
+        guard let count = node.metrics["io_threads"], let (used, seconds) = node.growth(since: earlier), seconds > 0
+        else { return nil }
+        self.init(
+            loops: (used["loop_processor_seconds_total"] ?? 0) / seconds,
+            ioThreads: (used["io_thread_processor_seconds_total"] ?? 0) / seconds,
+            hasIOThreads: count > 0
+        )
+    }
+}
+
 extension MachineChecks {
     var threads: [Finding] {
-        judge(.threads, "processor time of threads") { node -> ThreadLoad? in
-            guard let count = node.metrics["io_threads"], let (used, seconds) = node.growth(since: earlier), seconds > 0
-            else { return nil }
-            return ThreadLoad(
-                loops: (used["loop_processor_seconds_total"] ?? 0) / seconds,
-                ioThreads: (used["io_thread_processor_seconds_total"] ?? 0) / seconds,
-                hasIOThreads: count > 0
-            )
+        judge(.threads, "processor time of threads") {
+            ThreadLoad($0, since: earlier)
         } problem: { name, load in
             load.wantedSetting.map {
                 (

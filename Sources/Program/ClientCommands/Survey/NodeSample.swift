@@ -19,9 +19,10 @@ struct NodeSample: Sendable {
         var missingCopies: Int?
         var settings: ClusterView.Settings?
         var zoneRisks: [ClusterView.ZoneRisk]?
+        var slots: [SlotView]?
 
         enum CodingKeys: String, CodingKey {
-            case node, version, incarnation, ready, nodes, shards, level, settings
+            case node, version, incarnation, ready, nodes, shards, level, settings, slots
             case mapVersion = "map_version"
             case missingCopies = "missing_copies"
             case zoneRisks = "zone_risks"

@@ -40,6 +40,10 @@ extension EngineConfiguration {
         replica.maxDirtyCacheBytes = settings.cacheDirtyBytes / settings.shards
         replica.snapshotLogBytes = settings.snapshotLogBytes
         if directory.storedMap == nil { replica.proposedPlacement = try PlacementTable(settings) }
+        // Several loops can share the work only if the keys are spread.
+        if !settings.redis.isBackingStore, settings.keyShards > 0 || settings.loops == 1 {
+            found(keyShards: settings.keyShards)
+        }
         router.requestTimeout = settings.requestTimeout
 
         cache.rules = settings.cacheRules

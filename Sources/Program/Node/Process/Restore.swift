@@ -26,9 +26,10 @@ package final class Restore: Sendable {
 
     package struct Outcome: Sendable {
         package let totals: BackupTotals
-        /// This and the next are those of `TransactionRepair.Plan`.
+        /// This and the next two are those of `TransactionRepair.Plan`.
         package let undone: Int
         package let isCertain: Bool
+        package let mayLackKeys: Bool
         /// The encrypted prefixes that the node's settings lack.
         package let lackingPrefixes: [String]
     }
@@ -115,6 +116,7 @@ package final class Restore: Sendable {
             totals: reader.withLock { $0.totals },
             undone: plan.undone,
             isCertain: plan.isCertain,
+            mayLackKeys: plan.mayLackKeys,
             lackingPrefixes: survey.lacking
         )
     }

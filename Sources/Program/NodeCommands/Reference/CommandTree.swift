@@ -68,7 +68,7 @@ extension CommandTree.Parameter {
         switch setting.kind {
         case .boolean: kind = .flag
         case .choice(let values): allValues = values
-        case .integer: valueName = "number"
+        case .integer, .integerOrAuto: valueName = "number"
         case .bytes: valueName = "bytes"
         case .zone: valueName = "name"
         case .peers: valueName = "name=host:port,…"

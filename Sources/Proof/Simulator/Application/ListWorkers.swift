@@ -141,8 +141,7 @@ final class ListWorkers {
     }
 
     private func stored(in list: CacheKey) -> [Int] {
-        let shard = CacheKey.shard(hash: list.hash, count: world.swarm.shards)
-        return SerialOrder.list(world.checkers.witnesses[Int(shard.rawValue)].state.cache.current(list)?.joined)
+        SerialOrder.list(world.committedCache(of: list).current(list)?.joined)
     }
 
     func checkNoneIsLost() {

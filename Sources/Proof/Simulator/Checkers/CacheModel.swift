@@ -15,7 +15,6 @@ struct CacheModel {
         let key: CacheKey
         let hash: UInt64
         let kind: Kind
-        let shard: ShardID
         let durability: CacheDurability
         /// The newest version that was certainly made, by what callers were told.
         var floor = CacheVersion.zero
@@ -33,12 +32,10 @@ struct CacheModel {
     }
 
     private(set) var keys: [Key] = []
-    private var byShard: [[Int]]
     /// The lines of one key that were seen so far.
     private var lines: [Line] = []
 
     init(swarm: Swarm) {
-        byShard = Array(repeating: [], count: swarm.shards)
         guard swarm.cache.clients > 0 else { return }
         // Numbers and texts take turns, so that both are among the hot ones.
         for place in 0..<max(swarm.cache.texts, swarm.cache.numbers) {
@@ -50,24 +47,19 @@ struct CacheModel {
 
     private mutating func add(_ name: String, _ kind: Kind, _ swarm: Swarm) {
         let key = CacheKey(name)
-        let shard = CacheKey.shard(hash: key.hash, count: swarm.shards)
         // The same keys in every run of a seed, whichever they are.
         let isVolatile = StableHash.combine(key.hash, swarm.cache.volatile) % 100 < swarm.cache.volatile
-        byShard[Int(shard.rawValue)].append(keys.count)
         keys.append(
             Key(
                 key: key,
                 hash: key.hash,
                 kind: kind,
-                shard: shard,
                 durability: isVolatile ? swarm.cache.unloggedMode : keys.count % 3 == 2 ? .through : .replicated,
                 // Redis lets values expire by its own clock, without a word to the log.
                 hasLostOwner: kind == .mortal && swarm.hasRedis
             )
         )
     }
-
-    func keys(of shard: ShardID) -> [Int] { byShard[Int(shard.rawValue)] }
 
     mutating func losesOwner(of number: Int) { keys[number].hasLostOwner = true }
 

@@ -21,6 +21,7 @@ struct Checkers {
     var reads = LinearizableReads()
     var cache: CacheModel
     var evictions = EvictionRules()
+    var slots: SlotRules
     var times: [TimeRules]
     /// The shards whose leader has asked for a successor that has not been elected yet.
     var openHandOvers = LookupTable<Int, Bool>()
@@ -36,6 +37,7 @@ struct Checkers {
         queues = (0..<swarm.shards).map { QueueModel(shard: $0, limits: limits.queues) }
         times = Array(repeating: TimeRules(), count: swarm.shards)
         cache = CacheModel(swarm: swarm)
+        slots = SlotRules(shards: swarm.shards)
         deadlocks = DeadlockCheck(shards: swarm.shards)
     }
 }

@@ -39,7 +39,7 @@ struct EvictionRules {
             violations.expect(!isPrepared, .eviction, "\(entry.key) is evicted while it is prepared")
             violations.expect(Self.allows(entry), .eviction, "\(entry.key) is evicted against its policy")
             violations.expect(witness.state.rules >= .fifth, .eviction, "\(entry.key) is evicted before rule set 5")
-            evictions.append((entry.key, CacheVersion(index: outcome.index.rawValue), now))
+            evictions.append((entry.key, witness.state.cache.version(at: outcome.index), now))
         }
     }
 

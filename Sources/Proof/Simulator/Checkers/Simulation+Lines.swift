@@ -16,7 +16,7 @@ extension SimProcess {
             return
         }
         let now = localTime
-        context.cache.stripe(hash).requestor.withLock { requestor in
+        context.loops[0].cache.stripe(hash).requestor.withLock { requestor in
             guard let slot = key.bytes.withUnsafeBytes({ requestor.hit(hash, $0, now: now) }) else { return }
             let value = requestor.lines.exists(slot) ? requestor.lines.value(slot) : nil
             body(requestor.lines.state(slot), requestor.lines.version(slot), value)
@@ -25,18 +25,21 @@ extension SimProcess {
 
     /// Whether the node may have written the key without the log.
     func mayOwn(_ key: CacheKey) -> Bool {
-        engine?.context.cache.stripe(key.hash).requestor.withLock { requestor in
-            let isOwned = requestor.lines.find(key).map { requestor.lines.state($0) != .shared } ?? false
-            return isOwned || requestor.isWriting(key)
-        } ?? false
+        guard let context = engine?.context else { return false }
+        return context.loops.contains { $0.cache.strays.contains { $0.key == key } }
+            || context.cache.stripes.contains { stripe in
+                stripe.requestor.withLock { requestor in
+                    let isOwned = requestor.lines.find(key).map { requestor.lines.state($0) != .shared } ?? false
+                    return isOwned || requestor.isWriting(key)
+                }
+            }
     }
 }
 
 extension Simulation {
     /// Checks every line that a read could be answered from now, on each node by its own clock.
     func checkLines(_ shard: ShardID) {
-        for number in checkers.cache.keys(of: shard) {
-            let key = checkers.cache.keys[number]
+        for (number, key) in checkers.cache.keys.enumerated() where checkers.slots.layout.shard(of: key.hash) == shard {
             checkers.cache.beginLines()
             for node in nodes {
                 node.process?.withLine(of: key.key, hash: key.hash) { state, version, value in

@@ -229,8 +229,15 @@ extension Simulation {
         countProbes(outcome)
         noteWorld(Self.summary(outcome, shard))
         if case .cache(.removeAll(let databases)) = outcome.envelope.command, !outcome.isDuplicate {
-            redisUsers?.flushes.noteEntry(clearing: databases, in: shard, &violations)
+            redisUsers?.flushes.noteEntry(clearing: databases, in: shard, after: checkers.slots.layout, &violations)
         }
+        if case .cache = outcome.envelope.command {
+            checkers.slots.observe(checkers.witnesses[shard], probes: &probes, &violations)
+        }
+        if case .cache(.slot(.take(let piece))) = outcome.envelope.command, piece.number > 0 {
+            probes.hit(.rangeInPieces)
+        }
+        if case .cache(.commit(.redirect)) = outcome.envelope.command { probes.hit(.commitRedirected) }
         if swarm.hasSQSUsers {
             checkers.sqs.apply(outcome, checkers.witnesses[shard].state.queues, &violations)
         } else {

@@ -33,6 +33,7 @@ package enum CheckerName: String, Sendable, CaseIterable {
     case cacheHistory = "cache-history"
     case cacheDurability = "cache-durability"
     case eviction = "eviction"
+    case slots = "slots"
     case commitAtomicity = "commit-atomicity"
     case commitOrder = "commit-order"
     case commandReplies = "command-replies"

@@ -133,7 +133,7 @@ extension Simulation {
         case .write(let operation):
             if let version = setSilently(key, operation, by: caller, at: process) {
                 answered(.written(.done, version))
-                return checkLines(key.shard)
+                return checkLines(checkers.slots.layout.shard(of: key.hash))
             }
             caller.perform(.write(key.key, operation, CacheWriteOptions(durability: key.durability)), as: "SET") {
                 answered(CacheCallResult($0))
@@ -155,7 +155,8 @@ extension Simulation {
         guard case .set(let value, .never, .always, wantsOld: false) = operation, let hits = caller.hits(in: .zero),
             key.key.bytes.withUnsafeBytes({ name in value.withUnsafeBytes { hits.set(name, $0, key.durability) } })
         else { return nil }
-        return process.engine?.context.cache.stripe(key.hash).requestor.withLock { requestor in
+        return process.engine?.context.cache.stripes[checkers.slots.shard(of: key.key)].requestor.withLock {
+            requestor in
             requestor.lines.find(key.key).map { requestor.lines.version($0) }
         }
     }
@@ -167,7 +168,7 @@ extension Simulation {
         let key = checkers.cache.keys[call.key]
         guard key.durability == .local, case .written(let answer, let version) = result,
             call.operation?.changes(answer) == true,
-            let logged = checkers.witnesses[Int(key.shard.rawValue)].state.cache.current(key.key),
+            let logged = committedCache(of: key.key).current(key.key),
             logged.version < version
         else { return }
         probes.hit(.writeJournalled)
@@ -299,7 +300,7 @@ extension Simulation {
             if let entry = call.history(keys[call.key].key) { history.append(entry) }
         }
         for number in keys.indices {
-            let current = checkers.witnesses[Int(keys[number].shard.rawValue)].state.cache.current(keys[number].key)
+            let current = committedCache(of: keys[number].key).current(keys[number].key)
             checkers.cache.checkBackingStore(number, current, &violations)
             // As if somebody read the backing store itself. What has expired may not be removed yet.
             guard checkers.cache.isKept(number), keys[number].kind != .mortal, let current else { continue }

@@ -34,7 +34,8 @@ extension Simulation {
         noteWorld("\(outgoing.command) is answered \(answer)")
         switch answer {
         case .done(let version):
-            violations.expect(version <= committedMap?.version ?? 0, .replies, "map \(version) is not committed")
+            let isCommitted = !isWitnessed || version <= committedMap?.version ?? 0
+            violations.expect(isCommitted, .replies, "map \(version) is not committed")
             changes.outgoingRequests[position].isOpen = false
         case .joined(let id, let version): joined(id, version, position)
         case .refused(let refusal, _):

@@ -32,6 +32,7 @@ extension Simulation {
 
     /// Returns the first thing that the cluster still has to do, or nil once it rests.
     var whatIsMissingInCluster: String? {
+        if let missing = whatIsMissingInSlots { return missing }
         guard let growth = swarm.growth else { return nil }
         guard let map = committedMap else { return "level 2 has not begun" }
         if changes.steps < growth.script.count { return "step \(changes.steps + 1) of the script cannot be taken" }

@@ -24,6 +24,7 @@ extension Simulation {
             }
         }
         if swarm.staysAtFirstLevel || swarm.growth?.origin == .oldProgram { engine.isNewCluster = false }
+        if let count = swarm.firstKeyShards { engine.found(keyShards: count) }
         configure(&engine.replica.raft)
         configure(&engine.replica)
         if node.version < PeerFeature.growth.version { engine.replica.firstMap = nil }
@@ -91,6 +92,8 @@ extension Simulation {
         replica.cacheLease = swarm.cache.lease
         if let bytes = swarm.cache.storeBytes { replica.maxCacheBytes = bytes }
         replica.home.shardCount = swarm.shards
+        if let range = swarm.range { replica.home.range = range }
+        replica.home.movePause = swarm.movePause
         replica.home.connectedPatience = swarm.patience
         if let transactions = swarm.transactions {
             replica.home.holdTime = transactions.holdTime
@@ -120,6 +123,7 @@ extension Simulation {
         cache.countedLease = swarm.cache.keeper
         cache.renewalInterval = swarm.cache.renewal
         cache.journalSegmentBytes = 2 << 10
+        if swarm.range != nil { cache.longValueBytes = 0 }
         cache.requestor.policy = swarm.cache.policy
         cache.requestor.resendInterval = swarm.cache.resendInterval
         cache.requestor.flushInterval = swarm.cache.flushInterval

@@ -24,7 +24,6 @@ struct ClientJob {
 final class SimTransactions {
     struct Key {
         let key: CacheKey
-        let shard: Int
         let isMortal: Bool
         let durability: CacheDurability
         /// The log had this value when it last had one.
@@ -66,12 +65,10 @@ final class SimTransactions {
             // An owner and Redis let values expire by their own clocks, without a word to the log.
             if isMortal, isVolatile || hasRedis { order.giveUpOrder(of: keys.count) }
             keys.append(
-                Key(key: key, shard: shard, isMortal: isMortal, durability: isVolatile ? .volatile : .replicated)
+                Key(key: key, isMortal: isMortal, durability: isVolatile ? .volatile : .replicated)
             )
         }
     }
-
-    func keys(of shard: Int) -> [Int] { keys.indices.filter { keys[$0].shard == shard } }
 
     func draw<Element>(_ choices: [Element]) -> Element { choices[Int(random.below(UInt64(choices.count)))] }
 

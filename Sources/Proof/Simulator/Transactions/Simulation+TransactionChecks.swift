@@ -11,7 +11,7 @@ extension Simulation {
     /// The observer has applied this entry.
     func observeCommits(_ outcome: Witness.Outcome, _ shard: Int) {
         guard let transactions, case .cache(let command) = outcome.envelope.command else { return }
-        let keys = transactions.keys(of: shard)
+        let keys = transactions.keys.indices.filter { checkers.slots.shard(of: transactions.keys[$0].key) == shard }
         switch command {
         case .evict:
             for key in keys where outcome.evicted.contains(where: { $0.key == transactions.keys[key].key }) {
@@ -81,7 +81,7 @@ extension Simulation {
     func checkFinalCommits() {
         guard let transactions else { return }
         for (number, key) in transactions.keys.enumerated() {
-            let state = checkers.witnesses[key.shard].state.cache
+            let state = committedCache(of: key.key)
             let found = redis.fetch(key.key, now: now).map {
                 LineData(value: $0.value, version: $0.version, remaining: $0.remaining)
             }

@@ -312,6 +312,17 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "lost-keys-hidden", scenario: "trouble", checker: .cacheLines, seeds: 200, knownSeed: 35),
         PlantedBug(name: "old-events-reported", scenario: "trouble", checker: .events, seeds: 200),
         PlantedBug(name: "prepares-wait", scenario: "commits-calm", checker: .liveness, seeds: 6),
+        PlantedBug(name: "versions-not-raised", scenario: "slots", checker: .slots, seeds: 20),
+        PlantedBug(name: "expiry-left-behind", scenario: "slots", checker: .slots, seeds: 20),
+        PlantedBug(name: "fence-left-behind", scenario: "slot-commands", checker: .slots, seeds: 40),
+        PlantedBug(name: "lines-outlive-move", scenario: "slots", checker: .cacheLines, seeds: 20),
+        PlantedBug(name: "closed-range-served", scenario: "slots", checker: .slots, seeds: 20),
+        PlantedBug(name: "closed-while-prepared", scenario: "slot-commits", checker: .slots, seeds: 20),
+        PlantedBug(name: "moved-before-repetition", scenario: "slots", checker: .cacheHistory, seeds: 100),
+        PlantedBug(name: "late-readers-answered", scenario: "slot-commits", checker: .commitOrder, seeds: 400),
+        PlantedBug(name: "flush-misses-range", scenario: "slot-counts", checker: .commandReplies, seeds: 100),
+        PlantedBug(name: "range-counted-twice", scenario: "slot-counts", checker: .commandReplies, seeds: 100),
+        PlantedBug(name: "write-overtakes-detour", scenario: "slot-counts", checker: .commandReplies, seeds: 100),
     ]
 
     package static func named(_ name: String) -> PlantedBug? { all.first { $0.name == name } }

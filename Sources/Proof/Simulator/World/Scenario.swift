@@ -25,7 +25,7 @@ package struct Scenario: Sendable {
         swarm.addTrouble(&random)
     }
 
-    package static let all: [Scenario] = fixed + lasting + growing + committing + scripted
+    package static let all: [Scenario] = fixed + lasting + growing + committing + scripted + movingKeys
 
     private static let fixed: [Scenario] = [
         mix,

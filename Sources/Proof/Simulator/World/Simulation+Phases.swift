@@ -13,6 +13,7 @@ extension Simulation {
         queue.schedule(.nemesis, at: now + .milliseconds(500) + nemesis.random.interval(from: .zero, to: swarm.calmMax))
         queue.schedule(.phaseCheck, at: .zero + swarm.chaos)
         if let gap = swarm.growth?.scriptGap { queue.schedule(.scriptStep, at: now + gap) }
+        moveKeys()
     }
 
     func checkPhase() {

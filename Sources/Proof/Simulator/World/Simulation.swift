@@ -80,6 +80,7 @@ package final class Simulation {
     private(set) var listWorkers: ListWorkers?
     private(set) var redisUsers: RedisUsers?
     private(set) var storeUser: StoreUser?
+    private var keyCounter: KeyCounter?
     var serviceCheck: ServiceCheck?
     /// Whether the witnesses know the history, which they do until the disks of all nodes go back.
     var isWitnessed = true
@@ -136,6 +137,7 @@ package final class Simulation {
         if swarm.hasApplication { application = Application(in: self, seed: StableHash.combine(options.seed, 9)) }
         if swarm.hasSQSUsers { sqsUsers = SQSUsers(in: self, seed: StableHash.combine(options.seed, 10)) }
         if swarm.hasStoreUser { storeUser = StoreUser(in: self, seed: StableHash.combine(options.seed, 13)) }
+        if swarm.hasKeyCounter { keyCounter = KeyCounter(in: self, seed: StableHash.combine(options.seed, 14)) }
         if swarm.hasListWorkers { listWorkers = ListWorkers(in: self, seed: StableHash.combine(options.seed, 11)) }
         if swarm.modelClients > 0 { redisUsers = RedisUsers(in: self, seed: StableHash.combine(options.seed, 12)) }
         for index in 0..<swarm.clients {
@@ -221,6 +223,7 @@ package final class Simulation {
         listWorkers?.begin()
         redisUsers?.begin()
         storeUser?.begin()
+        keyCounter?.begin()
         beginChaos()
         while violations.isClean, phase != .finished, let (time, event) = queue.next() {
             eventTime = time

@@ -43,6 +43,11 @@ package struct Swarm: Sendable {
     var hasLongTurns = false
     /// The size above which transactions go in pieces, if it is not the usual one.
     var piece: EntrySize?
+    /// The size of the ranges in which slots move, or nil if none does.
+    var range: EntrySize?
+    var movePause = Interval.milliseconds(1_000)
+    /// The `key-shards` of the new cluster, or nil if its keys begin spread.
+    var firstKeyShards: Int?
     /// Whether Redis is the backing store.
     package var hasRedis = false
     /// Whether an `Application` runs, with which the run also checks that the cluster serves while trouble lasts.
@@ -53,6 +58,7 @@ package struct Swarm: Sendable {
     var hasSQSUsers = false
     var hasListWorkers = false
     var hasStoreUser = false
+    var hasKeyCounter = false
     /// The number of `ModelClient`s, which is two at most. With any, channels are used too.
     var modelClients = 0
     var modelThinkMax = Interval.milliseconds(100)

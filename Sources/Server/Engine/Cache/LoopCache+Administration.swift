@@ -16,7 +16,7 @@ extension LoopCache {
 
     func inspect(_ key: CacheKey, completion: @escaping (Result<LineReport, CacheFailure>) -> Void) {
         let context = loop.context
-        let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
+        let shard = layout.shard(of: key.hash)
         let members = context.map.nodes.map(\.id)
         let (home, epoch) = cache.stripes[Int(shard.rawValue)].requestor.withLock { ($0.home, $0.epoch) }
         let deadline = clock.now() + Self.inspectionTime
@@ -46,7 +46,7 @@ extension LoopCache {
 
     func look(_ key: CacheKey) -> LineInspection {
         let now = loop.leaseTime()
-        return cache.stripe(key.hash).requestor.withLock { requestor in
+        return stripe(key.hash).requestor.withLock { requestor in
             let slot = key.bytes.withUnsafeBytes { requestor.hit(key.hash, $0, now: now) }
             return LineInspection(
                 state: slot.map { requestor.lines.state($0) } ?? .invalid,
@@ -117,53 +117,70 @@ extension LoopCache {
 
     func count(in database: CacheDatabase, completion: @escaping (Result<UInt64, CacheFailure>) -> Void) {
         guard database == .zero || hasDatabases else { return completion(.failure(.noDatabases)) }
-        askAll(.count(database), { if case .count(let count) = $0 { count } else { nil } }) {
-            completion($0.map { $0.reduce(0, +) })
-        }
+        sum(of: .count(database), over: loop.map.shardIDs) { completion($0.map(\.count)) }
     }
 
     func removeAll(in databases: DatabaseSet, completion: @escaping (CacheFailure?) -> Void) {
         guard databases.has(.zero) || hasDatabases else { return completion(.noDatabases) }
-        askAll(.removeAll(hasDatabases ? databases : .zero), { if case .done = $0 { 0 } else { nil } }) { result in
-            switch result {
-            case .success: completion(nil)
+        removeAll(hasDatabases ? databases : .zero, attempts: Self.flushAttempts) { failure in
             // Some shards may be empty by now, and others not.
-            case .failure(let failure): completion(.unknown(reason: "\(failure)"))
+            completion(failure.map { .unknown(reason: "\($0)") })
+        }
+    }
+
+    private static let flushAttempts = 3
+
+    /// A range that changes hands between the entries of two shards may be missed, so the flush is then repeated. That
+    /// is rare, because a source goes first and then pauses its move.
+    private func removeAll(_ databases: DatabaseSet, attempts: Int, completion: @escaping (CacheFailure?) -> Void) {
+        let sources = layout.places.filter(\.isMoving).map(\.source)
+        let all = loop.map.shardIDs
+        sum(of: .removeAll(databases), over: all.filter(sources.contains)) { [self] first in
+            guard case .success(let tally) = first else { return completion(first.failure) }
+            sum(of: .removeAll(databases), over: all.filter { !sources.contains($0) }, with: tally) { [self] total in
+                guard case .success(let sum) = total, !sum.isWhole, !PlantedSlotBug.flushMissesRange.isPlanted else {
+                    return completion(total.failure)
+                }
+                guard attempts > 1 else { return completion(.unavailable(reason: "keys kept moving between shards")) }
+                removeAll(databases, attempts: attempts - 1, completion: completion)
             }
         }
     }
 
-    private func askAll(
-        _ query: CacheQuery,
-        _ read: @escaping (CacheInformation) -> UInt64?,
-        _ completion: @escaping (Result<[UInt64], CacheFailure>) -> Void
+    private func sum(
+        of query: CacheQuery,
+        over shards: [ShardID],
+        with earlier: ShardTally = .vacant,
+        completion: @escaping (Result<ShardTally, CacheFailure>) -> Void
     ) {
-        var numbers: [UInt64] = []
+        var sum = earlier
         var failure: CacheFailure?
-        var left = cache.stripes.count
-        for stripe in cache.stripes {
-            loop.submit(.cache(query), to: stripe.shard, timeout: nil) { response in
-                if case .cache(let information) = response, let number = read(information) {
-                    numbers.append(number)
-                } else {
-                    failure = failure ?? CacheFailure(response)
+        var left = shards.count
+        guard left > 0 else { return completion(.success(sum)) }
+        for shard in shards {
+            loop.submit(.cache(query), to: shard, timeout: nil) { response in
+                switch response {
+                case .cache(.count(let number)): sum.add(ShardTally(keys: number))
+                case .cache(.tally(let tally)): sum.add(tally)
+                case .cache(.done): break
+                default: failure = failure ?? CacheFailure(response)
                 }
                 left -= 1
-                if left == 0 { completion(failure.map { .failure($0) } ?? .success(numbers)) }
+                if left == 0 { completion(failure.map { .failure($0) } ?? .success(sum)) }
             }
         }
     }
 
     func randomCursor() -> UInt64 {
         let random = loop.context.directory.random
-        let shard = cache.stripe(random.next()).shard
-        return ScanCursors(shards: cache.stripes.count).cursor(
-            shard,
+        let slot = layout.slot(of: random.next())
+        return ScanCursors(slots: cache.stripes.count).cursor(
+            slot,
             random.number(in: 0..<CacheQuery.backingStoreCursor)
         )
     }
 
-    /// Shard by shard.
+    /// Slot by slot.
     func scan(
         cursor: UInt64,
         count: Int,
@@ -174,13 +191,13 @@ extension LoopCache {
         guard database == .zero || hasDatabases else { return completion(.failure(.noDatabases)) }
         let hasTypes = lackOfCollections == nil
         guard hasTypes || type ?? .string == .string,
-            let (shard, place) = ScanCursors(shards: cache.stripes.count).place(cursor)
+            let (slot, place) = ScanCursors(slots: cache.stripes.count).place(cursor)
         else {
             return completion(.success(CachePage(keys: [], next: 0)))
         }
         let wanted = UInt32(clamping: min(count, Int(CacheQuery.maxScanCount)))
         scan(
-            shard,
+            slot,
             database,
             only: hasTypes ? type : nil,
             from: place,
@@ -192,7 +209,7 @@ extension LoopCache {
 
     /// - Parameter page: what the client's page has so far, and the cursor that it began with.
     private func scan(
-        _ shard: ShardID,
+        _ slot: Int,
         _ database: CacheDatabase,
         only type: KeyType?,
         from place: UInt64,
@@ -200,17 +217,26 @@ extension LoopCache {
         _ page: CachePage,
         _ completion: @escaping (Result<CachePage, CacheFailure>) -> Void
     ) {
-        loop.submit(.cache(.scan(cursor: place, count: count, in: database, only: type)), to: shard, timeout: nil) {
-            response in
+        let shard = layout.places[slot].shard(at: min(place, SlotPlace.end - 1))
+        let other = slot == shard.rawValue ? nil : slot
+        let query = CacheQuery.scan(cursor: place, count: count, in: database, only: type, slot: other)
+        loop.submit(.cache(query), to: shard, timeout: nil) { response in
+            if case .cache(.moved(let news)) = response {
+                self.learn(news)
+                guard self.layout.places[slot].shard(at: place) != shard else {
+                    return completion(.failure(.unavailable(reason: "the shards differ on where the keys are")))
+                }
+                return self.scan(slot, database, only: type, from: place, count, page, completion)
+            }
             guard case .cache(.page(let keys, let next)) = response else {
                 return completion(.failure(CacheFailure(response)))
             }
-            let cursors = ScanCursors(shards: self.cache.stripes.count)
-            let after = next == 0 ? cursors.cursor(after: shard) : cursors.cursor(shard, next)
+            let cursors = ScanCursors(slots: self.cache.stripes.count)
+            let after = next == 0 ? cursors.cursor(after: slot) : cursors.cursor(slot, next)
             let page = CachePage(keys: page.keys + keys, next: page.next)
             // The walk has not come far enough for a client's cursor to tell: it would begin there again.
             if next != 0, after <= page.next {
-                return self.scan(shard, database, only: type, from: next, count, page, completion)
+                return self.scan(slot, database, only: type, from: next, count, page, completion)
             }
             completion(.success(CachePage(keys: page.keys, next: after)))
         }
@@ -251,4 +277,8 @@ struct LoopCacheFigures {
             sum.memory.quarantinedKeys += store.quarantinedKeys
         }
     }
+}
+
+extension Result<ShardTally, CacheFailure> {
+    fileprivate var failure: CacheFailure? { if case .failure(let failure) = self { failure } else { nil } }
 }

@@ -28,7 +28,7 @@ extension LoopCache {
     }
 
     func consult(_ question: Consultation, timeout: Interval, completion: @escaping (Finding?) -> Void) {
-        let shard = cache.stripe(question.key.hash).shard
+        let shard = layout.shard(of: question.key.hash)
         guard owner(shard) === loop else {
             let caller = NIOLoopBound(completion, eventLoop: loop.loop)
             return loop.handOver(to: owner(shard)) { [home = loop] owner in
@@ -42,7 +42,8 @@ extension LoopCache {
             loop.context.metrics.cache.collections.replicaLooks.increment()
             return completion(.whole(whole))
         }
-        let isBehind = own.map { $0.replica.state.applied.rawValue < question.version.index } ?? false
+        let newest = own.map { $0.replica.state.cache.version(at: $0.replica.state.applied) }
+        let isBehind = newest.map { $0.index < question.version.index } ?? false
         askHome(question, isBehind: isBehind, until: clock.now() + timeout, completion: completion)
     }
 
@@ -55,7 +56,7 @@ extension LoopCache {
         completion: @escaping (Finding?) -> Void
     ) {
         loop.context.metrics.cache.collections.homeLooks.increment()
-        let shard = cache.stripe(question.key.hash).shard
+        let shard = layout.shard(of: question.key.hash)
         loop.submit(.cache(.consult(question, isBehind: isBehind)), to: shard, timeout: deadline.since(clock.now())) {
             guard case .cache(.consulted(let page?)) = $0 else { return completion(nil) }
             var found = earlier ?? page
@@ -71,7 +72,7 @@ extension LoopCache {
     /// Finds the key's stub for a report, and changes no line.
     func findStub(of key: CacheKey, timeout: Interval, completion: @escaping (CacheCollection?) -> Void) {
         guard lackOfCollections == nil else { return completion(nil) }
-        loop.submit(.cache(.peek([key], maxBytes: 64 << 10)), to: cache.stripe(key.hash).shard, timeout: timeout) {
+        loop.submit(.cache(.peek([key], maxBytes: 64 << 10)), to: layout.shard(of: key.hash), timeout: timeout) {
             guard case .cache(.peeked(let found)) = $0 else { return completion(nil) }
             completion(found.first??.collection?.stub)
         }

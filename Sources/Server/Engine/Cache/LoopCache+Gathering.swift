@@ -9,6 +9,7 @@ struct GatheredWriter {
     static let mark: UInt64 = 1 << 31
 
     let begun: Instant
+    let ticket: KeyRoutes<WaitingCall>.Ticket
     let completion: (CacheWriteResult) -> Void
 }
 
@@ -31,6 +32,7 @@ extension LoopCache {
     func answer(_ token: UInt64, _ result: CacheCallResult, _ now: Instant) {
         guard token & GatheredWriter.mark != 0 else { return callers.remove(token)?(result) ?? () }
         guard let writer = writers.remove(token ^ GatheredWriter.mark) else { return }
+        endWrite(writer.ticket)
         loop.context.metrics.cache.writeTime.observe(now.since(writer.begun).nanoseconds)
         switch result {
         case .written(let answer, let version): writer.completion(.answered(answer, version: version))

@@ -16,7 +16,7 @@ extension LoopCache {
         var room = maxBytes
         var remote = OrderedMap<ShardID, [Int]>()
         for (place, key) in keys.enumerated() where room >= 0 {
-            let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
+            let shard = layout.shard(of: key.hash)
             let hasReplica = isLogged(key)
             if let data = line(of: key)?.0 ?? (hasReplica ? loop.trusted(shard)?.replica.peek(key, now: now) : nil) {
                 found[place] = data.fitting(&room)

@@ -24,7 +24,7 @@ extension LoopCache: CachePort {
 
     func stamp(ofHit key: UnsafeRawBufferPointer, at now: Instant) -> HitStamp? {
         let hash = CacheKey.hash(of: key)
-        return cache.stripe(hash).requestor.withLock { requestor in
+        return stripe(hash).requestor.withLock { requestor in
             guard let slot = requestor.hit(hash, key, now: now) else { return nil }
             return HitStamp(version: requestor.lines.version(slot), exists: requestor.lines.exists(slot))
         }
@@ -53,7 +53,7 @@ extension LoopCache: CachePort {
     ) -> Bool {
         let hash = CacheKey.hash(of: key)
         let tick = hitTick
-        let isHit = cache.stripe(hash).requestor.withLock { requestor in
+        let isHit = stripe(hash).requestor.withLock { requestor in
             guard let slot = requestor.hit(hash, key, now: now) else { return false }
             let line = requestor.lines.contents(slot)
             guard line.flags.contains(.collection) == isCollection else {
@@ -79,7 +79,7 @@ extension LoopCache: CachePort {
 
     func noteUses(of keys: @autoclosure () -> [CacheKey]) {
         guard cache.needsUses else { return }
-        for key in keys() { cache.stripe(key.hash).requestor.withLock { $0.noteUse(key.hash) } }
+        for key in keys() { stripe(key.hash).requestor.withLock { $0.noteUse(key.hash) } }
     }
 
     func setHit(
@@ -92,7 +92,7 @@ extension LoopCache: CachePort {
         let hash = CacheKey.hash(of: key)
         let now = loop.leaseTime()
         let tick = cache.nextTick()
-        let isDone = cache.stripe(hash).requestor.withLock { requestor in
+        let isDone = stripe(hash).requestor.withLock { requestor in
             requestor.setSilently(hash, key, value, now: now, tick: tick)
         }
         guard isDone else { return false }
@@ -106,16 +106,15 @@ extension LoopCache: CachePort {
         if let refusal = refusal(of: CollectionOfOne(key)) { return completion(.failed(refusal)) }
         // Not only GET comes here: the line may be there, and this is then a hit like any other.
         if let read = held(key) { return completion(.found(read)) }
-        let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
         counts.misses += 1
         let begun = clock.now()
-        call(key, shard, .read, begun, options.timeout) { result in
+        call(key, .read, until: begun + (options.timeout ?? loop.router.configuration.requestTimeout)) { result in
             self.loop.context.metrics.cache.fillTime.observe(self.clock.now().since(begun).nanoseconds)
             switch result {
             case .read(let data, let state):
                 completion(.found(CacheRead(data, state)))
             case .failed(let failure):
-                if options.allowsStale { return self.readStale(key, shard, failure, completion) }
+                if options.allowsStale { return self.readStale(key, failure, completion) }
                 completion(.failed(CacheFailure(failure)))
             case .written, .run: invariantFailure("a read was answered as a write")
             }
@@ -125,11 +124,12 @@ extension LoopCache: CachePort {
     /// From this node's replica of the backing store, marked as what it is.
     private func readStale(
         _ key: CacheKey,
-        _ shard: ShardID,
         _ failure: CacheCallFailure,
         _ completion: @escaping (CacheReadResult) -> Void
     ) {
-        guard let current = loop.trusted(shard)?.replica.state.cache.current(key) else {
+        guard let state = loop.trusted(layout.shard(of: key.hash))?.replica.state.cache, state.serves(key),
+            let current = state.current(key)
+        else {
             return completion(.failed(CacheFailure(failure)))
         }
         counts.staleReads += 1
@@ -173,7 +173,7 @@ extension LoopCache: CachePort {
         token: UInt64,
         _ completion: @escaping (CacheWriteResult) -> Void
     ) {
-        let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
+        let shard = layout.shard(of: key.hash)
         let durability = operation.isOfCollection ? .replicated : cache.durability(options.durability, of: key)
         counts.writes += 1
         let begun = clock.now()
@@ -181,10 +181,12 @@ extension LoopCache: CachePort {
         // With the cluster as backing store, what is committed is in the backing store.
         let mustBeStored = durability == .through && loop.backingStore != nil
         let kind = CacheCall.Kind.write(operation, durability, token: token)
-        if durability.isLogged, !mustBeStored, owner(shard) === loop {
-            return gather(key, shard, kind, deadline, GatheredWriter(begun: begun, completion: completion))
+        let slot = layout.slot(of: key.hash)
+        if durability.isLogged, !mustBeStored, owner(shard) === loop, !routes.mustWait(slot) {
+            let writer = GatheredWriter(begun: begun, ticket: routes.beginWrite(in: slot), completion: completion)
+            return gather(key, shard, kind, deadline, writer)
         }
-        call(key, shard, kind, begun, options.timeout) { result in
+        call(key, kind, until: deadline) { result in
             self.loop.context.metrics.cache.writeTime.observe(self.clock.now().since(begun).nanoseconds)
             switch result {
             case .written(let answer, let version):
@@ -218,14 +220,12 @@ extension LoopCache: CachePort {
     /// To the requestor, on the shard's loop.
     func call(
         _ key: CacheKey,
-        _ shard: ShardID,
+        at shard: ShardID,
         _ kind: CacheCall.Kind,
-        _ now: Instant,
-        _ timeout: Interval?,
-        _ completion: @escaping (CacheCallResult) -> Void
+        until deadline: Instant,
+        completion: @escaping (CacheCallResult) -> Void
     ) {
         let token = callers.insert(completion)
-        let deadline = now + (timeout ?? loop.router.configuration.requestTimeout)
         let owner = owner(shard)
         guard owner !== loop else { return begin(key, shard, CacheCall(token: token, kind: kind, deadline: deadline)) }
         let home = loop

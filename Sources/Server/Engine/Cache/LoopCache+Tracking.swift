@@ -70,7 +70,7 @@ extension LoopCache {
     }
 
     func tellOwnTrackers(_ departure: TrackerTable.Departure) {
-        for (tracker, keys) in tracking.take(departure) {
+        for (tracker, keys) in tracking.take(departure, slotsOf: routes.slots(seenAt:)) {
             guard let keys else {
                 tracker.invalidateAll()
                 continue

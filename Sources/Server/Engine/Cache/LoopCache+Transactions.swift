@@ -178,6 +178,7 @@ extension LoopCache {
             let effects = exchange(&transactionEffects, with: TransactionEffects())
             for (token, shard, request, timeout) in effects.send {
                 loop.submit(.commit(request), to: shard, timeout: timeout) { response in
+                    if case .cache(.commit(.moved(let place))) = response { self.learn(place) }
                     self.coordinate { $0.answered(token, TransactionReply(response), now: $1, into: &$2) }
                 }
             }
@@ -225,8 +226,7 @@ extension LoopCache {
             time = loop.context.metrics.cache.fillTime
         }
         let begun = clock.now()
-        let shard = CacheKey.shard(hash: key.hash, count: cache.stripes.count)
-        call(key, shard, wanted.kind, begun, wanted.deadline.since(begun)) { [time] result in
+        call(key, wanted.kind, until: wanted.deadline) { [time] result in
             time.observe(self.clock.now().since(begun).nanoseconds)
             self.complete(wanted.token, result)
         }
@@ -248,7 +248,7 @@ extension LoopCache {
         var (left, result) = (awaited.count, CacheTransactionResult.committed(outcomes))
         guard left > 0 else { return completion(result) }
         for (step, outcome) in awaited {
-            let shard = CacheKey.shard(hash: step.key.hash, count: cache.stripes.count)
+            let shard = layout.shard(of: step.key.hash)
             awaitStore(step.key, shard, .done, outcome.version, deadline) { stored in
                 if case .failed(let failure) = stored { result = .failed(failure) }
                 left -= 1

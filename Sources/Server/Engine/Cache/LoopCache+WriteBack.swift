@@ -107,7 +107,7 @@ extension LoopCache {
                 }
             }
         }
-        let stripe = cache.stripe(key.hash)
+        let stripe = stripe(key.hash)
         let origin = loop
         onOwner(of: stripe) { cache in
             let result = cache.evictNow(key, stripe)

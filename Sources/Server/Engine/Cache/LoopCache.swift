@@ -19,6 +19,9 @@ package final class LoopCache {
     let clock: NodeClock
     var effects = RequestorEffects()
     var callers = SlotTable<(CacheCallResult) -> Void>()
+    var routes: KeyRoutes<WaitingCall>
+    /// Owners' data whose keys have moved, until it has been offered to their new shards.
+    package internal(set) var strays: [CacheKeyData] = []
     var gathered: GatheredWrites
     var writers = SlotTable<GatheredWriter>()
     package internal(set) var coordinator: TransactionCoordinator
@@ -60,7 +63,8 @@ package final class LoopCache {
         cache = loop.context.cache
         clock = loop.clock
         gathered = GatheredWrites(shards: cache.stripes.count)
-        tracking = TrackerTable(shards: cache.stripes.count)
+        routes = KeyRoutes(slots: cache.stripes.count)
+        tracking = TrackerTable(slots: cache.stripes.count)
         var transactions = loop.context.configuration.cache.transactions
         transactions.origin = loop.router.configuration.origin
         transactions.shardCount = cache.stripes.count
@@ -83,6 +87,7 @@ package final class LoopCache {
     func dismantle() {
         callers = SlotTable()
         writers = SlotTable()
+        _ = routes.takeLate(now: .distantFuture)
         transactionCallers = SlotTable()
         inspections = NodePolls()
         flushes = NodePolls()
@@ -115,6 +120,7 @@ package final class LoopCache {
         if !effects.settled.isEmpty { settle(effects.settled) }
         for popped in effects.unclaimed { putBack(popped) }
         for (token, result) in effects.completed { answer(token, result, now) }
+        for detour in effects.detours { follow(detour, now) }
         loop.observer?.changedLines(of: stripe.shard)
         // Whoever was answered may have come back: that step had effects of its own.
         effects.removeAll()
@@ -136,9 +142,15 @@ package final class LoopCache {
         if home == loop.context.node {
             loop.step(shard, .cache(.request(from: from, epoch, request)))
         } else {
-            loop.enqueue(.cacheRequest(shard, from: from, epoch, request), to: home)
+            loop.enqueue(.cacheRequest(shard, from: from, epoch, naming(request, shard, for: home)), to: home)
             loop.scheduleTurn()
         }
+    }
+
+    private func naming(_ request: HomeRequest, _ shard: ShardID, for home: NodeID) -> HomeRequest {
+        guard case .read = request, loop.peerVersions.supports(.storedReads, at: home) else { return request }
+        let least = loop.context.configuration.cache.longValueBytes
+        return loop.trusted(shard)?.replica.state.cache.store.naming(request, fromBytes: least) ?? request
     }
 
     /// Evicts until the node is within its bound, whichever stripe holds the line that was used least recently.
@@ -188,9 +200,13 @@ package final class LoopCache {
     func receive(_ envelope: CacheNoticeEnvelope, _ shard: ShardID, from: NodeID) {
         guard Int(shard.rawValue) < cache.stripes.count else { return }
         if member == nil, case .synchronise = envelope.notice { greetings[shard] = (envelope, from) }
+        var notice = envelope.notice
+        if case .stored = notice, let own = loop.trusted(shard) {
+            notice = own.replica.state.cache.store.completing(notice)
+        }
         step(cache.stripes[Int(shard.rawValue)]) { requestor, effects in
             requestor.receive(
-                envelope.notice,
+                notice,
                 from: from,
                 epoch: envelope.epoch,
                 to: envelope.to,
@@ -214,6 +230,7 @@ package final class LoopCache {
         for poll in inspections.takeExpired(now) { poll.end() }
         for poll in flushes.takeExpired(now) { poll.end() }
         if !subscribing.isEmpty { answerSubscribers() }
+        tickRoutes(now)
         tickJournal(now)
         tickTransactions()
     }

@@ -48,10 +48,6 @@ package final class NodeCache: Sendable {
         planner = Mutex(EvictionPlanner(policy: requestor.policy, tables: shards, limitBytes: limitBytes))
     }
 
-    package func stripe(_ hash: UInt64) -> CacheStripe {
-        stripes[Int(CacheKey.shard(hash: hash, count: stripes.count).rawValue)]
-    }
-
     /// From now on every write goes through the log: what is only in this node's lines is about to be flushed.
     package func beginClosing() { isClosing.store(true, ordering: .sequentiallyConsistent) }
 

@@ -19,16 +19,16 @@ struct TrackerTable {
     /// Somebody who has to be told. - `keys`: nil: that everything is to go.
     typealias Notice = (tracker: any CacheTracker, keys: [CacheKey]?)
 
-    /// Of one shard; a client with more keys is told to drop everything, which is one message instead of so many.
+    /// Of one slot; a client with more keys is told to drop everything, which is one message instead of so many.
     static let maxNamedKeys = 4_096
 
-    /// By shard, so that looking for one shard's keys does not pass all others'.
+    /// By slot, so that looking for one shard's keys does not pass all others'.
     private var keys: [[CacheKey: [any CacheTracker]]]
     private var keysOf: [ObjectIdentifier: Set<CacheKey>] = [:]
     private(set) var prefixes: [(prefix: [UInt8], tracker: any CacheTracker)] = []
     private var known: [ObjectIdentifier: any CacheTracker] = [:]
 
-    init(shards: Int) { keys = Array(repeating: [:], count: shards) }
+    init(slots: Int) { keys = Array(repeating: [:], count: slots) }
 
     var trackerCount: Int { known.count }
 
@@ -36,7 +36,7 @@ struct TrackerTable {
         let id = ObjectIdentifier(tracker)
         known[id] = tracker
         guard keysOf[id, default: []].insert(key).inserted else { return }
-        keys[shard(of: key)][key, default: []].append(tracker)
+        keys[slot(of: key)][key, default: []].append(tracker)
     }
 
     mutating func trackPrefix(_ prefix: [UInt8], _ tracker: any CacheTracker) {
@@ -52,17 +52,17 @@ struct TrackerTable {
 
     /// Who has to be told; they keep nothing of it from now on. The caller tells them, since they may come back to this
     /// table.
-    mutating func take(_ departure: Departure) -> [Notice] {
+    mutating func take(_ departure: Departure, slotsOf: (ShardID) -> [Int]) -> [Notice] {
         switch departure {
         case .key(let key):
-            let told = keys[shard(of: key)].removeValue(forKey: key) ?? []
+            let told = keys[slot(of: key)].removeValue(forKey: key) ?? []
             for tracker in told { keysOf[ObjectIdentifier(tracker)]?.remove(key) }
             return told.map { ($0, [key]) }
         case .change(let key):
             let name = key.name
             return prefixes.filter { name.starts(with: $0.prefix) }.map { ($0.tracker, [key]) }
         case .unknownChanges: return watchers
-        case .shard(let shard): return take(shard) + watchers
+        case .shard(let shard): return slotsOf(shard).flatMap { take(slot: $0) } + watchers
         case .everything:
             let told = known.values.filter { keysOf[ObjectIdentifier($0)]?.isEmpty == false }
             keys = Array(repeating: [:], count: keys.count)
@@ -71,12 +71,12 @@ struct TrackerTable {
         }
     }
 
-    private mutating func take(_ shard: ShardID) -> [Notice] {
+    private mutating func take(slot: Int) -> [Notice] {
         var found: [ObjectIdentifier: [CacheKey]] = [:]
-        for (key, trackers) in keys[Int(shard.rawValue)] {
+        for (key, trackers) in keys[slot] {
             for tracker in trackers { found[ObjectIdentifier(tracker), default: []].append(key) }
         }
-        keys[Int(shard.rawValue)] = [:]
+        keys[slot] = [:]
         return found.compactMap { id, keys in
             guard let tracker = known[id] else { return nil }
             guard keys.count <= Self.maxNamedKeys else {
@@ -95,13 +95,11 @@ struct TrackerTable {
 
     private mutating func forgetKeys(of tracker: any CacheTracker) {
         for key in keysOf.removeValue(forKey: ObjectIdentifier(tracker)) ?? [] {
-            let shard = shard(of: key)
-            keys[shard][key]?.removeAll { $0 === tracker }
-            if keys[shard][key]?.isEmpty == true { keys[shard][key] = nil }
+            let slot = slot(of: key)
+            keys[slot][key]?.removeAll { $0 === tracker }
+            if keys[slot][key]?.isEmpty == true { keys[slot][key] = nil }
         }
     }
 
-    private func shard(of key: CacheKey) -> Int {
-        Int(CacheKey.shard(hash: key.hash, count: keys.count).rawValue)
-    }
+    private func slot(of key: CacheKey) -> Int { KeyLayout.slot(of: key.hash, count: keys.count) }
 }

@@ -17,7 +17,7 @@ extension NodeAdministrator {
         return (try? await EventLoopFuture.whenAllSucceed(trials, on: context.loops[0].loop).get()) ?? []
     }
 
-    /// Returns a key for each shard. No node has a copy of it, so a read goes to the leader and to the backing store.
+    /// Returns a key for each slot. No node has a copy of it, so a read goes to the leader and to the backing store.
     private static func unusedKeys(shards: Int) -> [(key: ShardID, value: CacheKey)] {
         var keys: [ShardID: CacheKey] = [:]
         while keys.count < shards {
@@ -31,7 +31,7 @@ extension NodeAdministrator {
 extension ShardLoop {
     fileprivate func probe(_ shard: ShardID, reading key: CacheKey) -> EventLoopFuture<ShardProbe> {
         let began = context.clock.now()
-        return tryCommit(in: shard).and(tryRead(of: key, in: shard)).map { commit, read in
+        return tryCommit(in: shard).and(tryRead(of: key)).map { commit, read in
             let duration = self.clock.now().since(began)
             return ShardProbe(shard: shard, milliseconds: duration.milliseconds, error: (commit ?? read)?.description)
         }
@@ -46,11 +46,12 @@ extension ShardLoop {
         return promise.futureResult
     }
 
-    private func tryRead(of key: CacheKey, in shard: ShardID) -> EventLoopFuture<CacheFailure?> {
+    private func tryRead(of key: CacheKey) -> EventLoopFuture<CacheFailure?> {
         let cache = cache
         let promise = loop.makePromise(of: CacheFailure?.self)
-        cache.call(key, shard, .read, context.clock.now(), ShardProbe.timeout) { result in
-            cache.step(cache.cache.stripe(key.hash)) { $0.discard(key, into: &$1) }
+        cache.call(key, .read, until: context.clock.now() + ShardProbe.timeout) { result in
+            let stripe = cache.stripe(key.hash)
+            cache.owner(stripe.shard).post(.perform { $0.cache.step(stripe) { $0.discard(key, into: &$1) } })
             if case .failed(let failure) = result {
                 promise.succeed(CacheFailure(failure))
             } else {

@@ -60,12 +60,24 @@ package final class NodeAdministrator: NodeAdministration {
                 status.members[place].roundTripMilliseconds = links.roundTrip(to: member.id)?.milliseconds
             }
         }
+        if awaitsFirstLayout(status, map) {
+            status.checks.append(ReadinessCheck(name: "cache", failure: "is taking its keys to their first shards"))
+        }
         status.formats = .current
         status.map = map
         status.unixMilliseconds = Int64(context.clock.unixMilliseconds)
         status.encryptedPrefixes = context.cipher?.prefixes.names ?? []
         status.cacheKeyIDs = context.cipher?.ring.ids ?? []
         return status
+    }
+
+    /// The keys are served meanwhile, but have no cached copies. A new cluster that is slow about it is ready anyway.
+    private func awaitsFirstLayout(_ status: NodeStatus, _ map: ClusterMap) -> Bool {
+        guard let keyShards = context.configuration.replica.firstKeyShards, status.uptimeMilliseconds < 5_000 else {
+            return false
+        }
+        guard map.canGrow else { return status.members.allSatisfy(\.isConnected) }
+        return map.slotsToMove > 0 || !map.firstLayout(keyShards: keyShards).isEmpty
     }
 
     package var stall: Interval { context.vitals.stall(now: context.clock.now()) }
@@ -241,7 +253,7 @@ extension KeyFigures {
                 expiring: UInt64(held.expiringCount),
                 life: max(0, remaining)
             )
-            figures.isChanging = cache.transactions.preparedCount > 0
+            figures.isChanging = cache.transactions.preparedCount > 0 || cache.slots?.leaving != nil
             return figures
         }
     }

@@ -196,6 +196,10 @@ extension ShardLoop {
                 self.step(shard, .cache(.outgoing(other, request, TransactionReply(response))))
             }
         }
+        for (target, number, request) in hosted.effects.slotRequests where Int(target.rawValue) < router.shardCount {
+            cache.carry(request, number: number, from: hosted, to: target)
+        }
+        if let layout = hosted.effects.layout { cache.tellLoops(of: layout.places) }
         for member in hosted.effects.suspects {
             log.warning("a cache does not answer", metadata: ["member": "\(member)", "shard": "\(shard.rawValue)"])
             submit(.cache(.suspect(member)), to: .system, timeout: nil) { _ in }

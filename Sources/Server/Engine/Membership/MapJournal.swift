@@ -25,6 +25,11 @@ struct MapJournal {
             log.notice("a member changed its zone", metadata: ["member": "\(node.name)", "zone": "\(zone)"])
         }
         for id in new.removed.dropFirst(old.removed.count) { tell(old.name(of: id), "removed") }
+        if new.slotsToMove > 0, new.keyGoal != old.keyGoal {
+            log.notice("the keys begin to move", metadata: ["shards": "\(new.keyGoal)"])
+        } else if new.slotsToMove == 0, old.slotsToMove > 0 {
+            log.notice("the keys have moved", metadata: ["shards": "\(new.keyGoal)"])
+        }
         for shard in new.shardIDs where new[shard].version != old[shard].version || !old[shard].isSettled {
             let since = movingSince[shard] ?? now
             movingSince[shard] = new[shard].isSettled ? nil : since
@@ -50,5 +55,7 @@ struct MapJournal {
         metrics.missingCopies.set(map.shardIDs.reduce(0) { $0 + map.missingCopies(of: $1) })
         metrics.shardsAtZoneRisk.set(Set(map.zoneRisks.flatMap(\.shards)).count)
         metrics.moves.set(map.shards.count { !$0.isSettled })
+        metrics.keyShards.set(Set(map.layout.places.flatMap { [$0.target, $0.shard(at: SlotPlace.end - 1)] }).count)
+        metrics.slotsToMove.set(map.slotsToMove)
     }
 }

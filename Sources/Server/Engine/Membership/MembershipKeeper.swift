@@ -2,6 +2,7 @@
 import Logging
 import NIOCore
 import Synchronization
+import SynclineCacheCore
 package import SynclinePlacementCore
 package import SynclinePrimitives
 import SynclineReplica
@@ -27,6 +28,7 @@ package final class MembershipKeeper {
     private var broadcast = (version: UInt64(0), next: Instant.zero)
     private var nextReport = Instant.zero
     private var reportedMoves: [MoveReport] = []
+    private var reportedSlots: [SlotPlace] = []
     private var reportedWrites: UInt64 = 0
     /// The node has given up everything, and waits to be removed.
     package var isDone = false { didSet { nextReport = .zero } }
@@ -161,7 +163,10 @@ package final class MembershipKeeper {
         }
         guard loop.map.canGrow else { return }
         let moves = context.moves.withLock { $0.values.flatMap { $0 } }
-        if now >= nextReport || moves.contains(where: { $0.isComplete && !reportedMoves.contains($0) }) {
+        let hasEnded =
+            moves.contains { $0.isComplete && !reportedMoves.contains($0) }
+            || loop.cache.newsOfSlots.contains { !reportedSlots.contains($0) }
+        if now >= nextReport || hasEnded {
             report(moves, now)
         }
     }
@@ -184,11 +189,18 @@ package final class MembershipKeeper {
         )
         report.cacheWrites = writes
         reportedMoves = moves
+        reportedSlots = loop.cache.newsOfSlots
+        report.slots = reportedSlots
+        let needsRoom = context.cache.census.withLock { $0.mostBytes } > context.configuration.replica.maxCacheBytes / 2
+        report.needsRoom = needsRoom
         nextReport = now + context.configuration.reportInterval
         loop.step(.system, .cluster(.report(from: context.node, report)))
         for node in loop.map[.system].holders + loop.map[.system].leaving {
             report.zone = loop.peerVersions.supports(.zones, at: node) ? context.configuration.zone : nil
             report.cacheWrites = loop.peerVersions.supports(.writeReports, at: node) ? writes : 0
+            let movesSlots = loop.peerVersions.supports(.slotMoves, at: node)
+            report.slots = movesSlots ? reportedSlots : []
+            report.needsRoom = movesSlots && needsRoom
             send(.report(report), to: node)
         }
     }

@@ -36,12 +36,15 @@ extension ShardLoop {
     func follow(_ newer: ClusterMap) {
         let old = exchange(&map, with: newer)
         router.place(newer.placement, now: clock.now())
+        cache.learn(newer.layout)
         copies.moving = newer.shardIDs.filter { context.loop(ofShard: $0) === self && !newer[$0].isSettled }
         for case .some(let replica) in hosted {
             let shard = replica.shard
             if let record = deletion(of: shard) {
                 delete(shard, record)
-            } else if old[shard] != newer[shard] || !old.canGrow || old.version == newer.version {
+            } else if old[shard] != newer[shard] || old.layout != newer.layout || !old.canGrow
+                || old.version == newer.version
+            {
                 step(shard, .cluster(.map(newer)))
             }
         }

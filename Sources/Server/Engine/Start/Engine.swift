@@ -27,7 +27,8 @@ package struct Engine: Sendable {
         if let replay = store.replay.take() {
             for key in replay.keys {
                 guard let found = replay[key] else { continue }
-                context.cache.stripe(key.hash).requestor.withLock { $0.putBack(key, found.data) }
+                let shard = configuration.map.layout.shard(of: key.hash)
+                context.cache.stripes[Int(shard.rawValue)].requestor.withLock { $0.putBack(key, found.data) }
             }
         }
         for shard in configuration.map.shardIDs {

@@ -25,6 +25,8 @@ package struct EngineConfiguration: Sendable {
         package var renewalInterval = LeaseKeeper.interval
         /// The model of each loop's coordinator, which gets its origin and the number of shards.
         package var transactions = TransactionConfiguration(origin: 0, shardCount: 1)
+        /// From this size on, a miss takes the value from the node's own replica if that has it.
+        package var longValueBytes = 2 << 10
         package var journalSegmentBytes = JournalSettings.usualSegmentBytes
     }
 
@@ -76,6 +78,12 @@ package struct EngineConfiguration: Sendable {
         cache = Cache(countedLease: LeaseKeeper.duration(ofLease: replica.cacheLease, drift: 100))
         cache.requestor.resendInterval = .milliseconds(500)
         cache.requestor.rememberedWrites = UInt64(RequestTable.maxResultsPerOrigin)
+    }
+
+    /// Makes a new cluster begin with this `key-shards`. An upgrade or a restore moves no key.
+    package mutating func found(keyShards: Int) {
+        let isBootstrapped = map.version == 1 && map.level >= ClusterMap.pieceLevel
+        if isNewCluster && !replica.isRestored || isBootstrapped { replica.firstKeyShards = keyShards }
     }
 }
 

@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: Apache-2.0
+package import SynclinePrimitives
+
+/// What a source asks of its target.
+package enum SlotRequest: Sendable, Equatable {
+    /// The question whether the slot's next range may be closed.
+    case ask(slot: Int)
+    case take(SlotPiece)
+}
+
+/// What a leader keeps while a slot leaves its shard. A successor needs none of it.
+struct SlotMover: Sendable {
+    /// The move for which the epoch has begun, so that nobody has a line of its slot.
+    var clearedFor: SlotPlace?
+    /// The range that transactions are leaving, so that it can be closed.
+    var draining: (end: UInt64, since: Instant)?
+    /// Whether the entry that closes that range has been proposed.
+    var isClosing = false
+    /// The keys whose requests wait for the range.
+    var parked: [CacheKey] = []
+    /// The holds that wait for it, with their transactions.
+    var parkedHolds = OrderedMap<RequestID, TransactionID>()
+    /// What is left of the closed range, and what it was before the piece that is under way.
+    var range: LeavingRange?
+    var unanswered: LeavingRange?
+    /// The number of the request that the target has yet to answer.
+    var asked: UInt64?
+    var isTargetReady = false
+    /// The entry that has to be applied before the next step.
+    var awaited: UInt64 = 0
+    var restsUntil = Instant.zero
+    /// No range is closed before then.
+    var pausesUntil = Instant.zero
+}
+
+/// Hands a slot to another shard, range by range (docs/COHERENCE.md).
+extension CacheHome {
+    package var isMovingSlot: Bool { wanted != nil || slots?.leaving != nil }
+
+    /// Whether a range may still be served by this shard although the target has it, or is about to be closed.
+    var isRangeInTransit: Bool { slots?.closedEnd != nil || mover.isClosing }
+
+    /// Must be called when the home begins to lead, and whenever an entry has changed the shard's slots.
+    package mutating func follow(_ newer: ShardSlots?, _ context: HomeContext, into effects: inout HomeEffects) {
+        slots = newer
+        weight = newer?.weight ?? 1
+        wanted = mapped.flatMap(entry(towards:))
+        if newer?.closedEnd != nil {
+            mover.draining = nil
+            mover.isClosing = false
+        } else if mover.draining == nil {
+            resumeRange(context, &effects)
+        }
+    }
+
+    package mutating func follow(map layout: KeyLayout, as own: ShardID) {
+        mapped = layout.hasMoved ? ShardSlots(own: own, layout: layout) : nil
+        wanted = mapped.flatMap(entry(towards:))
+    }
+
+    /// A slot that the map calls arrived is lacking only if the disks of the shard were put back to an earlier time.
+    /// Its keys are lost then, but somebody has to serve it.
+    private func entry(towards mapped: ShardSlots) -> SlotCommand? {
+        let count = mapped.layout.places.count
+        let present = slots ?? ShardSlots(own: mapped.own, layout: KeyLayout(slots: count))
+        if let place = mapped.leaving, present.mayBegin(place) { return .begin(place, slots: count) }
+        let lacking = zip(mapped.layout.places, present.layout.places).first { place, known in
+            place.target == mapped.own && !place.isMoving && place.isAhead(of: known)
+        }
+        return lacking.map { .take(SlotPiece(place: $0.0.reaching(0), end: SlotPlace.end, slots: count, isLast: true)) }
+    }
+
+    /// Keeps the next range open for a while. The entries of a flush should all come between the same two ranges.
+    package mutating func pauseMoves(now: Instant) { mover.pausesUntil = now + configuration.movePause }
+
+    /// Whether a transaction in pieces is under way, which would begin anew if its keys moved.
+    package func hasLargeTransaction(_ context: HomeContext) -> Bool {
+        context.transactions.tables.prepared.contains { $0.value.progress != nil }
+    }
+
+    /// Due on each tick and at the end of each turn while `isMovingSlot`.
+    package mutating func moveSlot(of state: CacheState, _ context: HomeContext, into effects: inout HomeEffects) {
+        guard isLeading, lastApplied >= mover.awaited, mover.asked == nil, context.now >= mover.restsUntil else {
+            return
+        }
+        guard let slots, let place = slots.leaving else { return wanted.map { log($0, &effects) } ?? () }
+        if slots.closedEnd != nil { return sendPiece(of: state, to: place.target, context, &effects) }
+        if mover.draining != nil { return closeIfDrained(place, slots, context, &effects) }
+        guard phase == .active, context.now >= mover.pausesUntil, !hasLargeTransaction(context) else { return }
+        guard mover.clearedFor?.reaching(0) == place.reaching(0) || PlantedSlotBug.linesOutliveMove.isPlanted else {
+            if hasLease(context.now) { rest() }
+            return
+        }
+        guard exchange(&mover.isTargetReady, with: false) else {
+            return ask(.ask(slot: place.slot), of: place.target, &effects)
+        }
+        let end = context.store.endOfRange(from: place, size: configuration.range, in: slots.layout)
+        mover.draining = (end, context.now)
+        closeIfDrained(place, slots, context, &effects)
+    }
+
+    private mutating func log(_ command: SlotCommand, _ effects: inout HomeEffects) {
+        mover.awaited = .max
+        effects.proposals.append(HomeProposal(id: nil, floor: 0, command: .slot(command)))
+    }
+
+    /// The entry has its place in the log, or none.
+    mutating func placedMove(at index: UInt64?, _ context: HomeContext, _ effects: inout HomeEffects) {
+        mover.awaited = index ?? 0
+        guard index == nil else { return }
+        mover.restsUntil = context.now + configuration.resendInterval
+        if mover.isClosing { reopen(context, &effects) }
+    }
+
+    // MARK: Closing a range
+
+    private mutating func closeIfDrained(
+        _ place: SlotPlace,
+        _ slots: ShardSlots,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) {
+        guard let (end, since) = mover.draining else { return }
+        guard phase == .active, context.now >= mover.pausesUntil, context.now.since(since) < configuration.drainTime
+        else {
+            mover.restsUntil = context.now + configuration.drainTime
+            return reopen(context, &effects)
+        }
+        func isInside(_ key: CacheKey) -> Bool { slots.isLeaving(key.hash, before: end) }
+        let hasTransaction =
+            transactions.groups.contains { $0.value.keys.contains { isInside($0.key) } }
+            || transactions.prepared.contains { $0.value.keys.contains(where: isInside) }
+        guard !hasTransaction || PlantedSlotBug.closedWhilePrepared.isPlanted, !hasGathered,
+            !open.contains(where: { isInside($0.value) })
+        else { return }
+        mover.isClosing = true
+        log(.close(place, end: end), &effects)
+    }
+
+    private mutating func reopen(_ context: HomeContext, _ effects: inout HomeEffects) {
+        mover.draining = nil
+        mover.isClosing = false
+        resumeRange(context, &effects)
+    }
+
+    private mutating func resumeRange(_ context: HomeContext, _ effects: inout HomeEffects) {
+        for key in exchange(&mover.parked, with: []) {
+            if let place = directory.find(key) { withLine(place) { $0.goOn($1, &$2, context, &effects) } }
+        }
+        mover.parkedHolds = OrderedMap()
+        effects.wantsCallsAgain = true
+    }
+
+    // MARK: Sending it
+
+    private mutating func sendPiece(
+        of state: CacheState,
+        to target: ShardID,
+        _ context: HomeContext,
+        _ effects: inout HomeEffects
+    ) {
+        guard var range = mover.range ?? state.closedRange() else { return }
+        mover.unanswered = range
+        let piece = range.nextPiece(of: configuration.range, newest: context.index, stamp: context.stamp)
+        mover.range = range
+        ask(.take(piece), of: target, &effects)
+    }
+
+    private mutating func ask(_ request: SlotRequest, of target: ShardID, _ effects: inout HomeEffects) {
+        slotRequests += 1
+        mover.asked = slotRequests
+        effects.slotRequests.append((target, slotRequests, request))
+    }
+
+    /// - Parameter answer: It is nil if none has come in time.
+    package mutating func answered(
+        slotRequest number: UInt64,
+        with answer: SlotAnswer?,
+        now: Instant,
+        into effects: inout HomeEffects
+    ) {
+        guard mover.asked == number else { return }
+        mover.asked = nil
+        let sent = mover.unanswered.take()
+        switch answer {
+        case .ready: mover.isTargetReady = sent == nil
+        case .taken:
+            mover.range = nil
+            if let first = sent?.first { log(.give(first.place.reaching(first.end)), &effects) }
+        case .later, nil:
+            mover.range = answer == nil ? sent : nil
+            mover.restsUntil = now + configuration.resendInterval
+        }
+    }
+
+    // MARK: Requests for keys that move
+
+    /// Whether a node may be given a line of a key that has no holder.
+    func grantsLine(of key: CacheKey) -> Bool {
+        directory.count / weight < configuration.maxLines && slots?.isLeaving(key.hash) != true
+    }
+
+    /// Whether anything may be done with the key now.
+    func serves(_ key: CacheKey) -> Bool {
+        guard let slots else { return true }
+        if PlantedSlotBug.closedRangeServed.isPlanted { return slots.has(key.hash) }
+        return slots.serves(key.hash) && !(mover.isClosing && isDraining(key))
+    }
+
+    private func isDraining(_ key: CacheKey) -> Bool {
+        mover.draining.map { slots?.isLeaving(key.hash, before: $0.end) == true } ?? false
+    }
+
+    /// Turns the work away if its key has moved. Returns false if it has to wait for the key's range instead.
+    mutating func divert(_ work: HomeWork, _ key: CacheKey, _ effects: inout HomeEffects) -> Bool {
+        guard let place = slots?.detour(for: key) else {
+            if mover.parked.last != key { mover.parked.append(key) }
+            return false
+        }
+        refuse(work, key, .moved(place), &effects)
+        if work.isPut { effects.send.append((work.from, .refused(key, number: 0, isWrite: false, .moved(place)))) }
+        return true
+    }
+
+    /// Returns whether a transaction's request has to wait for a range. One that has keys here may go on while the
+    /// range is drained, since that waits for its end.
+    mutating func parkIfInRange(_ group: HomeGroup) -> Bool {
+        let id = group.call.request.id
+        let isUnderWay = transactions.holds[id] != nil || transactions.prepared[id] != nil
+        guard group.keys.contains(where: { !serves($0.key) || !isUnderWay && isDraining($0.key) }) else { return false }
+        if !group.call.request.isLogged { mover.parkedHolds[group.call.id] = id }
+        return true
+    }
+
+    /// A hold that began after its release would keep its keys for nobody.
+    mutating func dropParkedHolds(of id: TransactionID, _ effects: inout HomeEffects) {
+        for (request, owner) in mover.parkedHolds where owner == id {
+            mover.parkedHolds[request] = nil
+            effects.answers.append((request, .answer(.crowded)))
+        }
+    }
+}
