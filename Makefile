@@ -160,7 +160,7 @@ backup-run: $(BUILT) ## Back up and restore 1 GiB under load, compare every byte
 
 ##@ Measure
 .PHONY: bench bench-stages stall-figures growth-figures transaction-figures cache-figures sqs-figures lock-figures
-.PHONY: memory-figures fifo-figures collection-figures size-figures
+.PHONY: memory-figures fifo-figures collection-figures size-figures layout-figures
 
 bench: build ## Compare with the installed peers and write a report, or run one bench (BENCH=locks, queues or cache).
 ifeq ($(BENCH),all)
@@ -192,6 +192,10 @@ cache-figures: $(BUILT) ## Measure the cache's memory, hits, sets and gets besid
 collection-figures: $(BUILT) ## Measure collections and job workers beside Redis, or some (ARGS="writes sidekiq").
 	@scripts/setup.sh applications
 	@$(LIBRARY_RUN).collection_figures $(ARGS)
+
+layout-figures: $(BUILT) .build-old/syncline-177d170 ## Measure jobs and their log entries beside spread keys of 0.13.0.
+	@scripts/setup.sh applications
+	@$(LIBRARY_RUN).layout_figures --old .build-old/syncline-177d170 $(ARGS)
 
 memory-figures: $(BUILT) ## Measure the memory of messages, keys and connections, and a node at its limit (ARGS=limit).
 	@scripts/setup.sh python

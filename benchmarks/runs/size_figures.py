@@ -86,7 +86,7 @@ def largest() -> None:
         "SADD of a million members": [("SADD", "set", *range(1_000_000))],
     }
     for (name, commands), shards in itertools.product(requests.items(), (1, 16)):
-        with running(3, "--shards", shards) as cluster, ThreadPoolExecutor() as pool:
+        with running(3, "--key-shards", shards) as cluster, ThreadPoolExecutor() as pool:
             before = disturbances(cluster)
             cluster[0].resp().must("SESSION.OPEN", "ID", "other", "TTL", 3_000)
             began = time.monotonic()

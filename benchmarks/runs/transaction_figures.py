@@ -104,7 +104,7 @@ def row(*cells):
     print("|", " | ".join(cells), "|", flush=True)
 
 
-with Cluster(3) as cluster, redis_server(cluster.folder) as (plain, _):
+with Cluster(3, flags=["--key-shards", 16]) as cluster, redis_server(cluster.folder) as (plain, _):
     with redis_server(cluster.folder, settings="appendonly yes\nappendfsync always") as (syncing, _):
         cluster.start()
         shards = [keys for keys in keys_by_shard(cluster[0]) if len(keys) >= 10]

@@ -57,6 +57,7 @@ class Lockstep(Syncline):
 
     # A node takes long to bind its ports here, and the tests of the comparison may choose theirs meanwhile.
     unused_ports = iter(random.sample(range(6_700, 7_700), 1000))
+    settings: tuple[str, ...] = ()
 
     def start(self) -> None:
         """Starts the nodes, and returns when each shard has its preferred leader."""
@@ -68,7 +69,7 @@ class Lockstep(Syncline):
         program = without_debug_information(Path(self.program), self.folder)
         self.http_ports = self.spawn_nodes(
             [*CALLGRIND, "--instr-atstart=no", "--callgrind-out-file=profile-%p", program, "node",
-             "--wal-segment-bytes", "8MiB"], LD_PRELOAD=library, LOCKSTEP_FILE=file, **DETERMINISTIC)
+             "--wal-segment-bytes", "8MiB", *self.settings], LD_PRELOAD=library, LOCKSTEP_FILE=file, **DETERMINISTIC)
         for node in range(self.nodes):
             self.pause(node)
         self.retry(lambda: check_leaders(Client(self, self.http_ports[0])))
@@ -126,6 +127,12 @@ class Lockstep(Syncline):
 
 class GuardedLockstep(Lockstep, GuardedSyncline):
     """These nodes also require tokens."""
+
+
+class SpreadLockstep(Lockstep):
+    """These nodes have the keys in all shards."""
+
+    settings = ("--key-shards", "16")
 
 
 class Client(RESPConnection):

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """This counts all that three nodes of the real program do for an operation, outside the kernel."""
 
+import functools
 import hashlib
 import itertools
+import json
 import random
 from collections.abc import Callable
 from pathlib import Path
@@ -12,7 +14,7 @@ from ..compare.servers.base import BenchError
 from ..compare.servers.resp import SCRIPT_DIGEST, USER_TOKEN, cache_request, encode, http_body, http_get
 from .callgrind import Profile
 from .costs import Cost, Costs
-from .lockstep import Client, GuardedLockstep, Lockstep
+from .lockstep import Client, GuardedLockstep, Lockstep, SpreadLockstep
 from .symbols import costs_by_stage
 
 CONNECTIONS = 16
@@ -23,20 +25,40 @@ TRANSFER = "redis.call('DECR', KEYS[1]) return redis.call('INCR', KEYS[2])"
 MGET = "MGET of ten hits"
 BY_HTTP = "GET hit by HTTP"
 WITH_TOKEN = "SET EX with a token"
+ACROSS_SHARDS, SPREAD_SET = "script over two shards", "SET of spread keys"
+# The clients of these are all at the node that leads the keys, as those of Sentinel soon are.
+LEADER_SET, LEADER_MULTI, LEADER_MIX = AT_LEADER = (
+    "SET at the leader", "MULTI of three keys at the leader", "nine GETs to one SET at the leader")
+CROWD = 48
+SKEWED = [f"skewed:{number}" for number in range(2_000)]
 # The operations whose batches go over one connection.
 PIPELINED = ("pipelined script", "GET hit behind a SET")
 
 
-def mixed_request(client: str, place: int, number: int) -> bytes:
+def mixed_request(keys: list[str], client: str, place: int, number: int) -> bytes:
     """Returns a GET or a SET, which is the same in every run."""
     chance = random.Random(f"{client} {place} {number}")
-    key = chance.choices(CACHED, cum_weights=SKEW[:len(CACHED)])[0]
+    key = chance.choices(keys, cum_weights=SKEW[:len(keys)])[0]
     return cache_request("mixed", key, place=chance.randrange(100))
+
+
+def transaction(client: str, place: int, number: int) -> bytes:
+    """Returns the commands of a transaction on three new keys."""
+    name = f"{client}:{place}:{number}"
+    commands: list[tuple[object, ...]] = [
+        ("MULTI",), ("HSET", f"hash:{name}", "field", number), ("EXPIRE", f"hash:{name}", LEASE_SECONDS),
+        ("INCR", f"count:{name}"), ("SET", f"set:{name}", BODY), ("EXEC",)]
+    return b"".join(encode(*words) for words in commands)
+
+
+def new_key(client: str, place: int, number: int) -> bytes:
+    """Returns a SET of a key that no other request has."""
+    return encode("SET", f"set:{client}:{place}:{number}", BODY)
 
 
 # Each of these returns a request, given its connection's name, its place there, and the round's number.
 REQUESTS: dict[str, Callable[[str, int, int], bytes]] = {
-    "SET": lambda client, place, number: encode("SET", f"set:{client}:{place}:{number}", BODY),
+    "SET": new_key,
     "publish": lambda client, place, number: encode("QUEUE.PUBLISH", "queue", BODY),
     "lock request": lambda client, place, number: encode(
         "LOCK.RELEASE" if number % 2 else "LOCK.ACQUIRE", f"lock:{client}:{place}", "SESSION", client),
@@ -47,19 +69,26 @@ REQUESTS: dict[str, Callable[[str, int, int], bytes]] = {
     MGET: lambda client, place, number: encode("MGET", *CACHED[:MGET_KEYS]),
     "read-only script": lambda client, place, number: encode("EVALSHA", READER_DIGEST, 1, "cached"),
     BY_HTTP: lambda client, place, number: http_get("/v1/cache/cached"),
-    "nine GETs to one SET": mixed_request,
+    "nine GETs to one SET": functools.partial(mixed_request, CACHED),
     "pipelined script": lambda client, place, number: cache_request("scripts", f"user:{client}:{place}", place),
-    "script over two shards": lambda client, place, number: encode("EVAL", TRANSFER, 2, "ada", "eve"),
+    ACROSS_SHARDS: lambda client, place, number: encode("EVAL", TRANSFER, 2, "ada", "eve"),
     "push": lambda client, place, number: encode("RPUSH", "waiting", BODY),
     "BLMOVE": lambda client, place, number: encode("BLMOVE", "waiting", "active", "LEFT", "RIGHT", 0),
     WITH_TOKEN: lambda client, place, number: cache_request("token", f"token:{client}:{place}:{number}", place),
+    LEADER_SET: new_key,
+    LEADER_MULTI: transaction,
+    LEADER_MIX: functools.partial(mixed_request, SKEWED),
+    SPREAD_SET: new_key,
 }
 # The operation, how many are sent at a time, and how often that is done at each node.
 CELLS = [("SET", 1, 16), ("SET", 16, 4), ("SET", 256, 2), ("publish", 1, 16), ("publish", 16, 4), ("publish", 256, 2),
          ("lock request", 1, 16), ("lock request", 16, 4), ("script on one key", 1, 8), ("script on one key", 16, 2),
          ("GET hit", 1, 16), ("GET hit", 256, 2), ("GET hit behind a SET", 256, 2), (MGET, 1, 8),
          ("read-only script", 1, 8), (BY_HTTP, 1, 8), ("nine GETs to one SET", 256, 2), ("pipelined script", 64, 1),
-         ("script over two shards", 1, 4), ("push", 16, 2), ("BLMOVE", 1, 4), (WITH_TOKEN, 256, 2)]
+         ("push", 16, 2), ("BLMOVE", 1, 4), (LEADER_SET, CROWD, 4), (LEADER_MULTI, CROWD, 2), (LEADER_MIX, CROWD, 16),
+         (SPREAD_SET, 256, 2), (ACROSS_SHARDS, 1, 4), (WITH_TOKEN, 256, 2)]
+# The operations that do not run on a cluster with the default settings.
+CLUSTERS = {SPREAD_SET: SpreadLockstep, ACROSS_SHARDS: SpreadLockstep, WITH_TOKEN: GuardedLockstep}
 # Buffers grow and types are set up in these first rounds. A lock needs an even number, to be free again.
 WARM_UP_ROUNDS = 2
 
@@ -100,40 +129,55 @@ class Driver:
         self.cluster.settle(first=node)
         for name, commands in requests.items():
             for command in commands:
-                if self.clients[node][name].answer() is None:
+                # No word of a request begins with an asterisk.
+                if None in [self.clients[node][name].answer() for _ in command.split(b"\n*")]:
                     raise BenchError(f"The answer to {command!r} is null.")
 
-    def run(self, operation: str, together: int, rounds: int) -> None:
+    def nodes_for(self, operation: str) -> list[int]:
+        """Returns the nodes that take the operation, and gives them the connections for it."""
+        if operation not in AT_LEADER:
+            return list(range(self.cluster.nodes))
+        self.http[0].socket.sendall(http_get("/v1/cache/cached/line"))
+        node = int(json.loads(http_body(self.http[0]))["home"].removeprefix("node-"))
+        for number in range(len(self.clients[node]), CROWD):
+            self.clients[node][f"client-{node}-{number}"] = Client(self.cluster, self.cluster.ports[node])
+        if operation == LEADER_MIX:
+            for commands in [encode("SET", key, BODY) for key in SKEWED], [encode("GET", key) for key in SKEWED]:
+                for start in range(0, len(commands), 250):
+                    self.exchange(node, {f"client-{node}-0": commands[start:start + 250]})
+        return [node]
+
+    def run(self, operation: str, together: int, rounds: int, nodes: list[int]) -> None:
         """Sends batches to the nodes in turn."""
-        connections = 1 if operation in PIPELINED else min(together, CONNECTIONS)
+        connections = 1 if operation in PIPELINED else min(together, CROWD if operation in AT_LEADER else CONNECTIONS)
         request = REQUESTS[operation]
         for number in itertools.islice(self.rounds, rounds):
-            for node, clients in enumerate(self.clients):
+            for node in nodes:
                 if operation == BY_HTTP:
                     self.fetch(node, request("", 0, number))
                     continue
                 self.exchange(node, {name: [request(name, place, number) for place in range(together // connections)]
-                                     for name in list(clients)[:connections]})
+                                     for name in list(self.clients[node])[:connections]})
 
     def measure(self, operation: str, together: int, rounds: int) -> dict[str, Cost]:
         """Returns the cost of each stage."""
         if operation == MGET:
             # Followers apply these only with the next write, so they must not come before the cells of writes.
             self.exchange(0, {"client-0-0": [encode("SET", key, BODY) for key in CACHED]})
-        self.run(operation, together, WARM_UP_ROUNDS)
+        nodes = self.nodes_for(operation)
+        self.run(operation, together, WARM_UP_ROUNDS, nodes)
         with self.cluster.profile() as files:
-            self.run(operation, together, rounds)
+            self.run(operation, together, rounds, nodes)
         profile = Profile()
         for file in files:
             profile.add(file.read_text().splitlines())
-        return costs_by_stage(profile, together * rounds * self.cluster.nodes)
+        return costs_by_stage(profile, together * rounds * len(nodes))
 
 
 def measure(program: Path, folder: Path) -> Costs:
-    """Measures the cells one after another. Those with a token have a cluster of their own."""
+    """Measures the cells one after another."""
     costs: Costs = {}
-    for has_token, cells in itertools.groupby(CELLS, lambda cell: cell[0] == WITH_TOKEN):
-        kind = GuardedLockstep if has_token else Lockstep
+    for kind, cells in itertools.groupby(CELLS, lambda cell: CLUSTERS.get(cell[0], Lockstep)):
         cluster = kind(str(program), folder / kind.__name__)
         try:
             cluster.start()

@@ -41,6 +41,10 @@ package struct ClusterGrowth: Sendable {
     package struct SlotView: Sendable {
         package let place: SlotPlace
         package let wanted: ShardID
+
+        package static func all(in map: ClusterMap) -> [SlotView] {
+            map.layout.places.map { SlotView(place: $0, wanted: map.wantedShard(of: $0.slot)) }
+        }
     }
 
     package var moves: [Move] = []
@@ -63,7 +67,7 @@ extension ClusterGrowth {
                     ? "the shard to have a leader that answers" : Self.obstacle(placed, current, map, silent)
             )
         }
-        slots = map.layout.places.map { SlotView(place: $0, wanted: map.wantedShard(of: $0.slot)) }
+        slots = SlotView.all(in: map)
         guard map.canGrow else { return }
         warnings = leads[.system]?.warnings ?? []
         let up = map.names(map.nodes.filter { $0.state == .active || $0.state == .draining }.map(\.id))

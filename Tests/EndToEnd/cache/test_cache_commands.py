@@ -22,7 +22,7 @@ CLEARING = {
           if #page[2] > 0 then n = n + redis.call('UNLINK', unpack(page[2])) end
         until at == '0'""",
 }
-FLAGS = ["--shards", 4, "--cache-flush-ms", 600_000, "--request-timeout-ms", 25_000]
+FLAGS = ["--shards", 4, "--key-shards", 4, "--cache-flush-ms", 600_000, "--request-timeout-ms", 25_000]
 
 
 @pytest.fixture(scope="module")

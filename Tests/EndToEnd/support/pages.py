@@ -167,7 +167,7 @@ class Shell:
             elif select.select([self.terminal], [], [], 1)[0]:
                 with contextlib.suppress(OSError):
                     printed += os.read(self.terminal, 65536)
-        return ending, re.sub(r"\x1b\[[\d;]*m|\r", "", printed.decode(errors="replace"))
+        return ending, re.sub(r"\r\x1b\[K[^\r\n]*(?=\r\x1b)|\x1b\[[\d;]*[mK]|\r", "", printed.decode(errors="replace"))
 
     def close(self):
         with contextlib.suppress(ProcessLookupError):

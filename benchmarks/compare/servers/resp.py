@@ -72,6 +72,9 @@ def check_leaders(http: Connection) -> None:
     shards = json.loads(http_body(http)).get("shards")
     if not shards or any([shard["leader"]] != shard["holders"][:1] for shard in shards):
         raise BenchError("Some shards do not have their preferred leaders.")
+    http.socket.sendall(http_get("/readyz"))
+    if http_body(http) != b"ok\n":
+        raise BenchError("The node is not ready.")
 
 
 class RESPConnection(Connection):
@@ -166,7 +169,7 @@ class Syncline(RESPServer):
     # The nodes that require tokens, which run only during the load that has one.
     guarded: "Syncline | None" = None
     setup = ("Three nodes run with the default settings, and a majority syncs each change before it is answered. "
-             "All locks are in one Raft group, and so is each queue, but keys are spread over all shards. "
+             "All locks are in one Raft group, and so are each queue and all keys. "
              "Each node answers reads from its own memory. Deliveries are logged, and each ack is answered.")
 
     def start(self) -> None:

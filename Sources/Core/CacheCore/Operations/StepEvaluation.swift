@@ -19,6 +19,11 @@ struct StepEvaluation {
     ///   - now: as in `CacheOperation.evaluate`.
     init(_ version: CacheVersion, now: UInt64) { (self.version, self.now) = (version, now) }
 
+    mutating func reserve(steps: Int) {
+        outcomes.reserveCapacity(steps)
+        changes.reserveCapacity(steps)
+    }
+
     /// Returns why the whole transaction fails, or nil if the step has its outcome.
     mutating func carryOut(_ step: TransactionStep, on current: CacheCurrent) -> TransactionAnswer? {
         // Others may still read a key that is not written, so it must not be found lapsed here. It had not lapsed when
@@ -29,6 +34,7 @@ struct StepEvaluation {
         guard step.condition.isMet(by: current, now: now) else { return .conflict(step.key) }
         var run = OperationRun(current, version, now)
         var answers: [CacheAnswer] = []
+        answers.reserveCapacity(step.operations.count)
         for operation in step.operations {
             let before = run.current.version
             let outcome = run.carryOut(operation)

@@ -1,34 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 package import SynclinePrimitives
 
+/// Stands for a write from its beginning to its end.
+package struct WriteTicket: Sendable {
+    fileprivate let slot: Int32
+    fileprivate let change: UInt32
+}
+
+private struct SlotTraffic {
+    /// The number of times that the slot's place has changed.
+    var changes: UInt32 = 0
+    /// The open writes that have begun since the last change, and before it.
+    var newer = 0
+    var older = 0
+}
+
 /// One loop's knowledge of where the keys are.
 ///
 /// The writes of a key must keep their order, although earlier ones may still be on a detour through the shard that had
 /// it. So when the place of a slot changes, its new calls wait until the writes before them have ended.
 package struct KeyRoutes<Waiter> {
-    /// Stands for a write from its beginning to its end.
-    package struct Ticket: Sendable {
-        fileprivate let slot: Int32
-        fileprivate let change: UInt32
-    }
-
-    private struct Traffic {
-        /// The number of times that the slot's place has changed.
-        var changes: UInt32 = 0
-        /// The open writes that have begun since the last change, and before it.
-        var newer = 0
-        var older = 0
-    }
-
     package private(set) var layout: KeyLayout
-    private var traffic: [Traffic]
+    private var traffic: [SlotTraffic]
     private var waiting: [(slot: Int, deadline: Instant, waiter: Waiter)] = []
     /// For each shard, the slots of which this node may have lines there.
     private var visitors: [[Int]]
 
     package init(slots: Int) {
         layout = KeyLayout(slots: slots)
-        traffic = Array(repeating: Traffic(), count: slots)
+        traffic = Array(repeating: SlotTraffic(), count: slots)
         visitors = (0..<slots).map { [$0] }
     }
 
@@ -42,7 +42,7 @@ package struct KeyRoutes<Waiter> {
         }
         guard layout.learn(place) else { return false }
         let before = traffic[place.slot]
-        traffic[place.slot] = Traffic(changes: before.changes &+ 1, older: before.older + before.newer)
+        traffic[place.slot] = SlotTraffic(changes: before.changes &+ 1, older: before.older + before.newer)
         return true
     }
 
@@ -54,13 +54,13 @@ package struct KeyRoutes<Waiter> {
         waiting.append((slot, deadline, waiter))
     }
 
-    package mutating func beginWrite(in slot: Int) -> Ticket {
+    package mutating func beginWrite(in slot: Int) -> WriteTicket {
         traffic[slot].newer += 1
-        return Ticket(slot: Int32(slot), change: traffic[slot].changes)
+        return WriteTicket(slot: Int32(slot), change: traffic[slot].changes)
     }
 
     /// Returns whether those who wait for its slot may go on, in which case `takeReady` must follow at once.
-    package mutating func endWrite(_ ticket: Ticket) -> Bool {
+    package mutating func endWrite(_ ticket: WriteTicket) -> Bool {
         let slot = Int(ticket.slot)
         guard ticket.change != traffic[slot].changes else {
             traffic[slot].newer -= 1

@@ -112,6 +112,7 @@ extension CacheState {
     ) -> TransactionAnswer? {
         var firstValue = firstValue
         var bases = part.bases[...]
+        run.reserve(steps: part.steps.count)
         for var step in part.steps {
             let base = bases.first?.key == step.key ? bases.removeFirst().data : nil
             if leavesOut(.conditionsIgnored) { step.condition = .always }

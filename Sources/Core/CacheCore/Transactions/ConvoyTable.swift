@@ -94,8 +94,10 @@ package struct ConvoyTable: Sendable {
     package mutating func occupy(_ keys: [CacheKey], until deadline: Instant) -> CacheKey? {
         if let busy = busyKey(among: keys) { return busy }
         guard let first = keys.first else { return nil }
-        queues[first] = Queue(deadline: deadline)
-        if keys.count > 1 { claim(keys, for: first) }
+        var queue = Queue(deadline: deadline)
+        queue.claimed = Array(keys.dropFirst())
+        for key in queue.claimed { claims[key] = first }
+        queues[first] = queue
         return nil
     }
 

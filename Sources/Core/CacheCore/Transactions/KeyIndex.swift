@@ -23,6 +23,7 @@ package struct KeyIndex: Sendable {
     @discardableResult
     package mutating func insert(_ key: CacheKey) -> Int {
         if let place = self[key] { return place }
+        if keys.capacity == 0 { keys.reserveCapacity(4) }
         keys.append(key)
         if keys.count > Self.searchedKeys {
             for place in places.count..<keys.count { places[keys[place]] = place }

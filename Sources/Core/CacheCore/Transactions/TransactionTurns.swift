@@ -17,8 +17,9 @@ struct TransactionTurns: Sendable {
     mutating func join(_ job: UInt64, _ keys: [CacheKey]) -> Bool {
         var behind = 0
         for key in keys {
-            if queues[key] != nil { behind += 1 }
+            let keysBefore = queues.count
             queues[key, default: []].append(job)
+            if queues.count == keysBefore { behind += 1 }
         }
         places[job] = Place(keys: keys, behind: behind)
         return behind == 0
@@ -28,13 +29,12 @@ struct TransactionTurns: Sendable {
     mutating func leave(_ job: UInt64) -> [UInt64] {
         var next: [UInt64] = []
         for key in places.removeValue(forKey: job)?.keys ?? [] {
-            guard let position = queues[key]?.firstIndex(of: job) else { continue }
-            queues[key]?.remove(at: position)
-            guard let first = queues[key]?.first else {
-                queues[key] = nil
-                continue
-            }
-            guard position == 0 else { continue }
+            guard var queue = queues.removeValue(forKey: key) else { continue }
+            let wasFirst = queue.first == job
+            if let position = queue.firstIndex(of: job) { queue.remove(at: position) }
+            guard let first = queue.first else { continue }
+            queues[key] = queue
+            guard wasFirst else { continue }
             places[first]?.behind -= 1
             if places[first]?.behind == 0 { next.append(first) }
         }

@@ -40,7 +40,7 @@ extension Replica {
             answerHeldRenewals(now, &effects)
             sendTransfers(now, &effects)
         }
-        if isSnapshotDue { takeSnapshot(now, &effects) }
+        if isSnapshotDue() { takeSnapshot(now, &effects) }
     }
 
     private mutating func apply(_ envelope: CommandEnvelope, _ entry: Entry) {
@@ -55,8 +55,8 @@ extension Replica {
         }
     }
 
-    /// The log is in memory, so a small store gets a short one.
-    private var isSnapshotDue: Bool {
+    /// The log is in memory, so a small store gets a short one. It is mutating only so that the replica is not copied.
+    private mutating func isSnapshotDue() -> Bool {
         let isLong =
             raft.bytesSinceSnapshot > configuration.snapshotLogBytes
             || snapshots.cacheLogBytes

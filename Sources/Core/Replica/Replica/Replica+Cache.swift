@@ -5,7 +5,8 @@ import SynclineRaftCore
 
 /// The home of the shard's lines while this replica leads.
 extension Replica {
-    func homeContext(_ now: Instant) -> HomeContext {
+    /// It is mutating only so that the replica is not copied.
+    mutating func homeContext(_ now: Instant) -> HomeContext {
         HomeContext(
             store: state.cache.store,
             transactions: state.cache.transactions,

@@ -120,11 +120,11 @@ extension Replica {
         }
     }
 
-    private func lackOfRules(for command: ShardCommand) -> String? {
+    private mutating func lackOfRules(for command: ShardCommand) -> String? {
         switch command {
         case .queue(let change) where change.rules > nextRules:
             nextRules < .sixth ? Self.olderRules : Response.beforeEighthRules
-        case .cache(.slot) where nextRules < .tenth: Self.olderRules
+        case .cache(.slot) where nextRules < .tenth: "the shard takes keys once all its nodes are upgraded"
         default: nil
         }
     }

@@ -119,6 +119,7 @@ extension NodeStatus {
         Member("not_ready", \.notReady),
         Member("nodes", \.members),
         Member("shards", \.shards),
+        Member("slots", { ClusterGrowth.SlotView.all(in: $0.map) }),
     ]
 }
 

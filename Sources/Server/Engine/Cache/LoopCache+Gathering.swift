@@ -9,7 +9,7 @@ struct GatheredWriter {
     static let mark: UInt64 = 1 << 31
 
     let begun: Instant
-    let ticket: KeyRoutes<WaitingCall>.Ticket
+    let ticket: WriteTicket
     let completion: (CacheWriteResult) -> Void
 }
 

@@ -40,7 +40,7 @@ extension LoopCache {
         }
     }
 
-    func endWrite(_ ticket: KeyRoutes<WaitingCall>.Ticket) {
+    func endWrite(_ ticket: WriteTicket) {
         guard routes.endWrite(ticket) else { return }
         for waiter in routes.takeReady() {
             call(waiter.key, waiter.kind, until: waiter.deadline, completion: waiter.completion)
