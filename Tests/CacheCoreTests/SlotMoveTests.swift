@@ -9,11 +9,12 @@ private struct Shard {
     var state = CacheState(isWrittenBack: false)
     var index: UInt64
     var stamp: UInt64
+    var effects = CacheEffects()
 
     @discardableResult
     mutating func apply(_ command: CacheCommand) -> CacheResponse {
         index += 1
-        var effects = CacheEffects()
+        effects.removeAll()
         return state.apply(command, index: LogIndex(index), stamp: stamp, into: &effects)
     }
 
@@ -126,6 +127,83 @@ struct SlotMoveTests {
         target.state = try target.reloaded()
         #expect(target.apply(.slot(.take(pieces[3]))) == .slot(.taken))
         #expect(target.state.current(leaving[0]) == source.state.current(leaving[0]))
+    }
+
+    private mutating func change(_ action: CollectionOperation.Action) {
+        source.apply(.write(leaving[0], WritePayload(.collection(CollectionOperation(.list, action)))))
+    }
+
+    /// Fills a list, moves what lies before it, and begins its copy.
+    private mutating func beginCopy() throws -> EarlyCopy {
+        change(.push((0..<10).map { [$0] }, atHead: false, creates: true))
+        source.apply(.slot(.begin(SlotPlace(slot: 0).moving(to: ShardID(1)), slots: 2)))
+        while let slots = source.state.slots, let place = slots.leaving {
+            let (end, large) = source.state.store.nextRange(from: place, size: Self.size, in: slots.layout)
+            if let large {
+                #expect(end == place.boundary + 1)
+                source.effects.copiedKey = large.key
+                return EarlyCopy(
+                    of: large,
+                    first: SlotPiece(place: place, end: end, slots: 2, copy: 7),
+                    size: Self.size
+                )
+            }
+            source.apply(.slot(.close(place, end: end)))
+            give(SlotPiece(place: place, end: end, slots: 2))
+        }
+        throw CancellationError()
+    }
+
+    @Test("a large collection is served and changed while it is sent, and only its changes wait for the closed range")
+    mutating func earlyCopy() throws {
+        var copy = try beginCopy()
+        var member: UInt8 = 10
+        func send(to target: inout Shard) -> Bool {
+            guard let piece = copy.nextPiece(of: Self.size) else { return false }
+            #expect(target.apply(.slot(.take(piece))) == .slot(.ready))
+            copy.advance()
+            return true
+        }
+        while copy.isWorthGoingOn(with: Self.size), send(to: &target) {
+            member += 1
+            change(.push([[member]], atHead: member % 2 == 0, creates: true))
+            let isKept = source.effects.copiedChanges.allSatisfy { copy.note($0) }
+            #expect(isKept && source.state.serves(leaving[0]) && !target.state.holds(leaving[0]))
+        }
+        source.apply(.slot(.close(copy.first.place, end: copy.first.end)))
+        let closed = try #require(source.state.closedRange())
+        let sends = [send(to: &target), send(to: &target)]
+        #expect(member == 14 && copy.leads(to: closed) && sends == [true, false])
+        target.state = try target.reloaded()
+        let last = copy.lastPiece(of: closed, newest: source.index, stamp: source.stamp)
+        #expect(target.apply(.slot(.take(last))) == .slot(.taken))
+        #expect(target.state.current(leaving[0]) == source.state.current(leaving[0]))
+    }
+
+    @Test("a copy is given up if its key is replaced, or has a change that it has not seen", arguments: [false, true])
+    mutating func uselessCopy(isReplaced: Bool) throws {
+        var copy = try beginCopy()
+        change(.push([[1]], atHead: true, creates: true))
+        if isReplaced {
+            _ = copy.note(source.effects.copiedChanges[0])
+            source.set(leaving[0])
+        } else {
+            change(.push([[2]], atHead: true, creates: true))
+        }
+        let isKept = copy.note(source.effects.copiedChanges[0])
+        #expect(!isKept)
+    }
+
+    @Test("a range that both shards have takes its room once, also after a snapshot")
+    mutating func room() throws {
+        for key in leaving { source.set(key) }
+        let bytes = source.state.store.bytes
+        let pieces = try close()
+        for piece in pieces { target.apply(.slot(.take(piece))) }
+        let twice = [source.state, try source.reloaded()].map { $0.store.countedBytes + target.state.store.bytes }
+        #expect(twice == [bytes, bytes] && target.state.store.bytes > 0)
+        give(pieces[0])
+        #expect(source.state.store.countedBytes + target.state.store.bytes == bytes)
     }
 
     @Test("the pieces of two sources can take turns")

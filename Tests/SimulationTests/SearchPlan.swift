@@ -174,8 +174,9 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("lost-transfer", reaches: [.transferRepeated]),
         Self("zone-outage", reaches: [.zoneAwaited, .zoneReturned]),
         Self("slots", seeds: 24, reaches: [.slotMoved]),
-        Self("slot-commits", seeds: 24, reaches: [.slotMoved, .rangeInPieces, .commitRedirected]),
+        Self("slot-commits", seeds: 24, reaches: [.slotMoved, .rangeInPieces, .commitRedirected, .copyChanged]),
         Self("slot-commands", seeds: 24, reaches: [.slotMoved, .rangeInPieces]),
         Self("slot-counts", seeds: 12, reaches: [.slotMoved]),
+        Self("writers", seeds: 3, reaches: [.writersFollowed]),
     ]
 }

@@ -85,7 +85,7 @@ CELLS = [("SET", 1, 16), ("SET", 16, 4), ("SET", 256, 2), ("publish", 1, 16), ("
          ("lock request", 1, 16), ("lock request", 16, 4), ("script on one key", 1, 8), ("script on one key", 16, 2),
          ("GET hit", 1, 16), ("GET hit", 256, 2), ("GET hit behind a SET", 256, 2), (MGET, 1, 8),
          ("read-only script", 1, 8), (BY_HTTP, 1, 8), ("nine GETs to one SET", 256, 2), ("pipelined script", 64, 1),
-         ("push", 16, 2), ("BLMOVE", 1, 4), (LEADER_SET, CROWD, 4), (LEADER_MULTI, CROWD, 2), (LEADER_MIX, CROWD, 16),
+         ("push", 16, 2), ("BLMOVE", 1, 4), (LEADER_SET, CROWD, 16), (LEADER_MULTI, CROWD, 4), (LEADER_MIX, CROWD, 16),
          (SPREAD_SET, 256, 2), (ACROSS_SHARDS, 1, 4), (WITH_TOKEN, 256, 2)]
 # The operations that do not run on a cluster with the default settings.
 CLUSTERS = {SPREAD_SET: SpreadLockstep, ACROSS_SHARDS: SpreadLockstep, WITH_TOKEN: GuardedLockstep}

@@ -105,6 +105,23 @@ def test_one_shard_takes_as_many_large_writes_at_once_as_all_did(cluster):
     same([client.reply() for client in clients], ["OK"] * len(clients))
 
 
+def test_a_large_collection_moves_while_it_changes_and_nothing_is_evicted_for_it():
+    with Cluster(3, flags=[*FLAGS, "--cache-store-bytes", "48MiB", "--cache-store-policy", "allkeys-lru"]) as cluster:
+        cluster.start()
+        begun(cluster)
+        client, length = cluster[0].resp(), 20_000
+        for _ in range(length // 1_000):
+            client.must("RPUSH", "list", *["x" * 1_000] * 1_000)
+        client.must("MSET", *[word for number in range(1_000) for word in (f"page:{number}", "x" * 10_000)])
+        for count in SHARDS, 1:
+            want(cluster, count)
+            while len(key_shards(cluster[0])) != count:
+                length += 1
+                same(client("RPUSH", "list", length), length)
+        same(client("LRANGE", "list", 20_000, -1), [str(number) for number in range(20_001, length + 1)])
+        same(client("DBSIZE"), 1_001)
+
+
 def test_a_move_survives_each_node_s_death_and_a_new_goal(cluster):
     with CheckedLoad(cluster) as load, Bank(cluster):
         for node, count in zip(cluster, (1, SHARDS, 1)):

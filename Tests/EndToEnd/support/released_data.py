@@ -21,6 +21,7 @@ from .certificates import metric
 from .data_types import contents as typed_contents
 from .data_types import fill_collections
 from .growth import begun
+from .key_moves import arrived, want
 from .machine_faults import faults
 
 HOUR = 3_600_000
@@ -79,10 +80,16 @@ def fill(cluster, admin):
         cluster[0].resp(token=admin).must("TOKEN.CREATE", name, "GRANT", "read cache:key:*",
                                           "GRANT", "read cache/1:key:*", "SECRET", access[name])
 
+    def move_keys(shards):
+        want(cluster, shards)
+        arrived(cluster, shards)
+
     stage("early")
+    move_keys(2)
     fill_cache(one)
     kept = {"tokens": fill_locks(one, two), **fill_queues(three), "access": access}
     stage("late")
+    move_keys(3)
     backup(cluster[0], cluster.path(BACKUP), env={"SYNCLINE_AUTH_TOKEN": admin})
     # The second value stands in one node's journal alone.
     two.must("SET", "onlocal", "1", "DURABILITY", "replicated")
@@ -312,7 +319,7 @@ def make(archive):
         set_clocks(cluster, DATE)
         wanted = {node.name: f"zone-{number}" for number, node in enumerate(cluster)}
         for node in cluster:
-            node.flags += ["--zone", wanted[node.name], *EVICTING]
+            node.flags += ["--zone", wanted[node.name], "--key-shards", 4, *EVICTING]
         cluster.start()
         begun(cluster)
         eventually("the map has the zones", lambda: all(zones(node) == wanted for node in cluster))

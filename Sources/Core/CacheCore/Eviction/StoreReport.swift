@@ -41,8 +41,8 @@ extension CacheHome {
         StoreReport(
             shard: shard,
             index: index,
-            bytes: state.store.bytes,
-            keptBytes: state.store.bytes - state.store.evictableBytes,
+            bytes: state.store.countedBytes,
+            keptBytes: state.store.keptBytes,
             preparedBytes: max(0, state.transactions.growth),
             leavingBytes: evictor.pendingBytes,
             offer: phase == .active ? evictor.offer : nil

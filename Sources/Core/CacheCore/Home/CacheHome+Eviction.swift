@@ -18,12 +18,11 @@ extension CacheHome {
 
     /// Returns what the shard's fullest node holds, and the part of it that eviction will not make room for.
     func load(_ context: HomeContext, limit: Int) -> (bytes: Int, keptBytes: Int) {
-        let own = context.store.bytes
-        let bytes = own - evictor.pendingBytes + context.room.bytes
+        let bytes = context.store.countedBytes - evictor.pendingBytes + context.room.bytes
         // Nobody counts the keys that all policies give up, so they are trusted for as long as eviction keeps up.
         guard mayEvict(context), agreement.otherPolicies.isEmpty && !isUnheard(context) || bytes - limit <= limit / 4
         else { return (bytes, bytes) }
-        return (bytes, own - context.store.evictableBytes + context.room.keptBytes)
+        return (bytes, context.store.keptBytes + context.room.keptBytes)
     }
 
     private func mayEvict(_ context: HomeContext) -> Bool {
@@ -70,8 +69,8 @@ extension CacheHome {
 
     /// A shard that has all the keys that its fullest node may evict needs no order.
     private func need(_ context: HomeContext, limit: Int) -> (bytes: Int, minimumAge: UInt64) {
-        let own = context.store.bytes - evictor.pendingBytes
-        let evictable = context.store.evictableBytes - evictor.pendingBytes
+        let own = context.store.countedBytes - evictor.pendingBytes
+        let evictable = own - context.store.keptBytes
         guard context.room.bytes > context.room.keptBytes else {
             return (
                 StoreEvictor.excess(evictable: evictable, kept: own - evictable + context.room.bytes, limit: limit), 0

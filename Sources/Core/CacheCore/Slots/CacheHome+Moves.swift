@@ -23,8 +23,12 @@ struct SlotMover: Sendable {
     /// What is left of the closed range, and what it was before the piece that is under way.
     var range: LeavingRange?
     var unanswered: LeavingRange?
+    /// The copy of the next range's collection, as one element or none, and the number of attempts at it.
+    var copies: [EarlyCopy] = []
+    var copyAttempts = 0
     /// The number of the request that the target has yet to answer.
     var asked: UInt64?
+    var hasSentPiece = false
     var isTargetReady = false
     /// The entry that has to be applied before the next step.
     var awaited: UInt64 = 0
@@ -91,12 +95,39 @@ extension CacheHome {
             if hasLease(context.now) { rest() }
             return
         }
+        if mover.copies.first?.first.place != place { mover.copies = [] }
+        if mover.copies.first?.isWorthGoingOn(with: configuration.range) == true,
+            let piece = mover.copies[0].nextPiece(of: configuration.range)
+        {
+            return ask(.take(piece), of: place.target, &effects)
+        }
         guard exchange(&mover.isTargetReady, with: false) else {
             return ask(.ask(slot: place.slot), of: place.target, &effects)
         }
-        let end = context.store.endOfRange(from: place, size: configuration.range, in: slots.layout)
+        let (end, large) =
+            mover.copies.first.map { ($0.first.end, nil) }
+            ?? context.store.nextRange(from: place, size: configuration.range, in: slots.layout)
+        if let large, mover.copyAttempts < Self.maxCopyAttempts {
+            var first = SlotPiece(place: place, end: end, slots: slots.layout.places.count)
+            first.copy = StableHash.combine(epoch.term, slotRequests) | 1
+            mover.copies = [EarlyCopy(of: large, first: first, size: configuration.range)]
+            mover.copyAttempts += 1
+            return moveSlot(of: state, context, into: &effects)
+        }
         mover.draining = (end, context.now)
         closeIfDrained(place, slots, context, &effects)
+    }
+
+    /// A collection that keeps being replaced is sent with its range closed.
+    private static var maxCopyAttempts: Int { 3 }
+
+    /// The key whose changes the home wants to know. It is mutating only so that the home is not copied.
+    package mutating func copiedKey() -> CacheKey? { mover.copies.first?.key }
+
+    package mutating func note(_ changes: [CopiedChange]) {
+        for change in changes where !mover.copies.isEmpty {
+            if !mover.copies[0].note(change) { mover.copies = [] }
+        }
     }
 
     private mutating func log(_ command: SlotCommand, _ effects: inout HomeEffects) {
@@ -161,6 +192,13 @@ extension CacheHome {
     ) {
         guard var range = mover.range ?? state.closedRange() else { return }
         mover.unanswered = range
+        if mover.copies.first?.leads(to: range) == true {
+            let piece =
+                mover.copies[0].nextPiece(of: configuration.range)
+                ?? mover.copies[0].lastPiece(of: range, newest: context.index, stamp: context.stamp)
+            return ask(.take(piece), of: target, &effects)
+        }
+        mover.copies = []
         let piece = range.nextPiece(of: configuration.range, newest: context.index, stamp: context.stamp)
         mover.range = range
         ask(.take(piece), of: target, &effects)
@@ -169,6 +207,7 @@ extension CacheHome {
     private mutating func ask(_ request: SlotRequest, of target: ShardID, _ effects: inout HomeEffects) {
         slotRequests += 1
         mover.asked = slotRequests
+        mover.hasSentPiece = if case .take = request { true } else { false }
         effects.slotRequests.append((target, slotRequests, request))
     }
 
@@ -183,12 +222,18 @@ extension CacheHome {
         mover.asked = nil
         let sent = mover.unanswered.take()
         switch answer {
-        case .ready: mover.isTargetReady = sent == nil
+        case .ready:
+            mover.isTargetReady = !mover.hasSentPiece
+            if mover.hasSentPiece, !mover.copies.isEmpty { mover.copies[0].advance() }
         case .taken:
             mover.range = nil
-            if let first = sent?.first { log(.give(first.place.reaching(first.end)), &effects) }
+            mover.copies = []
+            guard let first = sent?.first else { return }
+            mover.copyAttempts = 0
+            log(.give(first.place.reaching(first.end)), &effects)
         case .later, nil:
             mover.range = answer == nil ? sent : nil
+            if answer != nil, mover.hasSentPiece { mover.copies = [] }
             mover.restsUntil = now + configuration.resendInterval
         }
     }

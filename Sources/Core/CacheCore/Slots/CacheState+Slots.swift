@@ -36,6 +36,7 @@ extension CacheState {
         case .close(let place, let end):
             guard slots?.leaving == place, slots?.closedEnd == nil, end > place.boundary else { break }
             slots?.closedEnd = min(end, SlotPlace.end)
+            weighClosedRange()
         case .take(let piece): return .slot(take(piece, index, stamp, &effects))
         case .give(let place): give(upTo: place, &effects)
         case .adopt(let layout, let own):
@@ -43,6 +44,7 @@ extension CacheState {
             slots = adopted
             arriving = OrderedMap()
             store.forEach { if !adopted.has($0.hash) { store.drop($0.key) } }
+            weighClosedRange()
         }
         return .done
     }
@@ -57,9 +59,9 @@ extension CacheState {
         let after = piece.place.reaching(piece.end)
         guard after.isAhead(of: taker.layout.places[after.slot]) else { return .taken }
         guard taker.leaving?.slot != after.slot else { return .later }
-        if piece.number == 0 { arriving[after.slot] = ArrivingRange(place: piece.place) }
-        guard arriving[after.slot]?.place == piece.place, let expected = arriving[after.slot]?.pieces,
-            piece.number <= expected
+        if piece.number == 0 { arriving[after.slot] = ArrivingRange(place: piece.place, copy: piece.copy) }
+        guard arriving[after.slot]?.place == piece.place, arriving[after.slot]?.copy == piece.copy,
+            let expected = arriving[after.slot]?.pieces, piece.number <= expected
         else { return .later }
         guard piece.number == expected, var range = arriving[after.slot].take() else { return .ready }
         slots = taker
@@ -113,6 +115,20 @@ extension CacheState {
         if !range.entries.isEmpty { forgetHistory() }
         slots?.closedEnd = nil
         slots?.layout.learn(place)
+        weighClosedRange()
+    }
+
+    /// The target is about to count these keys. A node that holds both shards would evict others to keep them twice.
+    private mutating func weighClosedRange() {
+        var range = CacheStore(policies: store.policies)
+        for entry in closedRange()?.entries ?? [] { _ = range.put(entry) }
+        store.closed = (range.bytes, range.evictableBytes)
+    }
+
+    /// Tells the leader of a change of the collection that it is copying. It must be called before the change is made.
+    func noteCopied(_ effect: CacheEffect, _ key: CacheKey, _ version: CacheVersion, _ effects: inout CacheEffects) {
+        guard effect != .none, let before = store.current(key)?.version, before < version else { return }
+        effects.copiedChanges.append(CopiedChange(before: before, after: version, change: effect.relativeChange))
     }
 
     // MARK: Snapshots
@@ -128,6 +144,7 @@ extension CacheState {
         store.floors = try reader.read()
         let ranges: [ArrivingRange] = try reader.list(limit: reader.remaining, "ranges")
         for range in ranges { arriving[range.place.slot] = range }
+        weighClosedRange()
     }
 }
 
@@ -143,17 +160,19 @@ extension CacheStore {
     /// Returns false if the members do not follow those that the key has.
     fileprivate mutating func add(_ moved: MovedKey, at stamp: UInt64) -> Bool {
         guard let value = moved.data.value else { return true }
-        guard var entry = entry(moved.key, hash: moved.key.hash) else {
-            let end = moved.data.remaining.map { max(1, stamp &+ $0) } ?? 0
-            var entry = CacheEntry(moved.key, value: value, version: moved.data.version, expiresAt: end, isDirty: false)
-            entry.collection = moved.data.collection
-            return put(entry)
+        let end = moved.data.remaining.map { max(1, stamp &+ $0) } ?? 0
+        var added = CacheEntry(moved.key, value: value, version: moved.data.version, expiresAt: end, isDirty: false)
+        added.collection = moved.data.collection
+        guard let earlier = entry(moved.key, hash: moved.key.hash) else { return moved.change == nil && put(added) }
+        drop(earlier.key)
+        if let change = moved.change {
+            added.collection = change.outcome(on: earlier.collection)
+        } else {
+            guard var whole = earlier.collection?.value, let slice = added.collection?.value, whole.append(slice) else {
+                return false
+            }
+            added.collection = CacheCollection(whole)
         }
-        guard var whole = entry.collection?.value, let slice = moved.data.collection?.value, whole.append(slice) else {
-            return false
-        }
-        entry.collection = CacheCollection(whole)
-        drop(entry.key)
-        return put(entry)
+        return added.collection != nil && put(added)
     }
 }

@@ -42,15 +42,23 @@ package struct LeavingRange: Sendable {
     private func part(of size: EntrySize, _ stamp: UInt64) -> (moved: MovedKey, next: Int?) {
         let entry = entries[item]
         var data = LineData(value: entry.value, version: entry.version, collection: entry.collection)
-        if entry.expiresAt != 0, !PlantedSlotBug.expiryLeftBehind.isPlanted {
-            data.remaining = entry.expiresAt - min(entry.expiresAt, stamp)
+        data.remaining = entry.remaining(at: stamp)
+        guard entry.needsPieces(of: size), let whole = entry.collection?.value else {
+            return (MovedKey(key: entry.key, data: data), nil)
         }
-        guard let whole = entry.collection?.value, whole.count > 0,
-            whole.count > size.members || whole.bytes > size.bytes
-        else { return (MovedKey(key: entry.key, data: data), nil) }
         let slice = whole.slice(from: member, maxMembers: size.members, maxBytes: size.bytes)
         data.collection = CacheCollection(slice)
         return (MovedKey(key: entry.key, data: data), member + slice.count < whole.count ? member + slice.count : nil)
+    }
+}
+
+extension CacheEntry {
+    func remaining(at stamp: UInt64) -> UInt64? {
+        expiresAt == 0 || PlantedSlotBug.expiryLeftBehind.isPlanted ? nil : expiresAt - min(expiresAt, stamp)
+    }
+
+    fileprivate func needsPieces(of size: EntrySize) -> Bool {
+        collection.map { $0.count > 0 && ($0.count > size.members || $0.bytes > size.bytes) } ?? false
     }
 }
 
@@ -76,6 +84,15 @@ extension CacheStore {
             }
             return stop.map { min(end, SlotPlace.position(of: $0)) } ?? end
         }
+    }
+
+    /// Returns the end of the next range. A collection that needs several pieces has a range of its own.
+    func nextRange(from place: SlotPlace, size: EntrySize, in layout: KeyLayout) -> (end: UInt64, large: CacheEntry?) {
+        let end = endOfRange(from: place, size: size, in: layout)
+        let large = entries(of: place, before: end, in: layout).filter { $0.needsPieces(of: size) }
+        guard let first = large.min(by: { $0.hash < $1.hash }) else { return (end, nil) }
+        let position = SlotPlace.position(of: first.hash)
+        return position > place.boundary ? (position, nil) : (position + 1, first)
     }
 
     /// Returns the entries of the place's slot from its boundary up to `end`.

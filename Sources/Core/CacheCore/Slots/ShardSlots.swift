@@ -105,17 +105,23 @@ package struct ShardTally: FieldList, Sendable, Equatable {
 struct ArrivingRange: Sendable {
     /// The place that the slot has before the range.
     let place: SlotPlace
+    let copy: UInt64
     var pieces: UInt64 = 0
     var keys = CacheStore()
 }
 
 extension ArrivingRange: ByteCodable {
     func encode(into writer: inout ByteWriter) {
-        writer.put(place, pieces)
+        writer.put(place, copy, pieces)
         keys.encode(into: &writer)
     }
 
     init(decoding reader: inout ByteReader) throws(DecodingError) {
-        try self.init(place: reader.read(), pieces: reader.position("pieces"), keys: CacheStore(decoding: &reader))
+        try self.init(
+            place: reader.read(),
+            copy: reader.read(),
+            pieces: reader.position("pieces"),
+            keys: CacheStore(decoding: &reader)
+        )
     }
 }

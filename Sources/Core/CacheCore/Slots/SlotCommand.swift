@@ -34,6 +34,8 @@ package struct SlotPiece: FieldList, Sendable, Equatable {
     package var place: SlotPlace
     package var end: UInt64
     var slots: Int
+    /// The attempt of an `EarlyCopy`, or zero for the pieces that every leader cuts alike.
+    var copy: UInt64 = 0
     /// The pieces of a range count from zero.
     package var number: UInt64 = 0
     var isLast = false
@@ -42,10 +44,14 @@ package struct SlotPiece: FieldList, Sendable, Equatable {
     var floor = CacheVersion.zero
     var keys: [MovedKey] = []
 
+    /// Whether it brings what a collection's early copy has missed.
+    package var hasEdits: Bool { keys.contains { $0.change?.edits.isEmpty == false } }
+
     package mutating func fields(_ coder: inout some FieldCoder) throws(DecodingError) {
         try coder.field(&place)
         try coder.number(&end, limit: SlotPlace.end)
         try coder.number(&slots, limit: Int(UInt16.max) + 1)
+        try coder.field(&copy)
         try coder.amount(&number)
         try coder.field(&isLast)
         try coder.amount(&newest)
@@ -55,7 +61,7 @@ package struct SlotPiece: FieldList, Sendable, Equatable {
     }
 }
 
-/// A key with its value, or with the next members of its collection, or with its fence.
+/// A key with its value, with the next members or changes of its collection, or with its fence.
 struct MovedKey: FieldList, Sendable, Equatable {
     static let vacant = MovedKey(key: CacheKey([]))
 
@@ -63,6 +69,7 @@ struct MovedKey: FieldList, Sendable, Equatable {
     var data = LineData(value: nil, version: .zero)
     /// The highest fencing token that the key was written with, or zero.
     var token: UInt64 = 0
+    var change: CollectionChange?
 
     var bytes: Int { key.bytes.count + data.bytes + CacheEntry.overhead }
 
@@ -70,6 +77,7 @@ struct MovedKey: FieldList, Sendable, Equatable {
         try coder.field(&key)
         try coder.field(&data)
         try coder.field(&token)
+        try coder.field(&change)
     }
 }
 
@@ -112,6 +120,8 @@ package enum PlantedSlotBug: String, Plantable {
     /// A flush counts as done although a range has changed hands between two of its entries.
     case flushMissesRange
     case rangeCountedTwice
+    /// The changes that a collection has during its early copy do not follow it.
+    case copyMissesChanges
     /// A write takes its key's new way while earlier ones are still on the old.
     case writeOvertakesDetour
 }

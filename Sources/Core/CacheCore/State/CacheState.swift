@@ -315,7 +315,10 @@ package struct CacheState: Sendable {
         _ effects: inout CacheEffects,
         isRemembered: Bool = false
     ) {
-        if store.hasCollections { leaveCollection(key, for: effect, isRemembered: isRemembered, &effects) }
+        if store.hasCollections {
+            leaveCollection(key, for: effect, isRemembered: isRemembered, &effects)
+            if key == effects.copiedKey { noteCopied(effect, key, version, &effects) }
+        }
         let expiring = store.expiringCount
         guard store.apply(effect, to: key, hash: key.hash, at: version) else { return }
         report(key, expiresAt: effect.expiresAt, expiringBefore: expiring, &effects)
@@ -349,6 +352,9 @@ package struct CacheEffects: Sendable {
     /// The keys that were written or removed, if the caller wants them.
     package var changed: [CacheKey] = []
     package var wantsChanges = false
+    /// The changes of the key that the caller names.
+    package var copiedChanges: [CopiedChange] = []
+    package var copiedKey: CacheKey?
     /// The membership changed.
     package var view: CacheView?
     /// The transaction that was prepared, decided or finished. The entry has a response too.
@@ -367,6 +373,7 @@ package struct CacheEffects: Sendable {
         expiries.clear()
         dirty.clear()
         changed.clear()
+        copiedChanges.clear()
         discarded.clear()
         view = nil
         commit = nil

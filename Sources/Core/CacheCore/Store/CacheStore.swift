@@ -21,6 +21,8 @@ package struct CacheStore: Sendable {
     /// Not below the version of any removed key, so the version of every absent one.
     package internal(set) var floor = CacheVersion.zero
     var floors = KeyFloors.vacant
+    /// The size of the range that is on its way to another shard.
+    var closed = (bytes: 0, evictableBytes: 0)
     /// Whether the floor can lie between two log indexes, as it can from rule set 10 on. Rounded up, it is the version
     /// that the next entry gives to its value.
     var hasExactFloor = false
@@ -38,6 +40,9 @@ package struct CacheStore: Sendable {
     /// The part of `bytes` that takes memory on this replica.
     package var memoryBytes: Int { tables.reduce(bytes) { $0 - $1.savedBytes } }
     package var evictableBytes: Int { total.evictableBytes }
+    /// The bytes that count against the limit, and the part of them that cannot be evicted.
+    package var countedBytes: Int { max(0, bytes - closed.bytes) }
+    var keptBytes: Int { max(0, countedBytes - (evictableBytes - closed.evictableBytes)) }
     /// What waits to be written back, tombstones included.
     package var dirtyCount: Int { total.dirtyCount }
     package var dirtyBytes: Int { total.dirtyBytes }

@@ -99,6 +99,7 @@ extension Replica {
             leadership.cacheTimekeeper.observe(view, now: now)
             effects.cacheView = view
         }
+        if !shardEffects.cache.copiedChanges.isEmpty { leadership.home.note(shardEffects.cache.copiedChanges) }
         guard !shardEffects.cache.isEmpty else { return }
         if shardEffects.cache.hasMovedSlot { followSlots(now, &effects) }
         for (key, expiresAt) in shardEffects.cache.expiries {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclineCacheCore
+import SynclinePlacementCore
 import SynclinePorts
 import SynclinePrimitives
 import SynclineServices
@@ -14,6 +15,9 @@ final class KeyCounter {
     private var random: SeededRandom
     private var process: SimProcess?
     private var unanswered = 0
+    /// The node that it keeps to, and the one that had to lead when it last went on to another.
+    private var stay: (node: Int, until: WorldTime)?
+    private var followed: NodeID?
 
     init(in world: Simulation, seed: UInt64) {
         self.world = world
@@ -22,10 +26,25 @@ final class KeyCounter {
 
     func begin() {
         guard world.phase == .chaos else { return }
-        process = world.nodes[Int(random.below(UInt64(world.nodes.count)))].process
+        process = world.nodes[nextNode()].process
         guard world.hasFinalLevel else { return world.after(.milliseconds(100)) { [unowned self] in begin() } }
         unanswered = Self.keys.count * Int(Self.waves)
         increment(to: 1)
+    }
+
+    /// The leader has to follow it to its first node, and must not follow it to the second so soon.
+    private func nextNode() -> Int {
+        let any = Int(random.below(UInt64(world.nodes.count)))
+        guard let length = world.swarm.counterStay else { return any }
+        if let stay, world.now < stay.until { return stay.node }
+        if let stay, let map = world.committedMap, let shard = map.keyShard {
+            followed = followed ?? map.node(named: SimNode.name(at: stay.node))?.id
+            expect(map[shard].holders.first == followed, "\(map[shard].holders) prefers the wrong leader")
+            world.probes.hit(.writersFollowed)
+        }
+        let node = stay.map { ($0.node + 1) % world.nodes.count } ?? any
+        stay = (node, world.now + length)
+        return node
     }
 
     private func increment(to count: Int64) {
@@ -59,7 +78,10 @@ final class KeyCounter {
         let removals = Self.keys.map { KeyWrite($0, .remove(condition: .always, wantsOld: false)) }
         ask(random.chance(1, in: 4) ? .removeAll : .writeMany(removals)) { [unowned self] result in
             expect(ServiceResult.cache(result).problem == nil, "the removal answers \(result)")
-            check(finding: [], then: begin)
+            check(finding: []) { [unowned self] in
+                guard let length = world.swarm.counterStay else { return begin() }
+                world.after(length / 64, begin)
+            }
         }
     }
 

@@ -236,6 +236,7 @@ extension Simulation {
         }
         if case .cache(.slot(.take(let piece))) = outcome.envelope.command, piece.number > 0 {
             probes.hit(.rangeInPieces)
+            if piece.hasEdits { probes.hit(.copyChanged) }
         }
         if case .cache(.commit(.redirect)) = outcome.envelope.command { probes.hit(.commitRedirected) }
         if swarm.hasSQSUsers {

@@ -48,19 +48,13 @@ extension Scenario {
             in: ["commands", "commands", "commands-in-pieces", "application", "blocking-pops"]
         ),
         steady("slot-counts", "slots move under counts, scans, flushes and writes that must keep their order") {
-            swarm,
-            random in
-            swarm.faults = []
-            swarm.shards = 2 + Int(random.below(4))
-            swarm.prefersFirstLevel = false
-            swarm.clients = 1
-            swarm.queues.clients = 0
-            swarm.cache.clients = 0
-            swarm.ioThreads = Int(random.below(3))
-            swarm.maxUncommittedBytes = Swarm().maxUncommittedBytes
-            swarm.chaos = .milliseconds(8_000)
-            swarm.hasKeyCounter = true
-            swarm.drawRange(&random)
+            $0.countKeys(for: .milliseconds(8_000), &$1)
+            $0.drawRange(&$1)
+        },
+        steady("writers", "the leader of all keys follows a client to its node, and does not swing") {
+            $0.countKeys(for: .milliseconds(34_000), &$1)
+            $0.firstKeyShards = 0
+            $0.counterStay = .milliseconds(16_000)
         },
     ]
 
@@ -77,6 +71,19 @@ extension Scenario {
 }
 
 extension Swarm {
+    fileprivate mutating func countKeys(for length: Interval, _ random: inout SeededRandom) {
+        faults = []
+        shards = 2 + Int(random.below(4))
+        prefersFirstLevel = false
+        clients = 1
+        queues.clients = 0
+        cache.clients = 0
+        ioThreads = Int(random.below(3))
+        maxUncommittedBytes = Swarm().maxUncommittedBytes
+        chaos = length
+        hasKeyCounter = true
+    }
+
     fileprivate mutating func drawRange(_ random: inout SeededRandom) {
         let keys = 1 << Int(random.below(5))
         range = EntrySize(keys: keys, members: 1 << Int(random.below(8)), bytes: keys << 10)

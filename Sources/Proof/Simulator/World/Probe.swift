@@ -31,7 +31,8 @@ package enum Probe: Int, Sendable, CaseIterable {
     case commitAbandoned, commitOutcomeTold, commitRepeated, commitAmbushed, commitFlushed, commitWithoutRedis
     case commitNeedsUpgrade, redisFetched, convoyShared, convoyRidden, homePeeked, scriptOnLines, shareConfirmed
     case draftAtHome, draftLost, popWaited, popAbandoned, everyCommandServed, doubtResolved, subscriberClosed
-    case tagRemoved, pieceFollowed, slotMoved, rangeInPieces, commitRedirected
+    case tagRemoved, pieceFollowed, slotMoved, rangeInPieces, commitRedirected, writersFollowed
+    case copyChanged
     case principalChanged, principalsRead
 
     case learnerAdded, learnerDropped, jointCommitted, membershipTruncated, outsiderElected, trapSprung

@@ -59,6 +59,8 @@ package struct Swarm: Sendable {
     var hasListWorkers = false
     var hasStoreUser = false
     var hasKeyCounter = false
+    /// The time for which it keeps to one node, or nil if it takes any for each round.
+    var counterStay: Interval?
     /// The number of `ModelClient`s, which is two at most. With any, channels are used too.
     var modelClients = 0
     var modelThinkMax = Interval.milliseconds(100)
