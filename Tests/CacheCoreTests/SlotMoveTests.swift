@@ -318,3 +318,20 @@ struct KeyRoutesTests {
         #expect(routes.slots(seenAt: ShardID(1)) == [1, 2] && routes.slots(seenAt: ShardID(2)) == [2])
     }
 }
+
+@Suite("A move waits for room at the nodes that get more keys")
+struct MoveRoomTests {
+    @Test(
+        "gathering stops short of a full store, and spreading only at one that cannot evict",
+        arguments: [(500, 800, 0, true), (500, 950, 0, false), (990, 950, 0, true), (2_000, 1_000, 1_000, false)]
+    )
+    func room(source: Int, target: Int, kept: Int, expected: Bool) {
+        var census = StoreCensus(holders: [[NodeID(1)], [NodeID(2)], [NodeID(2)]])
+        for (shard, bytes) in [source, target].enumerated() {
+            let report = StoreReport(shard: ShardID(UInt16(shard)), index: 1, bytes: bytes, keptBytes: kept)
+            census.note(report, isOfLeader: true, now: .zero)
+        }
+        #expect(census.hasRoom(forMoveFrom: ShardID(0), to: ShardID(1), limit: 1_000) == expected)
+        #expect(census.hasRoom(forMoveFrom: ShardID(2), to: ShardID(1), limit: 1_000))
+    }
+}

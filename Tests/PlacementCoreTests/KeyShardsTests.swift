@@ -100,6 +100,20 @@ struct KeyShardsTests {
         #expect(Set(shards) == [1, 2, 3])
     }
 
+    @Test("a slot that waits for room does not keep the others from going back")
+    mutating func stuck() {
+        cluster.stuckSlot = 4
+        want(1)
+        cluster.run(20)
+        #expect(shards == [1, 1, 1, 1, 1, 5, 6, 7])
+        want(8)
+        cluster.run(20)
+        #expect(shards == [0, 1, 2, 3, 1, 5, 6, 7])
+        cluster.stuckSlot = nil
+        cluster.run(5)
+        #expect(shards == Array(0..<8))
+    }
+
     @Test("more shards than the cluster has are refused")
     mutating func tooMany() {
         let refusal = want(9)

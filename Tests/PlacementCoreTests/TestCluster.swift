@@ -12,6 +12,7 @@ struct TestCluster {
     var full: [String] = []
     var leased: [String] = []
     var needsRoom = false
+    var stuckSlot: Int?
     var movesEnd = true
     /// The zone that each node reports.
     var zones: [String: Zone] = [:]
@@ -76,7 +77,9 @@ struct TestCluster {
                 report.needsRoom = needsRoom
                 report.zone = zones[node.name]
                 report.cacheWrites = writes[node.name] ?? 0
-                report.slots = map.layout.places.filter(\.isMoving).map { $0.reaching(SlotPlace.end) }
+                report.slots = map.layout.places.filter { $0.isMoving && $0.slot != stuckSlot }.map {
+                    $0.reaching(SlotPlace.end)
+                }
                 for shard in map.shardIDs where movesEnd && !map[shard].isSettled && map[shard].holders[0] == node.id {
                     report.moves.append(MoveReport(shard: shard, version: map[shard].version))
                     report.moves[report.moves.count - 1].isComplete = true

@@ -125,10 +125,16 @@ package struct StoreCensus: Sendable {
     /// The most that any node holds of keys that cannot be evicted.
     package var mostKeptBytes: Int { nodes.reduce(0) { max($0, $1.keptBytes) } }
 
-    /// Whether each node that would get more keys by a move between the two shards is below the limit.
+    /// Whether each node that would get more keys by a move between the two shards has room for them.
+    ///
+    /// A move into the larger shard leaves a tenth free. One into the smaller shard may evict, since a cache that is
+    /// always full could otherwise never spread.
     package func hasRoom(forMoveFrom source: ShardID, to target: ShardID, limit: Int) -> Bool {
-        shards[Int(target.rawValue)].holders.allSatisfy {
-            nodes[$0].keptBytes < limit || shards[Int(source.rawValue)].holders.contains($0)
+        let giver = shards[Int(source.rawValue)]
+        let taker = shards[Int(target.rawValue)]
+        return taker.holders.allSatisfy { node in
+            giver.holders.contains(node) || nodes[node].bytes < limit / 10 * 9
+                || taker.stored.bytes < giver.stored.bytes && nodes[node].keptBytes < limit
         }
     }
 

@@ -36,6 +36,8 @@ package struct ClusterState: Sendable {
         return edit.joined.map { .joined($0, version: edit.map.version) } ?? .done(version: edit.map.version)
     }
 
+    package static let keysCannotMove = "keys move from level 7 on; syncline cluster upgrade shows what that waits for"
+
     package static let notBegun: ClusterAnswer = .refused(
         .upgradeFirst,
         reason: "the cluster is still at level 1; syncline cluster upgrade shows which nodes it waits for"
@@ -236,12 +238,7 @@ private struct MapEdit {
     }
 
     private func check(keyShards count: UInt64) throws(Refusal) {
-        guard map.level >= ClusterMap.pieceLevel else {
-            throw Refusal(
-                .upgradeFirst,
-                "keys move from level 7 on; syncline cluster upgrade shows what that waits for"
-            )
-        }
+        guard map.level >= ClusterMap.pieceLevel else { throw Refusal(.upgradeFirst, ClusterState.keysCannotMove) }
         guard count <= map.shards.count else {
             throw Refusal(.invalid, "the cluster has no more shards than \(map.shards.count)")
         }

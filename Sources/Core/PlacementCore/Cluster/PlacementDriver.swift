@@ -120,8 +120,14 @@ package struct PlacementDriver: Sendable {
         if map.gainsBySpreading, reports.contains(where: \.needsRoom) {
             return .chooseKeyShards(UInt64(map.shards.count))
         }
-        guard map[.moves] > 0, !map.layout.places.contains(where: \.isMoving) else { return nil }
-        return map.movesToBegin.first.map { .placeSlots([$0]) }
+        // A move towards an earlier goal holds up no other, because it may wait for the room that they make.
+        let moving = map.layout.places.filter(\.isMoving)
+        guard map[.moves] > 0, !moving.contains(where: { $0.target == map.wantedShard(of: $0.slot) }) else {
+            return nil
+        }
+        return map.movesToBegin.first { next in !moving.contains { $0.source == next.source } }.map {
+            .placeSlots([$0])
+        }
     }
 
     /// Only the preference changes, so a node that is drained or unhealthy still does not lead.

@@ -34,7 +34,9 @@ extension Request {
         case .cluster(.finishUpgrade) where isLeader():
             let reason = "the system shard's leader has an older program; upgrade it, as syncline cluster upgrade shows"
             return .answer(.cluster(.refused(.upgradeFirst, reason: reason)))
-        case .cluster where isLeader(): return .answer(.cluster(ClusterState.notBegun))
+        case .cluster(let command) where isLeader():
+            let refusal = ClusterAnswer.refused(.upgradeFirst, reason: ClusterState.keysCannotMove)
+            return .answer(.cluster(command.movesKeys ? refusal : ClusterState.notBegun))
         case .cluster: return .notLeader(hint: nil)
         default:
             return .answer(.busy(reason: Response.olderLeader))

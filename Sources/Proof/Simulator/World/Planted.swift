@@ -319,7 +319,13 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "closed-range-served", scenario: "slots", checker: .slots, seeds: 20),
         PlantedBug(name: "closed-while-prepared", scenario: "slot-commits", checker: .slots, seeds: 20),
         PlantedBug(name: "moved-before-repetition", scenario: "slots", checker: .cacheHistory, seeds: 100),
-        PlantedBug(name: "late-readers-answered", scenario: "slot-commits", checker: .commitOrder, seeds: 400),
+        PlantedBug(
+            name: "late-readers-answered",
+            scenario: "slot-commits",
+            checker: .commitOrder,
+            seeds: 400,
+            knownSeed: 292
+        ),
         PlantedBug(name: "copy-misses-changes", scenario: "slot-commits", checker: .slots, seeds: 200),
         PlantedBug(name: "flush-misses-range", scenario: "slot-counts", checker: .commandReplies, seeds: 100),
         PlantedBug(name: "range-counted-twice", scenario: "slot-counts", checker: .commandReplies, seeds: 100),

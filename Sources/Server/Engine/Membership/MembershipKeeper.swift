@@ -4,6 +4,7 @@ import NIOCore
 import Synchronization
 import SynclineCacheCore
 package import SynclinePlacementCore
+import SynclinePorts
 package import SynclinePrimitives
 import SynclineReplica
 import SynclineStorage
@@ -184,9 +185,8 @@ package final class MembershipKeeper {
             loop.map.version, registration, context.configuration.zone
         )
         (report.hasRoom, report.isDone, report.moves) = (hasRoom, isDone, moves)
-        let writes = UInt32(
-            clamping: loop.cache.counts.writes - exchange(&reportedWrites, with: loop.cache.counts.writes)
-        )
+        let total = loop.cache.statistics.writes
+        let writes = UInt32(clamping: total - exchange(&reportedWrites, with: total))
         report.cacheWrites = writes
         reportedMoves = moves
         reportedSlots = loop.cache.newsOfSlots
