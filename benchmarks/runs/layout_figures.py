@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Prints what a job costs on three nodes with the default settings, when its workers use the node that Sentinel names."""
+"""Prints what a job costs on three nodes with the default settings, when its workers use Sentinel's node."""
 
 import argparse
 import contextlib
