@@ -11,7 +11,8 @@ from support.growth import begun
 
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster(3, flags=["--shards", 4, "--cache-namespaces", "local:=local,volatile:=volatile"]) as cluster:
+    with Cluster(3, flags=["--shards", 4, "--key-shards", 4,
+                           "--cache-namespaces", "local:=local,volatile:=volatile"]) as cluster:
         cluster[1].flags += ["--io-threads", 2]
         cluster[2].flags += ["--io-threads", 1, "--loops", 2]
         cluster.use_admin_token()

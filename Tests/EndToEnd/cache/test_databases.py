@@ -31,8 +31,8 @@ SET a 0|MULTI|EVAL "redis.call('SELECT', 1) return redis.call('SET', 'a', 1)" 0|
 
 @pytest.fixture(scope="module")
 def shared():
-    with Cluster(3, flags=["--shards", 4, "--cache-namespaces", "v:=volatile", "--cache-flush-ms", 600_000,
-                           "--request-timeout-ms", 20_000]) as cluster:
+    with Cluster(3, flags=["--shards", 4, "--key-shards", 4, "--cache-namespaces", "v:=volatile",
+                           "--cache-flush-ms", 600_000, "--request-timeout-ms", 20_000]) as cluster:
         cluster.start()
         begun(cluster)
         yield cluster

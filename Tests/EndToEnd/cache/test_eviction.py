@@ -17,7 +17,7 @@ from support.growth import begun
 POLICY = "allkeys-lru,lock:=noeviction,lock:soft:=allkeys-lru,session:=volatile-lru,soon:=volatile-ttl"
 # With a key of 16 bytes and 48 more, a value counts as 1 KiB. The store has room for ROOM of them.
 VALUE, ROOM = "v" * 960, 1024
-FLAGS = ["--shards", 2, "--cache-store-bytes", "1MiB", "--snapshot-log-bytes", "1MiB",
+FLAGS = ["--shards", 2, "--key-shards", 2, "--cache-store-bytes", "1MiB", "--snapshot-log-bytes", "1MiB",
          "--request-timeout-ms", 20_000]
 OOM = "OOM command not allowed", "cache-store-bytes", "cache-store-policy"
 

@@ -12,7 +12,8 @@ from support.small_disk import fill, small_disk
 
 @pytest.mark.needs("mounts")
 def test_a_full_disk_refuses_a_transaction_whole_and_holds_no_key():
-    with small_disk() as disk, Cluster(1, flags=["--shards", 4, "--wal-segment-bytes", "1MiB"]) as cluster:
+    flags = ["--shards", 4, "--key-shards", 4, "--wal-segment-bytes", "1MiB"]
+    with small_disk() as disk, Cluster(1, flags=flags) as cluster:
         node, filler = cluster[0], f"{disk}/filler"
         node.data = f"{disk}/data"
         node.start()

@@ -17,6 +17,7 @@ from support.growth import begun
 
 KEYS = 6_000
 # Each round counts once in every key, and replaces a list that spans several pieces.
+LAST_ROUNDS = 50
 ROUND = f"""local round = redis.call('INCR', 'round')
 for key = 1, {KEYS} do redis.call('INCR', 'count:' .. key) end
 redis.call('DEL', 'list')
@@ -31,7 +32,8 @@ return tonumber(round)"""
 
 @contextlib.contextmanager
 def running(nodes, shards, *flags):
-    with Cluster(nodes, flags=["--shards", shards, "--snapshot-log-bytes", "4MiB", *flags]) as cluster:
+    layout = ["--shards", shards, "--key-shards", shards]
+    with Cluster(nodes, flags=[*layout, "--snapshot-log-bytes", "4MiB", *flags]) as cluster:
         cluster.start()
         begun(cluster)
         settled(cluster)
@@ -86,12 +88,15 @@ def test_large_transactions_are_whole_after_kills_and_in_a_backup(shards, tmp_pa
             await_pieces()
             backup(cluster[0], tmp_path / "backup")
         assert all(answer.startswith((*PASSING, "UNKNOWN")) for answer in answers if answer not in done()), answers
-        cluster[0].resp().send("EVAL", ROUND, 0)
+        # One round may begin and end between two publications of the metrics.
+        last = cluster[0].resp()
+        for _ in range(LAST_ROUNDS):
+            last.send("EVAL", ROUND, 0)
         await_pieces()
         for node in cluster:
             node.kill()
         cluster.start()
-        assert done()[-1] <= audited_round(cluster[1]) <= len(answers) + 1
+        assert done()[-1] <= audited_round(cluster[1]) <= len(answers) + LAST_ROUNDS
     with Cluster(1, flags=["--shards", shards]) as restored:
         restore(restored, tmp_path / "backup")
         assert audited_round(restored[0]) >= saved
