@@ -125,7 +125,7 @@ package struct PlantedBug: Sendable {
             scenario: "membership",
             checker: .liveness,
             seeds: 300,
-            knownSeed: 190
+            knownSeed: 137
         ),
         PlantedBug(name: "older-goal-obeyed", scenario: "membership", checker: .map, seeds: 300, knownSeed: 189),
         PlantedBug(name: "deleted-before-settled", scenario: "membership", checker: .copies, seeds: 60),
@@ -145,8 +145,8 @@ package struct PlantedBug: Sendable {
             scenario: "commits",
             checker: .commitAtomicity,
             seeds: 20,
-            knownSeed: 6,
-            others: [.commitOrder]
+            knownSeed: 7,
+            others: [.commitOrder, .exactlyOnce]
         ),
         PlantedBug(
             name: "decided-by-some",
@@ -317,7 +317,14 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "fence-left-behind", scenario: "slot-commands", checker: .slots, seeds: 40),
         PlantedBug(name: "lines-outlive-move", scenario: "slots", checker: .cacheLines, seeds: 20),
         PlantedBug(name: "closed-range-served", scenario: "slots", checker: .slots, seeds: 20),
-        PlantedBug(name: "closed-while-prepared", scenario: "slot-commits", checker: .slots, seeds: 20),
+        PlantedBug(
+            name: "closed-while-prepared",
+            scenario: "slot-commits",
+            checker: .slots,
+            seeds: 20,
+            knownSeed: 2,
+            others: [.commitAtomicity]
+        ),
         PlantedBug(name: "moved-before-repetition", scenario: "slots", checker: .cacheHistory, seeds: 100),
         PlantedBug(
             name: "late-readers-answered",
