@@ -77,7 +77,10 @@ extension PlacementDriver {
         stamp: UInt64,
         _ now: Instant
     ) -> [ClusterCommand] {
-        var incoming = map.shards.flatMap(\.arriving)
+        // A shard cannot settle while it waits for a dead node, and two such shards would wait for each other's turns.
+        var incoming = map.shards.map(\.arriving).filter { !$0.contains { map.node($0)?.state == .down } }.flatMap(
+            \.self
+        )
         var outgoing = map.shards.flatMap(\.leaving)
         var commands: [ClusterCommand] = []
         let ranked = changed.map { (urgency: urgency(map.shards[$0], wanted[$0], map, now), shard: $0) }

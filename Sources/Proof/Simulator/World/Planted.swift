@@ -125,7 +125,7 @@ package struct PlantedBug: Sendable {
             scenario: "membership",
             checker: .liveness,
             seeds: 300,
-            knownSeed: 137
+            knownSeed: 947
         ),
         PlantedBug(name: "older-goal-obeyed", scenario: "membership", checker: .map, seeds: 300, knownSeed: 189),
         PlantedBug(name: "deleted-before-settled", scenario: "membership", checker: .copies, seeds: 60),
