@@ -16,8 +16,8 @@ from support.data_types import contents, fill_collections
 from support.growth import begun
 
 KEYS = 6_000
-# Each round counts once in every key, and replaces a list that spans several pieces.
 LAST_ROUNDS = 50
+# Each round counts once in every key, and replaces a list that spans several pieces.
 ROUND = f"""local round = redis.call('INCR', 'round')
 for key = 1, {KEYS} do redis.call('INCR', 'count:' .. key) end
 redis.call('DEL', 'list')
