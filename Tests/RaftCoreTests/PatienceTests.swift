@@ -78,6 +78,22 @@ struct PatienceTests {
         #expect(solo.raft.role == .follower)
     }
 
+    @Test("A leader that was held up itself asks its followers before it steps down", arguments: [true, false])
+    func heldLeader(isAnswered: Bool) {
+        var solo = Solo()
+        solo.lead()
+        _ = solo.step(.peerConnected(NodeID(2)))
+        solo.advance(3_000)
+        _ = solo.step(.tick)
+        #expect(solo.raft.role == .leader)
+        let reply = HeartbeatReply(term: solo.raft.term, round: solo.raft.reads.round)
+        if isAnswered { _ = solo.receive(2, .heartbeatReply(reply)) }
+        // Being held up again does not prolong the same silence.
+        solo.advance(1_000)
+        _ = solo.step(.tick)
+        #expect(solo.raft.role == (isAnswered ? .leader : .follower))
+    }
+
     /// Leads, has a goal and both connections, and has just sent a heartbeat at a multiple of 200 ms.
     private func idleLeader(hasGoal: Bool = true, leaseReads: Bool = false) -> Solo {
         var solo = Solo { ($0.leaseReads, $0.preferredLeader) = (leaseReads, NodeID(1)) }

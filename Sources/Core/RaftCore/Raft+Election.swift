@@ -251,6 +251,9 @@ extension Raft {
                 ?? (id == own ? now + short : .zero)
         }
         guard now > end else { return }
+        // A leader that was held up itself, as by a sync, has asked nobody. It is excused once for each silence.
+        if now > heartbeatDue + short, excuse.silence != end { excuse = (silence: end, until: now + short) }
+        guard now > excuse.until else { return }
         becomeFollower(term: term, leader: nil, now, &effects)
     }
 }

@@ -82,6 +82,8 @@ package struct Raft: Sendable {
     var nextHeartbeat = Instant.zero
     /// The next heartbeat waits until then for as long as the leader `isIdle`.
     var nextIdleHeartbeat = Instant.zero
+    /// The last deadline for a quorum's answer that has passed while the leader was held up, and its extension.
+    var excuse = (silence: Instant.zero, until: Instant.zero)
     var reads = ReadQueue()
     var handover = Handover()
     package private(set) var reluctance = Reluctance.willing
