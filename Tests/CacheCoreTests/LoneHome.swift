@@ -16,6 +16,7 @@ struct LoneHome {
     var maxBytes = Int.max
     var room = StoreRoom()
     var hasPeers = false
+    private(set) var lastNotice: CacheNotice?
     private(set) var calls: UInt64 = 0
 
     var context: HomeContext {
@@ -37,18 +38,21 @@ struct LoneHome {
         lead()
     }
 
-    mutating func lead() {
-        let view = CacheView(version: 1, members: [Self.member])
+    mutating func lead(beside others: [CacheMember] = []) {
+        let view = CacheView(version: 1 + UInt64(others.count), members: [Self.member] + others)
         home.lead(term: home.epoch.term + 1)
         step { $0.membership(view, own: Self.member, leaseEnd: .distantFuture, now: $1.now, into: &$2) }
         step { $0.confirmed($0.ticket, $1, into: &$2) }
-        step { $0.receive(Self.member, .synchronised(view: view, policies: $1.store.policies.digest), $1, into: &$2) }
+        for member in view.members {
+            step { $0.receive(member, .synchronised(view: view, policies: $1.store.policies.digest), $1, into: &$2) }
+        }
     }
 
     mutating func step(_ body: (inout CacheHome, HomeContext, inout HomeEffects) -> Void) {
         var effects = HomeEffects()
         body(&home, context, &effects)
         home.proposeGathered(into: &effects)
+        lastNotice = effects.send.last?.notice ?? lastNotice
         for proposal in effects.proposals {
             index += 1
             if !isLogFull { unapplied.append((index, proposal.command)) }

@@ -154,8 +154,9 @@ extension CacheHome {
         var isFirst: Bool
     }
 
-    /// Whether the write is the second in a row by its node, which makes that the owner.
-    func earnsLine(_ writer: HomeWriter, _ key: CacheKey) -> Bool {
+    /// Whether the write is the second in a row by its node, which makes that the owner. It is mutating only so
+    /// that the home is not copied.
+    mutating func earnsLine(_ writer: HomeWriter, _ key: CacheKey) -> Bool {
         guard !writer.hasCollections, let age = history.age(ofWrite: key.hash, by: writer.from.node, at: nextGid) else {
             return false
         }
@@ -181,7 +182,8 @@ extension CacheHome {
         let isKnown = writer.isPlainSet && outcome.answer == .done
         var grant = LineGrant(gid: takeGid(), state: .invalid)
         var data: LineData?
-        if isOwner, isLatest, current?.collection == nil, isKnown || current != nil {
+        let canHaveValue = isKnown || current != nil && isWorthSending(key, to: writer, line, context)
+        if isOwner, isLatest, current?.collection == nil, canHaveValue {
             let wasSilent = line.isExclusive && line.isSilent && held
             // What owners write without the log is numbered after the version they begin with, so that one has to be
             // theirs alone. It is if this entry made it: nobody can have written on it before.
@@ -203,6 +205,18 @@ extension CacheHome {
         effects.send.append(
             (writer.from, .written(key, number: number, grant, answer, version, earlier: earlier, data: data))
         )
+    }
+
+    /// A line would cost a long value its way to the writer after each `EXPIRE` or `SETBIT`. A miss costs less, since
+    /// the writer's own replica has the value. One that writes without the log needs the line all the same.
+    private func isWorthSending(
+        _ key: CacheKey,
+        to writer: HomeWriter,
+        _ line: borrowing DirectoryLine,
+        _ context: HomeContext
+    ) -> Bool {
+        guard writer.isLogged, !line.isSilent, writer.from != own else { return true }
+        return context.store.versionOfString(key, fromBytes: configuration.longValueBytes) == nil
     }
 
     /// The request table has its answer: the first one was lost on the way. Nothing is granted with it.

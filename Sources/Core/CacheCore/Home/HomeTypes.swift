@@ -83,6 +83,8 @@ package struct HomeConfiguration: Sendable {
     /// The most grants and answers between two writes in a row that make their node the owner, if the second is
     /// logged. Owning saves such a writer one miss at most, and costs the next writer a recall.
     package var ownershipWindow: UInt32 = 256
+    /// From this size on, a node takes a value from its own replica rather than from the home.
+    package var longValueBytes = 2 << 10
     /// A notice that wants an answer is sent again after this.
     package var resendInterval = Interval.milliseconds(250)
     /// Who owes an answer for so long is reported (a link that works one way).

@@ -92,7 +92,10 @@ extension Simulation {
         replica.cacheLease = swarm.cache.lease
         if let bytes = swarm.cache.storeBytes { replica.maxCacheBytes = bytes }
         replica.home.shardCount = swarm.shards
-        if let range = swarm.range { replica.home.range = range }
+        if let range = swarm.range {
+            replica.home.range = range
+            replica.home.longValueBytes = 0
+        }
         replica.home.movePause = swarm.movePause
         replica.home.connectedPatience = swarm.patience
         if let transactions = swarm.transactions {
@@ -123,7 +126,6 @@ extension Simulation {
         cache.countedLease = swarm.cache.keeper
         cache.renewalInterval = swarm.cache.renewal
         cache.journalSegmentBytes = 2 << 10
-        if swarm.range != nil { cache.longValueBytes = 0 }
         cache.requestor.policy = swarm.cache.policy
         cache.requestor.resendInterval = swarm.cache.resendInterval
         cache.requestor.flushInterval = swarm.cache.flushInterval

@@ -149,7 +149,7 @@ package final class LoopCache {
 
     private func naming(_ request: HomeRequest, _ shard: ShardID, for home: NodeID) -> HomeRequest {
         guard case .read = request, loop.peerVersions.supports(.storedReads, at: home) else { return request }
-        let least = loop.context.configuration.cache.longValueBytes
+        let least = loop.context.configuration.replica.home.longValueBytes
         return loop.trusted(shard)?.replica.state.cache.store.naming(request, fromBytes: least) ?? request
     }
 

@@ -25,8 +25,6 @@ package struct EngineConfiguration: Sendable {
         package var renewalInterval = LeaseKeeper.interval
         /// The model of each loop's coordinator, which gets its origin and the number of shards.
         package var transactions = TransactionConfiguration(origin: 0, shardCount: 1)
-        /// From this size on, a miss takes the value from the node's own replica if that has it.
-        package var longValueBytes = 2 << 10
         package var journalSegmentBytes = JournalSettings.usualSegmentBytes
     }
 
