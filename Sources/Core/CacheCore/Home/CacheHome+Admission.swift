@@ -81,7 +81,7 @@ extension CacheHome {
     package mutating func admittedBytes() -> Int { admitted.total }
     package mutating func waitsForRoom() -> Bool { !roomWaiters.isEmpty }
 
-    func judge(_ payload: WritePayload, _ key: CacheKey, _ current: CacheCurrent, _ context: HomeContext)
+    mutating func judge(_ payload: WritePayload, _ key: CacheKey, _ current: CacheCurrent, _ context: HomeContext)
         -> (admission: Admission, demand: StoreDemand)
     {
         var demand = StoreDemand()
@@ -101,7 +101,11 @@ extension CacheHome {
 
     /// Before a refusal it looks for the members that the steps only overwrite, which takes a search for each.
     @inline(__always)
-    func judge(_ demand: inout StoreDemand, of steps: @autoclosure () -> [TransactionStep], _ context: HomeContext)
+    mutating func judge(
+        _ demand: inout StoreDemand,
+        of steps: @autoclosure () -> [TransactionStep],
+        _ context: HomeContext
+    )
         -> Admission
     {
         let admission = judge(demand, context)
@@ -129,7 +133,8 @@ extension CacheHome {
         return demand
     }
 
-    func judge(_ demand: StoreDemand, _ context: HomeContext) -> Admission {
+    /// It is mutating only so that the home is not copied.
+    mutating func judge(_ demand: StoreDemand, _ context: HomeContext) -> Admission {
         if context.store.isWrittenBack {
             // One alone passes, or a large value could never be written where the bound is small.
             let dirty = context.store.dirtyBytes

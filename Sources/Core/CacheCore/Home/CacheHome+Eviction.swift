@@ -17,7 +17,7 @@ extension CacheHome {
     }
 
     /// Returns what the shard's fullest node holds, and the part of it that eviction will not make room for.
-    func load(_ context: HomeContext, limit: Int) -> (bytes: Int, keptBytes: Int) {
+    mutating func load(_ context: HomeContext, limit: Int) -> (bytes: Int, keptBytes: Int) {
         let bytes = context.store.countedBytes - evictor.pendingBytes + context.room.bytes
         // Nobody counts the keys that all policies give up, so they are trusted for as long as eviction keeps up.
         guard mayEvict(context), agreement.otherPolicies.isEmpty && !isUnheard(context) || bytes - limit <= limit / 4

@@ -103,7 +103,7 @@ extension CacheHome {
         }
     }
 
-    private func becomesOwner(_ writer: HomeWriter, _ place: Slot) -> Bool {
+    private mutating func becomesOwner(_ writer: HomeWriter, _ place: Slot) -> Bool {
         (directory[place].pipelined.isEmpty || leavesOut(.ownWhilePipelined)) && earnsLine(writer, directory.key(place))
     }
 
@@ -141,7 +141,7 @@ extension CacheHome {
 
     /// Returns nil unless the write can go into the log with nothing added. One that would not change the applied value
     /// cannot, since it can most likely be answered without the log once the pipelined writes are applied.
-    private func demandAsItIs(_ write: CacheWrite, _ key: CacheKey, _ context: HomeContext) -> StoreDemand? {
+    private mutating func demandAsItIs(_ write: CacheWrite, _ key: CacheKey, _ context: HomeContext) -> StoreDemand? {
         let payload = write.payload
         guard payload.data == nil, payload.token == 0 else { return nil }
         var current = context.store.absent

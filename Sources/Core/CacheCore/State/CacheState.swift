@@ -185,11 +185,13 @@ package struct CacheState: Sendable {
                 expiresAt: set.lifetime == 0 ? 0 : stamp &+ UInt64(set.lifetime),
                 isDirty: store.isWrittenBack
             )
-            if store.hasCollections, store.hasCollection(key, hash: entry.hash) {
+            var found = store.locate(entry)
+            if store.hasCollection(at: found) {
                 leaveCollection(CacheKey([UInt8](key)), for: .remove, &effects)
+                found = store.locate(entry)
             }
             let expiring = store.expiringCount
-            guard store.put(entry) else { return }
+            guard store.put(entry, at: found) else { return }
             report(CacheKey([UInt8](key)), expiresAt: entry.expiresAt, expiringBefore: expiring, &effects)
         }
         return .setsDone(skipped: skipped)

@@ -68,7 +68,7 @@ package struct CacheStore: Sendable {
 
     // MARK: Looking
 
-    private typealias Found = (table: Int, place: StoreTable.Place)
+    typealias Found = (table: Int, place: StoreTable.Place)
 
     private func find(_ key: CacheKey, _ hash: UInt64) -> Found? {
         let table = key.database.number
@@ -108,10 +108,8 @@ package struct CacheStore: Sendable {
         }
     }
 
-    func hasCollection(_ key: UnsafeRawBufferPointer, hash: UInt64) -> Bool {
-        let table = CacheDatabase(markOf: key)?.number ?? 0
-        guard table < tables.count, case let place = tables[table].find(key, hash), place.isFound else { return false }
-        return look(at: (table, place)) { $0.isCollection }
+    @inline(__always) func hasCollection(at found: Found) -> Bool {
+        found.place.isFound && look(at: found) { $0.isCollection }
     }
 
     func versionOfString(_ key: CacheKey, fromBytes least: Int) -> CacheVersion? {
@@ -176,17 +174,26 @@ package struct CacheStore: Sendable {
                     isDirty: entry.isDirty,
                     type: KeyType(entry.collection?.type)
                 )
-                return put(borrowed, sharing: entry.value, collection: entry.collection)
+                return put(borrowed, at: locate(borrowed), sharing: entry.value, collection: entry.collection)
             }
         }
     }
 
-    /// - Parameter array: The value's own array, if it has one, which spares a long value its copy.
-    mutating func put(_ entry: BorrowedEntry, sharing array: [UInt8]? = nil, collection: CacheCollection? = nil) -> Bool
-    {
+    /// Returns where the entry stands or would stand, until the store's next change.
+    @inline(__always) mutating func locate(_ entry: BorrowedEntry) -> Found {
         let table = CacheDatabase(markOf: entry.key)?.number ?? 0
         while tables.count <= table { tables.append(.empty) }
-        let place = tables[table].find(entry.key, entry.hash)
+        return (table, tables[table].find(entry.key, entry.hash))
+    }
+
+    /// - Parameter array: The value's own array, if it has one, which spares a long value its copy.
+    mutating func put(
+        _ entry: BorrowedEntry,
+        at found: Found,
+        sharing array: [UInt8]? = nil,
+        collection: CacheCollection? = nil
+    ) -> Bool {
+        let (table, place) = found
         if place.isFound {
             guard look(at: (table, place), { $0.version < entry.version }) else { return false }
             account((table, place), -1)
