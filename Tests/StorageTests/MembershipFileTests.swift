@@ -55,6 +55,20 @@ import Testing
         #expect(again.storedMap == map(version: 5) && again.identity.shardCount == 4 && again.identity.restoreID == nil)
     }
 
+    @Test("a program cannot open a directory of a later feature level") func laterLevel() throws {
+        do {
+            let opened = try directory.open()
+            for (level, format) in [(3, 1), (6, 2), (7, 3), (ClusterMap.newestLevel + 1, UInt8(3))] {
+                var later = map(version: level)
+                later.level = level
+                try opened.store(later)
+                #expect(try directory.bytes(of: directory.data + "/map")[8] == format)
+            }
+        }
+        let error = #expect(throws: StorageError.self) { try directory.open() }
+        #expect("\(try #require(error))".contains("feature level"))
+    }
+
     @Test("the next start repairs a crash between the first map and the identity") func mapFirst() throws {
         do {
             let opened = try directory.open()

@@ -7,7 +7,7 @@ import SynclinePrimitives
 /// A node that holds no replica of the system shard has no log to read the cluster map from, so every node keeps it in
 /// a file. The map is always written before the identity that needs it, so a crash never leaves such an identity alone.
 extension DataDirectory {
-    private static let mapFormat = ChecksummedFile(magic: "SYNCCMAP", version: 2, name: "a cluster map")
+    private static let mapFormat = ChecksummedFile(magic: "SYNCCMAP", version: 3, name: "a cluster map")
 
     /// The map on disk, or nil at feature level 1.
     package var storedMap: ClusterMap? { currentMap.withLock { $0 } }
@@ -43,6 +43,10 @@ extension DataDirectory {
         guard map != nil || identity.member == nil else {
             throw .damagedIdentity(path: path + "/map", reason: "it is missing")
         }
+        if let level = map?.level, level > ClusterMap.newestLevel {
+            let detail = "it is at feature level \(level); this server knows up to \(ClusterMap.newestLevel)"
+            throw .newerFormat(path: path + "/map", detail: detail)
+        }
         return map
     }
 
@@ -59,8 +63,9 @@ extension DataDirectory {
     }
 
     private static func write(_ map: ClusterMap, in path: String, _ files: FileSystem) throws(StorageError) {
-        // Programs of level 3 do not look at a map's level, so the file's version keeps them out.
-        let bytes = mapFormat.encode(as: map.level < ClusterMap.zoneLevel ? 1 : nil) { $0.put(map) }
+        // Programs below level 7 do not look at a map's level, so the file's version keeps them out.
+        let version = 1 + [ClusterMap.zoneLevel, ClusterMap.pieceLevel].count { map.level >= $0 }
+        let bytes = mapFormat.encode(as: UInt32(version)) { $0.put(map) }
         try io { () throws(FileFailure) in try files.replaceFile(path + "/map", with: bytes) }
     }
 }
