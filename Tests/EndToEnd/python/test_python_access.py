@@ -66,6 +66,13 @@ def test_a_worker_follows_its_function_to_the_next_token_and_ends_without_one(cl
         worker.join()
 
 
+def test_the_password_of_a_url_is_the_token_unless_one_is_given(cluster, connect, monkeypatch):
+    monkeypatch.setenv("SYNCLINE_AUTH_TOKEN", SECRET)
+    encoded = "".join(f"%{byte:02x}" for byte in cluster.token.encode())
+    for login, token in (f":{cluster.token}", None), (f"default:{encoded}", None), (f":{SECRET}", cluster.token):
+        assert connect(f"rediss://{login}@{cluster[0].endpoint}/0", ca=cluster.ca, token=token).call("PING") == b"PONG"
+
+
 def test_a_node_that_refuses_access_is_left(cluster, connect):
     client = connect(cluster[1], cluster[2], token=cluster.token)
     with pytest.raises(AccessError, match="TLS"):
@@ -89,7 +96,9 @@ def test_a_token_in_the_wrong_place_or_in_an_answer_is_not_shown(cluster, connec
     echo = Relay(cluster[2])
     echo.spoiled[b"HELLO"] = f"-WRONGPASS {SECRET}\r\n".encode()
     monkeypatch.setenv("SYNCLINE_AUTH_TOKEN_FILE", SECRET)
-    for attempt in (lambda: connect(f"redis://:{SECRET}@{echo.endpoint}"), lambda: connect(echo).call("PING"),
+    for attempt in (lambda: connect(f"redis://{SECRET}@{echo.endpoint}"), lambda: connect(echo).call("PING"),
+                    lambda: connect(f"redis://:{SECRET}@{echo.endpoint}").call("PING"),
+                    lambda: connect(f"redis://:{SECRET}@{echo.endpoint}", f"redis://:other@{echo.endpoint}"),
                     lambda: connect(echo, token=SECRET).call("PING")):
         with pytest.raises((ValueError, AccessError)) as failure:
             attempt()

@@ -5,7 +5,7 @@ import asyncio
 import pickle
 import threading
 import time
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 
 import pytest
 from syncline import LeaseLost, Refused, Reject
@@ -35,6 +35,15 @@ def test_every_option_of_a_publish_takes_effect(client, name):
         reaches(client, name, acked_total=1, delayed=2, ready=0)
     assert [(each.id, each.body, each.key, each.priority, each.headers) for each in seen] == [
         (first, body, "k", 9, {"é": b"\0"})]
+
+
+def test_a_datetime_says_when_a_message_is_due(client, name):
+    queue, due = client.queue(name), datetime.now(timezone(timedelta(hours=5))) + timedelta(hours=1)
+    ids = [queue.publish("", delay=datetime.now() - timedelta(days=1))]
+    queue.nack(*queue.receive(), delay=due)
+    ids += queue.publish("", delay=due), queue.publish("", at=due), queue.publish("", at=due.astimezone())
+    for each in ids:
+        assert client.call("QUEUE.GET", name, each)["due_at"] / 1_000 == pytest.approx(due.timestamp(), abs=DEADLINE)
 
 
 def test_many_publishes_at_once_share_few_connections(connect, relay, name, beside):

@@ -2,7 +2,9 @@
 """The methods of queues, for threads and tasks."""
 
 import inspect
+import time
 from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime
 from typing import Any, Literal
 
 from ._base import BaseClient
@@ -26,6 +28,11 @@ def is_handler(handler: object) -> bool:
 
 def lease_milliseconds(lease: Span) -> int:
     return milliseconds(arguments.seconds("lease", lease, 0.001, 43_200))
+
+
+def delay_milliseconds(delay: Span | datetime) -> int:
+    span = max(delay.timestamp() - time.time(), 0) if isinstance(delay, datetime) else delay
+    return milliseconds(arguments.seconds("delay", span, 0, YEAR))
 
 
 class BaseQueue:
@@ -59,18 +66,19 @@ class BaseQueue:
         """Returns the fields of QUEUE.STATS, such as `ready`, `in_flight`, `delayed` and `dead`."""
         return await self._client._cluster().queues.read(["QUEUE.STATS", self.name], record)
 
-    async def _publish(self, body: str | bytes, *, key: str = "", delay: Span = 0, at: float | None = None,
-                       priority: int = 0, ttl: Span = 0, tenant: str = "", id: str = "",
-                       headers: Mapping[str, str | bytes] | None = None, lock: BaseGrant | None = None,
+    async def _publish(self, body: str | bytes, *, key: str = "", delay: Span | datetime = 0,
+                       at: float | datetime | None = None, priority: int = 0, ttl: Span = 0, tenant: str = "",
+                       id: str = "", headers: Mapping[str, str | bytes] | None = None, lock: BaseGrant | None = None,
                        producer: str | None = None, sequence: int | None = None, declare: bool = True) -> str:
         """Stores a message once, however often it has to be sent, and returns its id.
 
         The options are those of QUEUE.PUBLISH in seconds, and `at` counts from 1970. `producer` and `sequence` replace
         the client's own numbers, for a program that repeats a publish after its restart.
         """
+        at = at.timestamp() if isinstance(at, datetime) else at
         options: dict[str, str | int] = {
             "KEY": arguments.text("key", key, least=0),
-            "DELAY": milliseconds(arguments.seconds("delay", delay, 0, YEAR)),
+            "DELAY": delay_milliseconds(delay),
             "AT": 0 if at is None else milliseconds(arguments.seconds("at", at, 0, 2 ** 40)),
             "PRIORITY": arguments.integer("priority", priority, 0, 9),
             "TTL": milliseconds(arguments.seconds("ttl", ttl, 0, YEAR)),
@@ -136,10 +144,9 @@ class BaseQueue:
         """Removes a message. Like the next three methods, it raises `LeaseLost` if the delivery has ended."""
         await self._settle("QUEUE.ACK", message)
 
-    async def _nack(self, message: Message, delay: Span = 0, reason: str = "") -> None:
+    async def _nack(self, message: Message, delay: Span | datetime = 0, reason: str = "") -> None:
         """Counts a failed attempt, and lets the message come again after `delay`."""
-        await self._settle("QUEUE.NACK", message, "DELAY", milliseconds(arguments.seconds("delay", delay, 0, YEAR)),
-                           *reason_words(str(reason)))
+        await self._settle("QUEUE.NACK", message, "DELAY", delay_milliseconds(delay), *reason_words(str(reason)))
 
     async def _reject(self, message: Message, reason: str = "") -> None:
         """Makes a message a dead letter."""

@@ -8,7 +8,7 @@ import ssl
 import weakref
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 
 from .._io.names import Address
 from . import arguments
@@ -28,16 +28,17 @@ def read_text(path: File) -> str:
     return data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
 
 
-def parse_address(text: str) -> Address:
+def parse_address(text: str) -> tuple[Address, str]:
+    """Returns the address and its password. A token tells who its owner is, so the user's name is not needed."""
     try:
         url = urlsplit(text if "://" in text else f"redis://{text}")
-        is_plain = url.path in ("", "/", "/0") and not set(text) & set("@?# ,")
+        is_plain = url.path in ("", "/", "/0") and not set(text) & set("?# ,") and (url.password or "@" not in text)
         if url.scheme in ("redis", "rediss") and url.hostname and is_plain and url.port != 0:
-            return Address(url.hostname.encode("idna").decode(), url.port or 7700)
+            return Address(url.hostname.encode("idna").decode(), url.port or 7700), unquote(url.password or "")
     except ValueError:
         pass
     # The text is not shown, because it may hold a token.
-    raise ValueError("An address must be HOST:PORT, redis://HOST:PORT or rediss://HOST:PORT, without a password.")
+    raise ValueError("An address must be HOST:PORT, or a URL such as redis://HOST:PORT or rediss://:TOKEN@HOST:PORT.")
 
 
 def is_tls_on() -> bool:
@@ -72,7 +73,8 @@ class Settings:
             addresses = variable("ENDPOINTS") or "127.0.0.1:7700"
         given = addresses.replace(",", " ").split() if isinstance(addresses, str) else addresses
         texts = [arguments.text("An address", each).strip() for each in given]
-        self.addresses = list(dict.fromkeys(map(parse_address, texts)))
+        parsed = list(map(parse_address, texts))
+        self.addresses = list(dict.fromkeys(address for address, _ in parsed))
         if not self.addresses:
             raise ValueError("addresses must name at least one node.")
         self.timeout = arguments.seconds("timeout", timeout, 0.1, 120)
@@ -90,7 +92,10 @@ class Settings:
 
         if token is not None and not callable(token):
             arguments.text("token", token, 4_096)
-        self._token, self._token_file = token or variable("AUTH_TOKEN"), variable("AUTH_TOKEN_FILE")
+        if len(passwords := {password for _, password in parsed if password}) > 1:
+            raise ValueError("The addresses must not have different passwords.")
+        self._token = token or next(iter(passwords), variable("AUTH_TOKEN"))
+        self._token_file = variable("AUTH_TOKEN_FILE")
 
     def detached(self) -> "Settings":
         """Returns a copy that does not keep the token's function alive, which may refer to the client."""
