@@ -64,6 +64,36 @@ def test_threads_that_share_a_lock_exclude_each_other_and_release_only_their_own
     assert len({each.result(DEADLINE) for each in [beside(token_of, lock) for _ in range(20)]}) == 20
 
 
+def test_a_lock_ends_with_the_thread_or_task_that_could_release_it(cluster, threaded, name, caplog):
+    async def acquire(lock, then):
+        # This awaits the call in another task, which ends first.
+        assert await asyncio.ensure_future(lock.acquire())
+        await then()
+
+    async def stop():
+        loop.stop()
+        await loop.create_future()
+
+    client, loop, seen = syncline.asyncio.Client(cluster[0].endpoint), asyncio.new_event_loop(), []
+    with threaded.session(600) as session, contextlib.closing(asyncio.new_event_loop()) as other:
+        kept = threaded.lock(f"{name}-kept")
+        kept.acquire()
+        for lock in threaded.lock(f"{name}-1", ttl=600), session.lock(f"{name}-2", on_change=seen.append):
+            thread = threading.Thread(target=lock.acquire)
+            thread.start()
+            thread.join()
+        tasks = [other.create_task(acquire(client.lock(f"{name}-3", ttl=600), lambda: asyncio.sleep(0))),
+                 loop.create_task(acquire(client.lock(f"{name}-4", ttl=600), stop))]
+        other.run_until_complete(tasks[0])
+        loop.run_forever()
+        eventually("three are free", lambda: all(is_free(cluster[0], f"{name}-{each}") for each in "123"))
+        assert not is_free(cluster[0], f"{name}-4")
+        loop.close()
+        eventually("the last is free", lambda: is_free(cluster[0], f"{name}-4"))
+        kept.release()
+    assert seen == [syncline.State.LOST] and caplog.text.count("that acquired it has ended") == 4
+
+
 BY_HAND = """
 import asyncio, sys, syncline, syncline.asyncio
 client, name, tokens = syncline.asyncio.Client(sys.argv[1]), sys.argv[2], []

@@ -20,8 +20,14 @@ from ._core.session import Claim, OpenSession
 from ._io.waits import T, now
 
 THREAD = threading.local()
+# A weak reference to a thread's identity or to a task.
+Actor = Callable[[], object]
 NOT_HELD = "This thread or task does not hold the lock."
 UNPROTECTED = "The lock would be released before this code runs, so use a block inside it."
+
+
+class Identity:
+    """What stands for a thread until it ends. Its number would be used again."""
 
 
 class BaseGrant:
@@ -63,7 +69,7 @@ class Entry(Generic[T]):
 
     value: T
 
-    def __init__(self, keeper: Keeper, hold: Hold, actor: object) -> None:
+    def __init__(self, keeper: Keeper, hold: Hold, actor: Actor) -> None:
         self.keeper = keeper
         self.hold = hold
         self.actor = actor
@@ -110,9 +116,11 @@ class BaseBlock(Generic[T]):
         self._value = value
         self._entries: dict[Entry[T], None] = {}
 
-    def _actor(self) -> object:
-        # The number of a thread that has ended is used again.
-        return vars(THREAD).setdefault("identity", object())
+    def _actor(self) -> Actor:
+        return weakref.ref(vars(THREAD).setdefault("identity", Identity()))
+
+    def _has_ended(self, actor: object) -> bool:
+        return actor is None
 
     def _new_entry(self, owner: Callable[[], object], claim: Claim) -> Entry[T]:
         hold = Hold(self._terms.source, claim, owner=owner, on_change=self._terms.on_change)
@@ -129,7 +137,7 @@ class BaseBlock(Generic[T]):
         await entry.keeper.begin(entry.hold)
         entry.value = self._value(entry.hold, cast(OpenSession, entry.hold.session))
         for earlier in self._entries.copy():
-            if earlier.hold.owner() is None:
+            if earlier.hold.owner() is None or earlier.hold.is_deserted():
                 self._entries.pop(earlier, None)
         self._entries[entry] = None
         return entry.value
@@ -184,7 +192,10 @@ class BaseLock(BaseBlock[T]):
                 raise ValueError("A call that does not block has no timeout.")
             claim = claim._replace(wait=arguments.wait(timeout, "timeout"))
         # The reference is strong, because the code after `client.lock(name).acquire()` counts on its lock.
-        return self._new_entry(lambda: self, claim if blocking else claim._replace(wait=0))
+        entry = self._new_entry(lambda: self, claim if blocking else claim._replace(wait=0))
+        actor = entry.actor
+        entry.hold.is_deserted = lambda: self._has_ended(actor())
+        return entry
 
 
 def refuse_generators(function: Callable[..., object]) -> None:

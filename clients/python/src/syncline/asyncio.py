@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from ._base import BaseClient, BaseSession, Locks
-from ._blocks import BaseBlock, BaseGrant, BaseLock, Entry, Terms, finished, per_statement, refuse_generators
+from ._blocks import Actor, BaseBlock, BaseGrant, BaseLock, Entry, Terms, finished, per_statement, refuse_generators
 from ._core.arguments import Span
 from ._core.cluster import TTL
 from ._core.errors import LockLost, NotAcquired
@@ -76,8 +76,13 @@ class Block(BaseBlock[T]):
         refuse_generators(function)
         return functools.wraps(function)(call)
 
-    def _actor(self) -> object:
+    def _actor(self) -> Actor:
         return weakref.ref(task) if (task := _current_task()) else super()._actor()
+
+    def _has_ended(self, actor: object) -> bool:
+        if isinstance(actor, asyncio.Task):
+            return actor.done() or actor.get_loop().is_closed()
+        return super()._has_ended(actor)
 
     async def _enter(self, entry: Entry[T]) -> T:
         entry.hold.dispatch = way_to_loop()

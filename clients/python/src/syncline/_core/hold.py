@@ -14,6 +14,7 @@ from .nodes import Nodes
 from .session import IN_DOUBT, Claim, OpenSession, SessionSettings
 
 BROKEN = "The lock was broken, or its session was closed."
+DESERTED = "The thread or task that acquired the lock has ended."
 # The claim of a block that only keeps a session open.
 NOTHING = Claim(acquire=["SESSION"], releases={}, wait=0)
 Source = OpenSession | SessionSettings
@@ -29,6 +30,8 @@ class Hold:
         self.claim = claim
         self.owner = owner
         """A weak reference, which dies when the block is left."""
+        self.is_deserted: Callable[[], bool] = bool
+        """Whether the only thread or task that could release it has ended."""
         self.listeners = [on_change] if on_change else []
         self.dispatch: Callable[[Callable[[], None]], None] = lambda call: call()
         """The way from the keeper's thread to that of the listeners."""
@@ -115,6 +118,13 @@ class Hold:
         if self.session:
             self.session.leaving[self.given_back] = self.claim
         self._ends.append(self.loss or loss)
+
+    def leave_if_forsaken(self) -> None:
+        if self.owner() is None:
+            self.leave()
+        elif self.is_deserted() and not self.is_left:
+            log.warning("%s is released, because the thread or task that acquired it has ended.", self._names)
+            self.leave(DESERTED)
 
     def forget(self) -> None:
         if session := self.session:

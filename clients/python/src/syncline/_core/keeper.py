@@ -126,8 +126,9 @@ class Keeper:
         due = moment + 1
         groups: dict[str, dict[OpenSession, list[Hold]]] = {}
         for hold in self._holds.copy():
-            if self.is_closed or hold.owner() is None:
-                hold.leave(CLOSED if self.is_closed else "")
+            if self.is_closed:
+                hold.leave(CLOSED)
+            hold.leave_if_forsaken()
             self._announce(hold)
             if hold.is_left:
                 if hold not in self._returning and hold.grace <= moment:
