@@ -91,6 +91,9 @@ def test_a_lock_ends_with_the_thread_or_task_that_could_release_it(cluster, thre
         loop.close()
         eventually("the last is free", lambda: is_free(cluster[0], f"{name}-4"))
         kept.release()
+    # asyncio would otherwise report the pending task during another test.
+    del tasks
+    gc.collect()
     assert seen == [syncline.State.LOST] and caplog.text.count("that acquired it has ended") == 4
 
 

@@ -41,6 +41,23 @@ def test_not_done_is_told_from_unknown(cluster, connect, relay, name):
         client.queue(name).publish("second")
 
 
+def test_acquire_keeps_to_its_timeout_rather_than_the_clients(cluster, connect, relay, name, beside):
+    def acquire(owner):
+        return beside(owner.lock(name).acquire, timeout=0.1)
+
+    # Without a limit of its own, each call would outlast the test's deadline.
+    with connect(relay, timeout=120).session(ttl=600) as session:
+        relay.is_cut = True
+        unanswered = acquire(session)
+        refused, silent = (acquire(connect(each, timeout=120)) for each in (f"{HOST}:{free_port()}", relay))
+        assert unanswered.result(DEADLINE) is False
+        assert [type(each.exception(DEADLINE)) for each in (refused, silent)] == [Unavailable] * 2
+        assert connect(relay, cluster[1], timeout=120).lock(f"{name}-2").acquire(timeout=3)
+        relay.is_cut = False
+        relay.break_connections()
+    assert is_free(cluster[1], name)
+
+
 def test_a_cancelled_wait_goes_on_under_the_next_number(cluster, client, connect, relay, name, beside):
     with client.lock(name):
         waiting = beside(token_of, connect(relay).lock(name))

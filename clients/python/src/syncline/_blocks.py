@@ -16,7 +16,7 @@ from ._core.errors import LockLost
 from ._core.hold import Hold, Source
 from ._core.keeper import Keeper
 from ._core.lease import Listener, State
-from ._core.session import Claim, OpenSession
+from ._core.session import OVERTIME, Claim, OpenSession
 from ._io.waits import T, now
 
 THREAD = threading.local()
@@ -190,7 +190,9 @@ class BaseLock(BaseBlock[T]):
         if timeout is not None and timeout != -1:
             if not blocking:
                 raise ValueError("A call that does not block has no timeout.")
-            claim = claim._replace(wait=arguments.wait(timeout, "timeout"))
+            wait = arguments.wait(timeout, "timeout")
+            # However short the timeout, there must be time to connect and get a free lock.
+            claim = claim._replace(wait=wait, limit=max(wait + OVERTIME, 1))
         # The reference is strong, because the code after `client.lock(name).acquire()` counts on its lock.
         entry = self._new_entry(lambda: self, claim if blocking else claim._replace(wait=0))
         actor = entry.actor

@@ -67,7 +67,10 @@ class Lock(Block[T], BaseLock[T]):
     """A context manager and decorator, which threads may share and use again."""
 
     def acquire(self, blocking: bool = True, timeout: Span | None = None) -> bool:
-        """Returns whether it was granted within `timeout`, or else within the lock's own `wait`."""
+        """Returns whether it was granted within `timeout`, or else within the lock's own `wait`.
+
+        It keeps to `timeout` also if no node answers, and then raises `Unavailable`.
+        """
         try:
             self._enter(self._entry_of_call(blocking, timeout))
         except NotAcquired:

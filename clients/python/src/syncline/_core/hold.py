@@ -6,9 +6,9 @@ import math
 from collections.abc import Callable
 
 from .._io.scheduler import log
-from .._io.waits import Signal, Wait, now
+from .._io.waits import Signal, Wait, ends_by, now
 from .connection import Command, number
-from .errors import UNANSWERED, Error, LockLost, NotAcquired, Refused, has_code
+from .errors import UNANSWERED, Error, LockLost, NotAcquired, Refused, Unavailable, has_code
 from .lease import EXPIRED, Listener, State
 from .nodes import Nodes
 from .session import IN_DOUBT, Claim, OpenSession, SessionSettings
@@ -65,6 +65,13 @@ class Hold:
         return State.LOST if self.is_left or self.loss or not self.session else self.session.lease.state
 
     async def begin(self, nodes: Nodes, on_open: Callable[[OpenSession], None]) -> None:
+        if await ends_by(self._begin(nodes, on_open), now() + self.claim.limit):
+            return
+        if nodes.failure:
+            raise Unavailable(f"{self._names} was not granted, because no node served the request: {nodes.failure}")
+        raise self._not_acquired()
+
+    async def _begin(self, nodes: Nodes, on_open: Callable[[OpenSession], None]) -> None:
         end = now() + self.claim.wait
         while not self.is_left:
             try:
@@ -175,6 +182,9 @@ class Hold:
     def _names(self) -> str:
         return ", ".join(f"'{name}'" for name in self.claim.releases)
 
+    def _not_acquired(self) -> NotAcquired:
+        return NotAcquired(f"{self._names} was not granted within {self.claim.wait} s.")
+
     def _is_broken(self, name: str) -> bool:
         """After a break, an older block must not release what a newer one of its session holds."""
         if self.session and self.session.acquired.get(name, 0) > self.tokens.get(name, math.inf):
@@ -187,7 +197,8 @@ class Hold:
             with contextlib.suppress(Refused):
                 await nodes.call(["SESSION.CLOSE", self.session.id], number)
         self.tokens = {}
-        self.session = await OpenSession.open(nodes, settings)
+        # A caller with little time must leave a silent node sooner.
+        self.session = await OpenSession.open(nodes, settings, timeout=min(nodes.timeout, 2 * self.claim.limit))
         return self.session
 
     async def _acquire(self, nodes: Nodes, session: OpenSession, end: float) -> None:
@@ -204,7 +215,7 @@ class Hold:
                 session.acquired[name] = latest + 1
         self.tokens = await session.acquire(self.claim, end, self._in_doubt)
         if not self.tokens:
-            raise NotAcquired(f"{self._names} was not granted within {self.claim.wait} s.")
+            raise self._not_acquired()
         for name, token in self.tokens.items():
             known = session.changed.get(name, 0)
             if self.claim.kind == "SEMAPHORE":

@@ -20,7 +20,7 @@ from .errors import UNANSWERED, Error, has_code
 from .hold import Hold
 from .lease import ENDED, JEOPARDY, LOSS, RENEWAL, State, renewal_patience
 from .nodes import Nodes, ReservedNodes
-from .session import OpenSession
+from .session import OVERTIME, OpenSession
 
 CLOSED = "The client was closed."
 # The most commands that are sent before their answers are read.
@@ -104,7 +104,8 @@ class Keeper:
         if hold.session and hold in self._holds and os.getpid() == self._pid and not self.scheduler.is_current:
             # Beyond the TTL there is little to gain from waiting.
             end = min(max(hold.session.lease.moment(1), began + 0.5), began + self._nodes.timeout)
-            await hold.given_back.wait(end - now())
+            is_in_a_hurry = not hold.has_begun and hold.claim.limit < math.inf
+            await hold.given_back.wait(OVERTIME if is_in_a_hurry else end - now())
 
     def _opened(self, session: OpenSession) -> None:
         self._nodes.prepare()

@@ -78,6 +78,8 @@ class Nodes:
         self._idle: deque[Connection] = deque()
         self.calls = Gate(MAX_CALLS, longest=2 * self.timeout)
         self._is_closed = False
+        self.failure = ""
+        """The reason why the latest request was not served, or an empty text if it was."""
 
     @property
     def has_idle(self) -> bool:
@@ -112,15 +114,10 @@ class Nodes:
 
     async def send(self, commands: Sequence[Command], patience: float) -> Connection:
         """Returns the connection, which the caller must close or pass to `answer` or `answers`."""
-        node = self._choice.current or await self._choice.first(patience)
         try:
-            connection = await self._reuse(node) or await self._connect(node, patience)
-        except NoDescriptor as error:
-            raise Unavailable(f"No connection can be opened ({error}).") from None
-        except Error:
-            self._sockets.refill(node.family)
-            # Even a refused certificate or token may be the fault of this one node.
-            self._choice.leave(node)
+            connection = await self._connection(patience)
+        except Unavailable as error:
+            self.failure = str(error)
             raise
         try:
             await connection.send(commands, patience)
@@ -155,6 +152,7 @@ class Nodes:
         try:
             for take in takers:
                 answer = await connection.read(patience)
+                self.failure = str(answer) if isinstance(answer, UNANSWERED) else ""
                 has_failed |= isinstance(answer, UNANSWERED)
                 take(answer if isinstance(answer, Error) else shape(answer))
         except BaseException as error:
@@ -175,6 +173,18 @@ class Nodes:
     def _drop_idle(self) -> None:
         while connection := pop(self._idle):
             self._drop(connection)
+
+    async def _connection(self, patience: float) -> Connection:
+        node = self._choice.current or await self._choice.first(patience)
+        try:
+            return await self._reuse(node) or await self._connect(node, patience)
+        except NoDescriptor as error:
+            raise Unavailable(f"No connection can be opened ({error}).") from None
+        except Error:
+            self._sockets.refill(node.family)
+            # Even a refused certificate or token may be the fault of this one node.
+            self._choice.leave(node)
+            raise
 
     async def _reuse(self, node: Node) -> Connection | None:
         while connection := pop(self._idle):
@@ -225,7 +235,8 @@ class Nodes:
             if connection.node == self._choice.current:
                 self._drop_idle()
             self._choice.leave(connection.node)
-            raise kind(f"{connection.node} did not answer ({error}).") from None
+            self.failure = f"{connection.node} did not answer ({error})."
+            raise kind(self.failure) from None
 
 
 class ReservedNodes(Nodes):

@@ -17,6 +17,8 @@ from .nodes import Nodes, Retries
 
 # The seconds after which a silent wait is sent again. It keeps its place, and finds a grant whose answer was lost.
 RESEND = 10
+# The seconds beyond its timeout for which an `acquire` waits for the answer, and again for its withdrawal.
+OVERTIME = 0.25
 IN_DOUBT = "The session was given up, because it is unknown what it holds."
 
 
@@ -38,6 +40,8 @@ class Claim(NamedTuple):
     wait: float
     operands: Command = ()
     """The words that follow all options."""
+    limit: float = math.inf
+    """The time after which the caller goes on, even if the cluster has not answered."""
 
     @property
     def kind(self) -> str:
@@ -67,11 +71,12 @@ class OpenSession:
         self.leaving: dict[Signal, Claim] = {}
 
     @classmethod
-    async def open(cls, nodes: Nodes, settings: SessionSettings) -> "OpenSession":
-        retries = Retries(nodes.timeout)
+    async def open(cls, nodes: Nodes, settings: SessionSettings, timeout: float) -> "OpenSession":
+        retries = Retries(timeout)
         while True:
             lease = Lease(settings.ttl, sent=now())
-            id = await nodes.call(["SESSION.OPEN", "ID", secrets.token_hex(12), *settings.words], string)
+            command: Command = ["SESSION.OPEN", "ID", secrets.token_hex(12), *settings.words]
+            id = await nodes.call(command, string, retries=Retries(timeout))
             if now() < lease.moment(RENEWAL):
                 return cls(nodes, id, settings.namespace, lease)
             # This one may be about to expire, and holds nothing.

@@ -106,6 +106,21 @@ class Gate:
                 return turn.set()
 
 
+async def ends_by(work: Work[None], end: float) -> bool:
+    """Returns whether the work has ended in time. Otherwise it is interrupted where it waits."""
+    try:
+        while True:
+            try:
+                wait: Wait = work.send(None)
+            except StopIteration:
+                return True
+            if (left := end - now()) <= 0:
+                return False
+            await wait._replace(timeout=min(wait.timeout, left))
+    finally:
+        work.close()
+
+
 def pop(line: deque[T]) -> T | None:
     """Takes the first item, if another thread has not been faster."""
     try:
