@@ -14,6 +14,7 @@ from subprocess import PIPE
 import pytest
 import syncline
 import syncline.asyncio
+from syncline._io.waits import Signal
 
 from harness import DEADLINE, eventually, run, spawn
 from support.blocking import for_driver
@@ -277,28 +278,37 @@ def test_renewing_moving_and_releasing_need_no_thread_and_no_descriptor(cluster,
     assert program.returncode == 0 and is_free(cluster[1], name)
 
 
-def test_a_renewal_takes_two_calls_of_the_system_if_its_answer_is_there(cluster, threaded, name, monkeypatch):
+def test_all_renewals_share_two_calls_of_the_system_if_the_answers_are_there(cluster, threaded, name, monkeypatch):
     def send(self, data, real=socket.socket.send):
         sent = real(self, data)
-        if b"SESSION.RENEW" in bytes(data):
-            # The answer comes while another thread keeps the GIL.
-            select.select([self], [], [], DEADLINE)
+        if count := bytes(data).count(b"RENEW"):
+            # The answers come while another thread keeps the GIL.
+            lines = sum(map(bytes(data).count, [b"RENEW", b"LOCK.CHECK", b"QUEUE.EXTEND"]))
+            eventually("all have come", lambda: select.select([self], [], [], 0)[0]
+                       and self.recv(1 << 16, socket.MSG_PEEK).count(b"\n") == lines)
+            is_noting.append(True)
+            rounds.append([count])
         return sent
 
     def note(frame, event, function):
-        if event == "c_call" and function.__qualname__.startswith(("socket.", "poll.", "lock.")):
-            calls.append(function.__name__)
-        elif event == "call" and frame.f_code.co_name in ("_renew", "renewed"):
-            calls.append(frame.f_code.co_name)
+        if threading.get_ident() == keeper and is_noting:
+            if event == "c_call" and function.__qualname__.startswith(("socket.", "poll.", "lock.")):
+                rounds[-1].append(function.__name__)
+            elif event == "call" and frame.f_code is Signal.set.__code__:
+                is_noting.clear()
 
-    calls = []
+    rounds, is_noting, keeper, may_end = [], [], None, threading.Event()
     monkeypatch.setattr(socket.socket, "send", send)
     threading.setprofile(note)
-    with contextlib.ExitStack() as stack, threaded.lock(name, ttl=3):
+    with contextlib.ExitStack() as stack:
         stack.callback(threading.setprofile, None)
-        eventually("it is renewed", lambda: "renewed" in calls)
-    first = calls[calls.index("_renew"):calls.index("renewed")]
-    assert [each for each in first if each != "_renew"] == ["send", "recv"]
+        for each in range(3):
+            stack.enter_context(threaded.lock(name, ttl=3, namespace=f"{name}-{each}"))
+            threaded.queue(f"{name}-{each}").publish("")
+            stack.enter_context(threaded.queue(f"{name}-{each}").work(lambda _: may_end.wait(DEADLINE), ttl=3))
+        stack.callback(may_end.set)
+        keeper = threaded._cluster().keeper.scheduler._thread
+        eventually("one send renews all six, and one call reads the answers", lambda: [6, "recv"] in rounds[:-1])
 
 
 ABANDONED = """

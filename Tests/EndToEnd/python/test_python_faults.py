@@ -120,6 +120,19 @@ def test_clients_spread_over_the_addresses_of_a_name_and_leave_a_silent_one(clus
     assert relay.count(b"LOCK.ACQUIRE") and is_free(cluster[1], name)
 
 
+def test_a_namespace_whose_renewals_hang_holds_up_no_other(client, name, monkeypatch):
+    def send(self, data, real=socket.socket.send):
+        if b"SESSION.RENEW" not in (text := bytes(data)) or stuck.session.encode() not in text:
+            return real(self, data)
+        return len(text)
+
+    with client.lock("l", ttl=3, namespace=name) as healthy:
+        with pytest.raises(LockLost), client.lock("l", ttl=3, namespace=f"{name}-stuck") as stuck:
+            monkeypatch.setattr(socket.socket, "send", send)
+            eventually("the one is lost", lambda: stuck.state is State.LOST)
+        healthy.check()
+
+
 def test_check_waits_through_jeopardy(connect, relay, name, beside):
     seen = []
     with connect(relay).lock(name, ttl=5, on_change=seen.append) as grant:

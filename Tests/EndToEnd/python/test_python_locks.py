@@ -246,7 +246,7 @@ def test_a_fork_loses_its_grants_without_releasing_them_and_publishes_under_its_
 
 
 def test_sessions_beyond_one_batch_are_renewed_too(connect, relay, monkeypatch):
-    monkeypatch.setattr("syncline._core.keeper.MAX_BATCH", 2)
+    monkeypatch.setattr("syncline._core.renewals.MAX_BATCH", 2)
     client = connect(relay)
     with contextlib.ExitStack() as stack:
         sessions = [stack.enter_context(client.session(ttl=4)) for _ in range(9)]

@@ -2,18 +2,19 @@
 """A consumer at the cluster, by which the messages of a lost answer return without a counted attempt."""
 
 import contextlib
-import functools
+import math
 import secrets
 from collections.abc import Callable
 
-from .._io.waits import Signal, now
+from .._io.waits import now
 from .arguments import milliseconds
 from .connection import Command, expect, number, record, string
-from .errors import UNANSWERED, Error, OutcomeUnknown, Refused
+from .errors import Error, OutcomeUnknown, Refused
 from .keeper import Keeper
-from .lease import LOSS, renewal_patience
+from .lease import LOSS, RENEWAL
 from .messages import Delivery, Message, read_message
 from .nodes import Nodes, ReservedNodes
+from .renewals import Group, Question, Renewal
 
 RECEIVE_WAIT = 20
 # A worker's lease outlasts a receive that has gone silent, whatever the queue's own lease is.
@@ -34,24 +35,28 @@ class Consumer:
         self._confirmed = 0.0
         self._is_in_step = False
         self._has_received = False
-        self._changed = Signal()
+        self._span = min(ttl, WORKER_LEASE)
+        self._due = math.inf
+        self._extends = False
+        self._extends_singly = False
+        self._is_gone: Callable[[], bool] = bool
         self._is_done = False
         self._was_open = False
 
     def keep(self, extends: bool, is_gone: Callable[[], bool] = bool) -> None:
         """Lets the keeper renew it, until `finish` and the end of its deliveries or until its user is gone."""
+        self._extends = extends
+        self._is_gone = is_gone
         self._keeper.start()
-        self._keeper.scheduler.spawn(functools.partial(self._tend, extends, is_gone))
 
     def finish(self) -> None:
         self._is_done = True
-        self._changed.set()
+        self._close_if_unused()
 
     def forget(self, receipt: str) -> None:
         if delivery := self.held.pop(receipt, None):
             delivery.has_ended = True
-        if self._is_done and not self.held:
-            self._changed.set()
+        self._close_if_unused()
 
     async def receive(self, options: Command, wait: float, is_over: Callable[[], bool]) -> list[Message]:
         """Makes one attempt, which waits for at most `RECEIVE_WAIT`."""
@@ -99,49 +104,53 @@ class Consumer:
         self._confirmed = sent
         self._was_open = True
         self._reserved.prepare()
+        self._due = min(self._due, sent + RENEWAL * self._span)
+        self._keeper.tend(self._renewal, self._due)
 
-    async def _tend(self, extends: bool, is_gone: Callable[[], bool]) -> None:
-        span = min(self._ttl, WORKER_LEASE)
-        patience = renewal_patience(span)
-        due = now() + span / 3
-        while not is_gone():
-            if self._is_done and not self.held:
-                return await self.close(self._reserved)
-            # A close would return unsettled messages without a counted attempt, so the consumer is left to expire.
-            if self._is_done and (extends or all(each.ends <= now() for each in self.held.copy().values())):
-                return
-            if await self._changed.wait(due - now()):
-                self._changed.clear()
-                continue
-            due = now() + span / 3
-            try:
-                if self._was_open:
-                    await self._reserved.calls.run(lambda _: self._renew(extends, patience))
-            except Exception as error:
-                due = now() + (patience / 10 if isinstance(error, UNANSWERED) else patience)
+    def _close_if_unused(self) -> None:
+        if self._is_done and self._was_open and not self.held:
+            self._keeper.scheduler.spawn(lambda: self.close(self._reserved))
 
-    async def _renew(self, extends: bool, patience: float) -> None:
-        async def ask(commands: list[Command]) -> list[int | Error]:
-            answers: list[int | Error] = []
-            connection = await self._reserved.send(commands, patience)
-            await self._reserved.answers(connection, [answers.append] * len(commands), number, patience)
-            for answer in answers:
-                if isinstance(answer, Error) and not isinstance(answer, Refused):
-                    raise answer
-            return answers
+    def _renewal(self) -> Renewal | None:
+        if self._is_gone() or not self._was_open:
+            return None
+        # A close would return unsettled messages without a counted attempt, so the consumer is left to expire.
+        if self._is_done and (self._extends or all(each.ends <= now() for each in self.held.copy().values())):
+            return None
+        return Renewal(Group(self._reserved, self.queue), self._span, self._due, self._questions)
 
-        def extension(*receipts: str) -> Command:
-            return ["QUEUE.EXTEND", self.queue, *receipts, "LEASE", milliseconds(WORKER_LEASE)]
+    def _questions(self) -> list[Question]:
+        held = list(self.held.copy().values()) if self._extends else []
+        size = 1 if self._extends_singly else max(len(held), 1)
+        self._extends_singly = False
+        extensions = [self._extension(held[first:first + size]) for first in range(0, len(held), size)]
+        return [Question(self._about("RENEW"), self._renewed), *extensions]
 
-        sent = now()
-        held = self.held.copy()
-        renewal, *extended = await ask([self._about("RENEW"), *([extension(*held)] if extends and held else [])])
-        if extended and extended != [len(held)]:
-            for delivery, answer in zip(held.values(), await ask(list(map(extension, held)))):
-                delivery.has_ended = delivery.has_ended or answer != 1
-        if isinstance(renewal, int):
+    def _renewed(self, answer: int | Error, sent: float) -> Error | None:
+        if isinstance(answer, int):
             self._confirmed = sent
             for delivery in self.held.copy().values():
                 delivery.deadline = sent + LOSS * self._ttl
-        for delivery in held.values() if extends else []:
-            delivery.ends = sent + WORKER_LEASE
+        elif not isinstance(answer, Refused):
+            return answer
+        self._due = sent + RENEWAL * self._span
+        return None
+
+    def _extension(self, deliveries: list[Delivery]) -> Question:
+        def extended(answer: int | Error, sent: float) -> Error | None:
+            if not isinstance(answer, int | Refused):
+                self._due = sent
+                return answer
+            if answer == len(deliveries):
+                for delivery in deliveries:
+                    delivery.ends = sent + WORKER_LEASE
+            elif len(deliveries) == 1:
+                deliveries[0].has_ended = True
+            else:
+                # The answer does not tell which of them have ended.
+                self._extends_singly = True
+                self._due = sent
+            return None
+
+        receipts = [delivery.receipt for delivery in deliveries]
+        return Question(["QUEUE.EXTEND", self.queue, *receipts, "LEASE", milliseconds(WORKER_LEASE)], extended)

@@ -3,8 +3,6 @@
 
 import atexit
 import contextlib
-import functools
-import logging
 import math
 import os
 import sys
@@ -15,26 +13,22 @@ from collections.abc import Callable
 from .._io.scheduler import Scheduler, log
 from .._io.threads import run
 from .._io.waits import Signal, Wait, now
-from .connection import Command, number
-from .errors import UNANSWERED, Error, has_code
+from .errors import Error, has_code
 from .hold import Hold
-from .lease import ENDED, JEOPARDY, LOSS, RENEWAL, State, renewal_patience
+from .lease import ENDED, JEOPARDY, LOSS, RENEWAL, State
 from .nodes import Nodes, ReservedNodes
+from .renewals import Group, Question, Renewal, Renewals
 from .session import OVERTIME, OpenSession
 
 CLOSED = "The client was closed."
-# The most commands that are sent before their answers are read.
-MAX_BATCH = 256
 # The most releases of one namespace that are under way.
 MAX_RELEASES = 16
 KEEPERS: "weakref.WeakSet[Keeper]" = weakref.WeakSet()
-# A command, and what takes its answer.
-Question = tuple[Command, Callable[[int | Error], None]]
+# What gives a consumer's next renewal, or None if it needs no more.
+Tenant = Callable[[], Renewal | None]
 
 
 class Keeper:
-    """Each namespace is renewed by itself, or a shard without a leader would hold up the others' answers."""
-
     def __init__(self, callers: Nodes) -> None:
         self.scheduler = Scheduler()
         self.is_closed = False
@@ -47,8 +41,9 @@ class Keeper:
         # For each namespace, the holds whose release has not begun, and the coroutines that work on them.
         self._backlog: dict[str, deque[Hold]] = {}
         self._releasers: Counter[str] = Counter()
-        self._renewing: set[str] = set()
+        self._tenants: set[Tenant] = set()
         self._changed = Signal()
+        self._renewals = Renewals(self.scheduler, self._changed)
         self._due = math.inf
         KEEPERS.add(self)
 
@@ -62,6 +57,10 @@ class Keeper:
             hold.leave(CLOSED)
             hold.given_back.set()
         await hold.begin(self._callers, on_open=self._opened)
+
+    def tend(self, tenant: Tenant, due: float) -> None:
+        self._tenants.add(tenant)
+        self._look_by(due)
 
     def leave(self, hold: Hold) -> None:
         hold.leave()
@@ -109,7 +108,10 @@ class Keeper:
 
     def _opened(self, session: OpenSession) -> None:
         self._nodes.prepare()
-        if session.lease.moment(RENEWAL) < self._due:
+        self._look_by(session.lease.moment(RENEWAL))
+
+    def _look_by(self, due: float) -> None:
+        if due < self._due:
             self._changed.set()
 
     async def _run(self) -> None:
@@ -124,8 +126,7 @@ class Keeper:
 
     def _look(self, moment: float) -> float:
         """Returns the time of the next look. That is soon, because timers stand still while a machine sleeps."""
-        due = moment + 1
-        groups: dict[str, dict[OpenSession, list[Hold]]] = {}
+        sessions: dict[OpenSession, list[Hold]] = {}
         for hold in self._holds.copy():
             if self.is_closed:
                 hold.leave(CLOSED)
@@ -135,15 +136,16 @@ class Keeper:
                 if hold not in self._returning and hold.grace <= moment:
                     self.leave(hold)
             elif (session := hold.session) and not session.lease.loss:
-                due = min([due, *(at for at in map(session.lease.moment, (RENEWAL, JEOPARDY, LOSS)) if at > moment)])
-                # Those that are nearly due go along, so that many sessions need few rounds.
-                if session.lease.moment(RENEWAL / 2) <= moment:
-                    groups.setdefault(session.namespace, {}).setdefault(session, []).append(hold)
-        for namespace, sessions in groups.items():
-            if namespace not in self._renewing and any(each.lease.moment(RENEWAL) <= moment for each in sessions):
-                self._renewing.add(namespace)
-                self.scheduler.spawn(functools.partial(self._renew, namespace, sessions))
-        return due
+                sessions.setdefault(session, []).append(hold)
+        renewals = [self._renewal(session, holds) for session, holds in sessions.items()]
+        for tenant in self._tenants.copy():
+            if renewal := tenant():
+                renewals.append(renewal)
+            else:
+                self._tenants.remove(tenant)
+        self._renewals.start(renewals, moment)
+        changes = [session.lease.moment(share) for session in sessions for share in (JEOPARDY, LOSS)]
+        return min(at for at in [moment + 1, *changes, *(renewal.due for renewal in renewals)] if at > moment)
 
     def _announce(self, hold: Hold) -> None:
         state = hold.state
@@ -182,34 +184,22 @@ class Keeper:
         if self.is_closed and not self._holds or not hold.claim.releases:
             self._changed.set()
 
-    async def _renew(self, namespace: str, sessions: dict[OpenSession, list[Hold]]) -> None:
-        def renewed(session: OpenSession, answer: int | Error) -> None:
+    def _renewal(self, session: OpenSession, holds: list[Hold]) -> Renewal:
+        def renewed(answer: int | Error, sent: float) -> Error | None:
             if isinstance(answer, int):
-                session.lease.renewed(sent, answer / 1_000)
+                lease.renewed(sent, answer / 1_000)
             elif has_code(answer, "NOSESSION"):
-                session.lease.end(ENDED)
+                lease.end(ENDED)
             else:
-                failures.append(answer)
+                return answer
+            return None
 
-        failures: list[Exception] = []
-        patience = renewal_patience(min(session.lease.ttl for session in sessions))
-        questions: list[Question] = [
-            (["SESSION.RENEW", each.id], functools.partial(renewed, each)) for each in sessions]
-        questions += [self._check(session, hold, name) for session, holds in sessions.items()
-                      for hold in holds if hold.has_begun and not hold.loss for name in hold.tokens]
-        try:
-            for first in range(0, len(questions), MAX_BATCH):
-                commands, takers = zip(*questions[first:first + MAX_BATCH])
-                sent = now()
-                await self._nodes.answers(await self._nodes.send(commands, patience), takers, number, patience)
-        except Exception as error:
-            failures.append(error)
-        if failures:
-            is_passing = isinstance(failures[0], UNANSWERED)
-            log.log(logging.INFO if is_passing else logging.WARNING, "A renewal failed: %s", failures[0])
-            await Wait(patience / 20 if is_passing else patience)
-        self._renewing.discard(namespace)
-        self._changed.set()
+        def questions() -> list[Question]:
+            held = [(hold, name) for hold in holds if hold.has_begun and not hold.loss for name in hold.tokens]
+            return [Question(["SESSION.RENEW", session.id], renewed), *(self._check(session, *each) for each in held)]
+
+        lease = session.lease
+        return Renewal(Group(self._nodes, session.namespace), lease.ttl, lease.moment(RENEWAL), questions)
 
     def _check(self, session: OpenSession, hold: Hold, name: str) -> Question:
         """A session lives on when its lock is broken, so each renewal also asks for the tokens."""
@@ -218,11 +208,11 @@ class Keeper:
                 await hold.doubt(self._nodes, session, name)
                 self._changed.set()
 
-        def checked(answer: int | Error) -> None:
+        def checked(answer: int | Error, _: float) -> None:
             if answer == 0:
                 self.scheduler.spawn(doubt)
 
-        return ["LOCK.CHECK", name, "TOKEN", hold.tokens[name], "NAMESPACE", session.namespace], checked
+        return Question(["LOCK.CHECK", name, "TOKEN", hold.tokens[name], "NAMESPACE", session.namespace], checked)
 
 
 @atexit.register

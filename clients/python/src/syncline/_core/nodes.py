@@ -82,6 +82,10 @@ class Nodes:
         """The reason why the latest request was not served, or an empty text if it was."""
 
     @property
+    def current(self) -> Node | None:
+        return self._choice.current
+
+    @property
     def has_idle(self) -> bool:
         return bool(self._idle)
 

@@ -87,7 +87,7 @@ class Stream:
         end = now() + timeout
         rest = memoryview(data)
         while rest:
-            if (sent := await self._retry(lambda: self._socket.send(rest[:PIECE_BYTES]), end, is_write=True)) is None:
+            if (sent := await self._retry(lambda: self._socket.send(rest), end, is_write=True)) is None:
                 raise Broken("timed out")
             rest = rest[sent:]
         await Wait(0)
