@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Python package when answers are lost or spoiled, links are cut and nodes fail."""
 
+import errno
 import os
 import socket
 
@@ -82,6 +83,25 @@ def test_a_silent_wait_is_repeated_without_losing_its_place(cluster, connect, re
     eventually("the next answer will vanish", lambda: not relay.spoiled)
     ask("SESSION.CLOSE", holder)
     assert first.result(DEADLINE) < second.reply()[0]
+
+
+def test_a_wait_that_cannot_be_repeated_still_hears_of_its_grant(cluster, connect, name, beside, monkeypatch):
+    def refuse(*_):
+        refused.append(True)
+        raise OSError(errno.EMFILE, "Too many open files")
+
+    monkeypatch.setattr("syncline._core.session.RESEND", 0.2)
+    ask, refused = cluster[1].resp().must, []
+    _, holder = ask("LOCK.TAKE", name, "TTL", 60_000)
+    lock = connect(cluster[0]).lock(name)
+    waiting = beside(lambda: lock.__enter__().token)
+    waiters(cluster[1], name, 1)
+    with monkeypatch.context() as patch:
+        patch.setattr("syncline._io.streams.Sockets.make", refuse)
+        eventually("no further connection can be opened", lambda: refused)
+        ask("SESSION.CLOSE", holder)
+        assert waiting.result(DEADLINE)
+    lock.__exit__(None, None, None)
 
 
 def test_a_release_goes_on_after_its_block(cluster, connect, relay, name):

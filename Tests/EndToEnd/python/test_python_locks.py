@@ -159,7 +159,8 @@ def test_bad_arguments_raise_before_anything_is_sent(connect, relay):
         (queue.publish_many, {}, {"bodies": [""] * 4_097}, {"bodies": "one"}),
         (queue.receive, {}, {"count": 1_025, "lease": 43_201, "per_key": 1_025}, {"count": 1.0}),
         (queue.declare, {}, {"overflow": "drop", "lanes": -1}, {"lease": "5"}),
-        (lambda handler=print, **given: queue.work(handler, **given), {}, {"concurrency": 0}, {"handler": 1}),
+        (lambda handler=print, **given: queue.work(handler, **given), {}, {"concurrency": 0, "time_limit": 0},
+         {"handler": 1}),
         (lambda at=relay, **given: connect(at, **given), {}, {"at": "127.0.0.1:x", "timeout": 0, "token": "",
                                                               "ca": "missing.pem"}, {"at": 1, "token": 1, "tls": "on"}),
     ]:

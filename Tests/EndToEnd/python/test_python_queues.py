@@ -2,12 +2,14 @@
 """Publishing and working with the Python package."""
 
 import asyncio
+import contextlib
 import pickle
 import threading
 import time
 from datetime import datetime, timedelta, timezone
 
 import pytest
+import syncline.asyncio
 from syncline import LeaseLost, Refused, Reject
 
 from harness import DEADLINE, eventually
@@ -131,6 +133,80 @@ def test_a_handler_that_is_cancelled_or_exits_costs_an_attempt(client, name):
     client.queue(name).publish("")
     client.queue(name).work(handle, retry_delay=0)
     reaches(client, name, dead=1, nacked_total=2)
+
+
+def test_work_that_has_not_run_is_not_acknowledged(cluster, name):
+    def generator(_):
+        yield
+
+    async def stream(_):
+        yield
+
+    async def coroutine(_):
+        pass
+
+    async def unawaited(message):
+        return coroutine(message)
+
+    async def awaited(message):
+        return generator(message)
+
+    async def main():
+        async with syncline.asyncio.Client(cluster[0].endpoint) as tasks:
+            for kind, handlers in (threads, [*hidden, coroutine]), (tasks, [*hidden, unawaited, awaited]):
+                for handler in handlers:
+                    threads.queue(own := f"{name}-{id(kind)}-{id(handler)}").declare(max_attempts=1)
+                    threads.queue(own).publish("")
+                    kind.queue(own).work(lambda message, inner=handler: inner(message))
+                    await asyncio.to_thread(reaches, threads, own, dead=1, acked_total=0)
+            with pytest.raises(TypeError):
+                await tasks.lead(name, "me", awaited)
+
+    hidden = generator, stream, contextlib.contextmanager(generator), contextlib.asynccontextmanager(stream)
+    with syncline.Client(cluster[0].endpoint) as threads:
+        asyncio.run(main())
+
+
+def test_a_handler_beyond_its_time_limit_fails_and_makes_room(client, name, monkeypatch):
+    def handle(message):
+        if message.text == "hangs":
+            seen.append(message)
+            may_end.wait(DEADLINE)
+
+    monkeypatch.setattr("syncline._core.worker.CLEAN_UP", 0)
+    queue, seen, may_end = client.queue(name), [], threading.Event()
+    queue.declare(max_attempts=2, dead_letter=f"{name}.dead")
+    queue.publish_many(["hangs", "returns"])
+    with queue.work(handle, retry_delay=0, time_limit=0.5):
+        [letter] = eventually("it is dead", lambda: client.call("QUEUE.RECEIVE", f"{name}.dead"))
+        reaches(client, name, acked_total=1)
+    assert b"time limit" in letter["dead_letter"]["reason"] and [each.attempts for each in seen] == [1, 2]
+    may_end.set()
+
+
+def test_a_time_limit_cancels_a_task_and_too_many_overdue_threads_end_the_worker(cluster, name, monkeypatch):
+    async def handle(message):
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
+        seen.append(message.is_lost)
+        workers[0].stop()
+
+    async def main():
+        async with syncline.asyncio.Client(cluster[0].endpoint) as client:
+            await client.queue(name).publish("")
+            workers.append(client.queue(name).work(handle, retry_delay=0, time_limit=0.05))
+            await workers[0].join()
+
+    seen, workers, may_end = [], [], threading.Event()
+    asyncio.run(main())
+    monkeypatch.setattr("syncline._core.worker.CLEAN_UP", 0)
+    monkeypatch.setattr("syncline._core.worker.MAX_OVERDUE", 2)
+    with syncline.Client(cluster[0].endpoint) as client:
+        with pytest.raises(TimeoutError, match="More than 2"):
+            client.queue(name).work(lambda _: may_end.wait(DEADLINE), retry_delay=0, time_limit=0.01).join()
+        reaches(client, name, acked_total=0, nacked_total=4)
+    may_end.set()
+    assert seen == [True]
 
 
 def test_a_silent_receive_costs_no_attempt_however_short_the_lease(cluster, client, connect, relay, name):

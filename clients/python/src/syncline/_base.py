@@ -17,6 +17,7 @@ from ._core.connection import Command, expect, number, string
 from ._core.errors import LockLost
 from ._core.hold import NOTHING, Source
 from ._core.lease import Listener, State
+from ._core.probes import Need
 from ._core.session import Claim, OpenSession, SessionSettings
 from ._core.settings import File, Settings, Token
 
@@ -40,8 +41,9 @@ def leader_or_none(answer: object) -> Leader | None:
     return Leader(session=string(get("session")), value=expect(bytes, get("value")), token=number(get("token")))
 
 
-def single(acquire: Command, release: Command, wait: Span | None) -> Claim:
-    return Claim(acquire, {arguments.text("name", acquire[1]): release}, arguments.wait(wait))
+def single(acquire: Command, release: Command, need: Need, wait: Span | None) -> Claim:
+    name = arguments.text("name", acquire[1])
+    return Claim(acquire, {name: release}, {name: need}, arguments.wait(wait))
 
 
 def priority_words(priority: int) -> Command:
@@ -59,7 +61,8 @@ class Locks(abc.ABC, Generic[One, Several]):
              priority: int = 0, namespace: str | None = None, on_change: Listener | None = None) -> One:
         """Holds a lock. In a deadlock, the wait with the lowest `priority` is given up."""
         acquire = ["LOCK.ACQUIRE", name, "MODE", arguments.mode(mode), *priority_words(priority)]
-        return self._one(self._terms(single(acquire, ["LOCK.RELEASE", name], wait), ttl, namespace, on_change))
+        claim = single(acquire, ["LOCK.RELEASE", name], mode, wait)
+        return self._one(self._terms(claim, ttl, namespace, on_change))
 
     def lock_all(self, names: Iterable[str] | Mapping[str, Mode], wait: Span | None = None, ttl: Span | None = None, *,
                  priority: int = 0, namespace: str | None = None, on_change: Listener | None = None) -> Several:
@@ -70,7 +73,7 @@ class Locks(abc.ABC, Generic[One, Several]):
         arguments.integer("The number of names", len(modes), 1, 128)
         operands = [word for name in modes for word in (arguments.text("name", name), arguments.mode(modes[name]))]
         claim = Claim(["LOCK.ACQUIREALL", *priority_words(priority)], {name: ["LOCK.RELEASE", name] for name in modes},
-                      arguments.wait(wait), operands)
+                      dict(modes), arguments.wait(wait), operands)
         return self._several(self._terms(claim, ttl, namespace, on_change))
 
     def semaphore(self, name: str, limit: int, wait: Span | None = None, ttl: Span | None = None, *,
@@ -78,14 +81,14 @@ class Locks(abc.ABC, Generic[One, Several]):
         """Holds some of a semaphore's permits. All its users must name the same `limit`."""
         arguments.integer("permits", permits, 1, arguments.integer("limit", limit, 1, 1_000_000_000))
         claim = single(["SEMAPHORE.ACQUIRE", name, "LIMIT", limit, "PERMITS", permits],
-                       ["SEMAPHORE.RELEASE", name, "PERMITS", permits], wait)
+                       ["SEMAPHORE.RELEASE", name, "PERMITS", permits], permits, wait)
         return self._one(self._terms(claim, ttl, namespace, on_change))
 
     def campaign(self, name: str, value: str | bytes, wait: Span | None = None, ttl: Span | None = None, *,
                  namespace: str | None = None, on_change: Listener | None = None) -> One:
         """Leads an election, and announces `value` meanwhile."""
         claim = single(["ELECTION.CAMPAIGN", name, "VALUE", arguments.data("value", value, 4_096)],
-                       ["ELECTION.RESIGN", name], wait)
+                       ["ELECTION.RESIGN", name], "exclusive", wait)
         return self._one(self._terms(claim, ttl, namespace, on_change))
 
     def _terms(self, claim: Claim, ttl: Span | None, namespace: str | None, on_change: Listener | None) -> Terms:

@@ -5,7 +5,7 @@ import functools
 import inspect
 import threading
 import weakref
-from collections.abc import Callable
+from collections.abc import AsyncGenerator, Callable, Generator
 from typing import Any, Generic, NamedTuple, cast
 
 from ._core import arguments
@@ -123,8 +123,9 @@ class BaseBlock(Generic[T]):
         return actor is None
 
     def _new_entry(self, owner: Callable[[], object], claim: Claim) -> Entry[T]:
-        hold = Hold(self._terms.source, claim, owner=owner, on_change=self._terms.on_change)
-        return Entry(self._terms.cluster().keeper, hold, self._actor())
+        cluster = self._terms.cluster()
+        hold = Hold(cluster.lock_waits, self._terms.source, claim, owner=owner, on_change=self._terms.on_change)
+        return Entry(cluster.keeper, hold, self._actor())
 
     def _entry_of_block(self) -> Entry[T]:
         statement = PerStatement.take(self)
@@ -207,12 +208,12 @@ def refuse_generators(function: Callable[..., object]) -> None:
         raise TypeError(UNPROTECTED)
 
 
-def finished(result: T) -> T:
+def finished(result: T, refusal: str = UNPROTECTED) -> T:
     """Refuses a result whose work has yet to be done, such as that of a coroutine behind another decorator."""
     if inspect.iscoroutine(result):
         result.close()
     # The results of `contextmanager` and `asynccontextmanager` keep their generator in `gen`.
     inner = getattr(result, "gen", None) if type(result).__module__ == "contextlib" else result
-    if inspect.iscoroutine(inner) or inspect.isgenerator(inner) or inspect.isasyncgen(inner):
-        raise TypeError(UNPROTECTED)
+    if isinstance(inner, Generator | AsyncGenerator) or inspect.iscoroutine(inner):
+        raise TypeError(refusal)
     return result

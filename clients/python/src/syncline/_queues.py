@@ -3,7 +3,7 @@
 
 import inspect
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any, Literal
 
@@ -15,10 +15,11 @@ from ._core.connection import Command, expect, number, record, string
 from ._core.errors import UNANSWERED, Error, LeaseLost, Refused, has_code
 from ._core.messages import Message, header_words, reason_words
 from ._core.nodes import Retries
-from ._core.worker import PASSING, BaseWorker
-from ._io.waits import Work, now
+from ._core.worker import PASSING, BaseWorker, Spawn
+from ._io.waits import now
 
 YEAR = 366 * 86_400
+UNRUN = "The handler returned work that has not run, such as a generator or a coroutine that nothing awaits."
 
 
 def is_handler(handler: object) -> bool:
@@ -127,7 +128,7 @@ class BaseQueue:
             consumer.keep(extends=False)
             while not cluster.keeper.is_closed:
                 try:
-                    messages = await consumer.receive(options, end - now(), lambda: cluster.keeper.is_closed)
+                    messages = await consumer.receive(options, end, lambda: cluster.keeper.is_closed)
                     for message in messages:
                         message._delivery.on_settled = consumer.forget
                     if messages or now() >= end:
@@ -173,17 +174,17 @@ class BaseQueue:
                 raise LeaseLost(str(refusal)) from None
             raise
 
-    def _start(self, worker: BaseWorker, spawn: Callable[[Work[None]], object]) -> None:
+    def _start(self, worker: BaseWorker, spawn: Spawn) -> None:
         workers = self._client._cluster().workers
         try:
             workers.add(worker)
-            spawn(self._run(worker, spawn, workers))
+            spawn(lambda: self._run(worker, spawn, workers))
         except BaseException:
             worker.stop()
             workers.discard(worker)
             raise
 
-    async def _run(self, worker: BaseWorker, spawn: Callable[[Work[None]], object], workers: set[BaseWorker]) -> None:
+    async def _run(self, worker: BaseWorker, spawn: Spawn, workers: set[BaseWorker]) -> None:
         """As a method of the queue, it keeps the client alive for as long as the worker runs."""
         try:
             await worker._run(spawn)

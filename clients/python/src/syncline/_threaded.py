@@ -13,10 +13,10 @@ from ._core.cluster import TTL
 from ._core.errors import LockLost, NotAcquired
 from ._core.lease import Listener
 from ._core.messages import Message
-from ._core.worker import BaseWorker
-from ._io.threads import P, blocking, run, spawn
+from ._core.worker import BaseWorker, Call
+from ._io.threads import P, blocking, run
 from ._io.waits import Result, T
-from ._queues import BaseQueue, is_handler
+from ._queues import UNRUN, BaseQueue, is_handler
 
 
 class Grant(BaseGrant):
@@ -123,24 +123,25 @@ class Queue(BaseQueue):
     stats = blocking(BaseQueue._stats)
 
     def work(self, handler: Callable[[Message], object], concurrency: int = 1, *, ttl: Span = TTL,
-             retry_delay: Span = 1) -> Worker:
+             retry_delay: Span = 1, time_limit: Span | None = None) -> Worker:
         """Starts to run `handler` for each message, and extends the message's lease meanwhile.
 
         A return acknowledges, `Reject` rejects, and any other exception nacks with `retry_delay`, which doubles with
-        each attempt. If the process dies, its messages return after `ttl`.
+        each attempt. So does a handler that runs for longer than `time_limit`, whose thread cannot be stopped. If the
+        process dies, its messages return after `ttl`.
         """
-        async def handle(message: Message) -> BaseException | None:
-            try:
-                if inspect.isawaitable(handler(message)):
-                    raise TypeError("A handler that has to be awaited needs syncline.asyncio.")
-            except BaseException as error:
-                return error
-            return None
+        def handle(call: Call) -> None:
+            with call:
+                if inspect.isawaitable(finished(handler(call.message), UNRUN)):
+                    raise TypeError(UNRUN)
+            call.ended.set()
 
         if not is_handler(handler) or inspect.iscoroutinefunction(handler):
             raise TypeError("handler must be a plain function.")
-        worker = Worker(self._client._cluster().consumer(self.name, ttl), handle, concurrency, retry_delay)
-        self._start(worker, spawn)
+        cluster = self._client._cluster()
+        worker = Worker(cluster.consumer(self.name, ttl), lambda call: cluster.handlers.start(lambda: handle(call)),
+                        concurrency, retry_delay, time_limit)
+        self._start(worker, cluster.background.spawn)
         return worker
 
 

@@ -16,11 +16,11 @@ from ._core.cluster import TTL
 from ._core.errors import LockLost, NotAcquired
 from ._core.lease import Listener, State
 from ._core.messages import Message
-from ._core.worker import BaseWorker
+from ._core.worker import BaseWorker, Call
 from ._io.tasks import run, start, suspending, way_to_loop
 from ._io.threads import P
-from ._io.waits import Result, Signal, T, Work
-from ._queues import BaseQueue, is_handler
+from ._io.waits import Result, T, Work
+from ._queues import UNRUN, BaseQueue, is_handler
 
 __all__ = ["Client", "Grant", "Lock", "Queue", "Session", "Worker"]
 
@@ -86,8 +86,11 @@ class Block(BaseBlock[T]):
 
     async def _enter(self, entry: Entry[T]) -> T:
         entry.hold.dispatch = way_to_loop()
+        entry.hold.waiter_is_gone = asyncio.get_running_loop().is_closed
         try:
-            return await run(self._begin(entry))
+            value = await run(self._begin(entry))
+            entry.hold.waiter_is_gone = bool
+            return value
         except BaseException as error:
             await self._end(self._leave(entry), error)
             raise
@@ -171,38 +174,31 @@ class Queue(BaseQueue):
     stats = suspending(BaseQueue._stats)
 
     def work(self, handler: Callable[[Message], object], concurrency: int = 1, *, ttl: Span = TTL,
-             retry_delay: Span = 1) -> Worker:
+             retry_delay: Span = 1, time_limit: Span | None = None) -> Worker:
         """A handler that is a plain function runs on the event loop, so it must not block."""
-        async def handle(message: Message) -> BaseException | None:
-            failure: BaseException | None = asyncio.CancelledError()
+        async def handle(call: Call) -> None:
+            with call:
+                result = handler(call.message)
+                finished(await result if inspect.isawaitable(result) else result, UNRUN)
 
-            async def call() -> None:
-                nonlocal failure
-                try:
-                    if inspect.isawaitable(result := handler(message)):
-                        await result
-                    failure = None
-                except BaseException as error:
-                    failure = error
-
-            done = Signal()
+        def begin(call: Call) -> None:
             # In a task of its own, the handler's cancellation differs from the worker's.
-            start(call()).add_done_callback(lambda _: done.set())
-            await done.wait()
-            return failure
+            task = start(handle(call))
+            task.add_done_callback(lambda _: call.ended.set())
+            call.cancel = task.cancel
 
-        def spawn(work: Work[None]) -> None:
+        def spawn(make: Callable[[], Work[None]]) -> None:
             def ended(task: asyncio.Task[None]) -> None:
                 work.close()
                 # A task that is cancelled before its first step cleans nothing up.
                 if task.cancelled():
-                    worker._ended.set()
+                    worker._abandon()
 
-            start(run(work)).add_done_callback(ended)
+            start(run(work := make())).add_done_callback(ended)
 
         if not is_handler(handler):
             raise TypeError("handler must be a coroutine function.")
-        worker = Worker(self._client._cluster().consumer(self.name, ttl), handle, concurrency, retry_delay)
+        worker = Worker(self._client._cluster().consumer(self.name, ttl), begin, concurrency, retry_delay, time_limit)
         worker._is_gone = asyncio.get_running_loop().is_closed
         self._start(worker, spawn)
         return worker
@@ -227,7 +223,7 @@ class Client(BaseClient, TaskLocks):
             grant = None
             try:
                 async with self.campaign(name, value, ttl=ttl, namespace=namespace, on_change=on_change) as grant:
-                    return await work(grant)
+                    return finished(await work(grant))
             except LockLost:
                 if self._is_closed or not (grant and grant._hold.loss):
                     raise

@@ -50,8 +50,8 @@ def seconds(name: str, value: object, least: float, most: float) -> float:
     return value
 
 
-def wait(value: object, name: str = "wait") -> float:
-    return math.inf if value is None else seconds(name, value, 0, 604_800)
+def wait(value: object, name: str = "wait", least: float = 0) -> float:
+    return math.inf if value is None else seconds(name, value, least, 604_800)
 
 
 def mode(value: str) -> str:

@@ -7,12 +7,14 @@ import secrets
 import socket
 from typing import Any
 
+from .._io.background import Background, Pool
 from .._io.names import Names
 from .._io.waits import Gate, Work
 from . import arguments
 from .arguments import Span
 from .connection import Command, string
 from .consumer import Consumer
+from .crowd import Crowd
 from .keeper import Keeper
 from .nodes import MAX_CALLS, Choice, Nodes, ReservedNodes, Retries
 from .settings import Settings
@@ -36,6 +38,10 @@ class Cluster:
         self._others = Nodes(settings, Choice(names))
         self._reserved_queues = ReservedNodes(self.queues)
         self.keeper = Keeper(self.locks)
+        self.background = Background()
+        self.handlers = Pool()
+        self.lock_waits = Crowd(self.locks, self.background)
+        self._receives = Crowd(self.queues, self.background)
         self.workers: set[BaseWorker] = set()
         # A producer has one publish at a time, so that the queue still remembers its number when it is repeated.
         self._producers = [(secrets.token_hex(12), itertools.count(1)) for _ in range(MAX_CALLS)]
@@ -57,7 +63,7 @@ class Cluster:
 
     def consumer(self, queue: str, ttl: Span = TTL) -> Consumer:
         ttl = arguments.seconds("ttl", ttl, 1, 3_600)
-        return Consumer(self.queues, self._reserved_queues, self.keeper, queue=queue, label=own_label(), ttl=ttl)
+        return Consumer(self._receives, self._reserved_queues, self.keeper, queue=queue, label=own_label(), ttl=ttl)
 
     async def stop_workers(self) -> None:
         for worker in (workers := self.workers.copy()):
@@ -67,5 +73,7 @@ class Cluster:
 
     def stop(self) -> None:
         self.keeper.stop()
+        self.background.close()
+        self.handlers.close()
         for nodes in self.locks, self.queues, self._others, self._reserved_queues:
             nodes.close()

@@ -6,15 +6,18 @@ import math
 import secrets
 from collections.abc import Callable
 
-from .._io.waits import now
+from .._io.waits import Signal, Wait, now
 from .arguments import milliseconds
-from .connection import Command, expect, number, record, string
+from .connection import Command, number, record, string
+from .crowd import Crowd
 from .errors import Error, OutcomeUnknown, Refused
 from .keeper import Keeper
 from .lease import LOSS, RENEWAL
-from .messages import Delivery, Message, read_message
-from .nodes import Nodes, ReservedNodes
+from .messages import Delivery, Message, read_messages
+from .nodes import LOOK, Nodes, ReservedNodes
+from .probes import QueueProbe
 from .renewals import Group, Question, Renewal
+from .turns import Turn
 
 RECEIVE_WAIT = 20
 # A worker's lease outlasts a receive that has gone silent, whatever the queue's own lease is.
@@ -22,11 +25,13 @@ WORKER_LEASE = 60
 
 
 class Consumer:
-    def __init__(self, nodes: Nodes, reserved: ReservedNodes, keeper: Keeper, queue: str, label: str,
+    def __init__(self, crowd: Crowd, reserved: ReservedNodes, keeper: Keeper, queue: str, label: str,
                  ttl: float) -> None:
-        self.nodes = nodes
+        self.nodes = crowd.nodes
         self.queue = queue
         self.held: dict[str, Delivery] = {}
+        self._crowd = crowd
+        self._bell = Signal()
         self._reserved = reserved
         self._keeper = keeper
         self._ttl = ttl
@@ -56,29 +61,22 @@ class Consumer:
     def forget(self, receipt: str) -> None:
         if delivery := self.held.pop(receipt, None):
             delivery.has_ended = True
+        if not self.held:
+            self.interrupt()
         self._close_if_unused()
 
-    async def receive(self, options: Command, wait: float, is_over: Callable[[], bool]) -> list[Message]:
-        """Makes one attempt, which waits for at most `RECEIVE_WAIT`."""
-        nodes = self.nodes
-        if not self._is_in_step:
-            await self._open()
-        self._is_in_step = False
-        self._has_received = True
-        wait = min(max(wait, 0), RECEIVE_WAIT)
-        command: Command = ["QUEUE.RECEIVE", self.queue, *options, "WAIT", milliseconds(wait), "CONSUMER", self._id]
-        connection = await nodes.send([command], nodes.patience)
-        if not await nodes.listen(connection, wait + nodes.patience, is_over):
-            connection.close()
-            raise OutcomeUnknown(f"{connection.node} did not answer.")
-        messages = await nodes.answer(connection, lambda all: list(map(read_message, expect(list, all))), nodes.timeout)
-        if is_over():
-            return []
-        for message in messages:
-            message._delivery.deadline = self._confirmed + LOSS * self._ttl
-            self.held[message.receipt] = message._delivery
-        self._is_in_step = True
-        return messages
+    def interrupt(self) -> None:
+        """Lets a receive that waits inside the client look at once whether it is over."""
+        self._bell.set()
+
+    async def receive(self, options: Command, end: float, is_over: Callable[[], bool]) -> list[Message]:
+        """Waits until `end`, and makes no further attempt after a failure."""
+        # The cluster may keep messages from a consumer that has some, so no other must stand behind that one.
+        was_busy = bool(self.held)
+        turn = Turn(end, lines=[] if was_busy else [self.queue], company=self.queue, probe=QueueProbe(self.queue),
+                    is_over=lambda: is_over() or self._is_done or self._is_gone() or was_busy and not self.held)
+        self._bell = turn.bell
+        return await self._crowd.run(turn, lambda: self._attempt(options, turn, is_over)) or []
 
     async def return_unseen(self) -> None:
         """Returns what the last receive may have taken, which would otherwise wait for the close."""
@@ -95,6 +93,37 @@ class Consumer:
     def _about(self, verb: str, *words: str | int) -> Command:
         return ["QUEUE.CONSUMER", verb, self.queue, self._id, *words]
 
+    async def _attempt(self, options: Command, turn: Turn, is_over: Callable[[], bool]) -> list[Message]:
+        async def exchange() -> list[Message] | None:
+            command: Command = ["QUEUE.RECEIVE", self.queue, *options, "WAIT", milliseconds(wait), "CONSUMER", self._id]
+            connection = await nodes.send([command], nodes.patience)
+            if await nodes.listen(connection, wait + nodes.patience, lambda: is_over() or wait and not turn.is_seated):
+                return await nodes.answer(connection, read_messages, nodes.timeout)
+            connection.close()
+            if wait and not turn.is_seated:
+                return None
+            raise OutcomeUnknown(f"{connection.node} did not answer.")
+
+        nodes = self.nodes
+        if not self._is_in_step:
+            await self._open()
+        self._is_in_step = False
+        self._has_received = True
+        wait = min(turn.wait, RECEIVE_WAIT)
+        earliest = now() + min(wait, LOOK)
+        if (messages := await nodes.limited(exchange, is_wait=wait > 0)) is None:
+            await self.return_unseen()
+        if messages is None or is_over():
+            return []
+        for message in messages:
+            message._delivery.deadline = self._confirmed + LOSS * self._ttl
+            self.held[message.receipt] = message._delivery
+        self._is_in_step = True
+        if not messages:
+            # An empty answer that comes early must not make the consumer spin.
+            await Wait(earliest - now())
+        return messages
+
     async def _open(self) -> None:
         sent = now()
         await self.nodes.call(self._opening, string)
@@ -103,6 +132,7 @@ class Consumer:
             await self.nodes.call(self._about("RESUME", *self.held.copy()), record)
         self._confirmed = sent
         self._was_open = True
+        self._is_in_step = True
         self._reserved.prepare()
         self._due = min(self._due, sent + RENEWAL * self._span)
         self._keeper.tend(self._renewal, self._due)

@@ -4,26 +4,32 @@
 import contextlib
 import math
 from collections.abc import Callable
+from typing import cast
 
 from .._io.scheduler import log
 from .._io.waits import Signal, Wait, ends_by, now
 from .connection import Command, number
+from .crowd import Crowd
 from .errors import UNANSWERED, Error, LockLost, NotAcquired, Refused, Unavailable, has_code
 from .lease import EXPIRED, Listener, State
 from .nodes import Nodes
+from .probes import LockProbe, Name
 from .session import IN_DOUBT, Claim, OpenSession, SessionSettings
+from .turns import Turn
 
 BROKEN = "The lock was broken, or its session was closed."
 DESERTED = "The thread or task that acquired the lock has ended."
 # The claim of a block that only keeps a session open.
-NOTHING = Claim(acquire=["SESSION"], releases={}, wait=0)
+NOTHING = Claim(acquire=["SESSION"], releases={}, needs={}, wait=0)
 Source = OpenSession | SessionSettings
 
 
 class Hold:
     """Each step is noted before it is taken, so the keeper can clean up wherever an interrupt stops the caller."""
 
-    def __init__(self, source: Source, claim: Claim, owner: Callable[[], object], on_change: Listener | None) -> None:
+    def __init__(self, crowd: Crowd, source: Source, claim: Claim, owner: Callable[[], object],
+                 on_change: Listener | None) -> None:
+        self._crowd = crowd
         self.source = source
         self.session = source if isinstance(source, OpenSession) else None
         self.owns_session = self.session is None
@@ -32,6 +38,8 @@ class Hold:
         """A weak reference, which dies when the block is left."""
         self.is_deserted: Callable[[], bool] = bool
         """Whether the only thread or task that could release it has ended."""
+        self.waiter_is_gone: Callable[[], bool] = bool
+        """Whether the event loop has closed on which it is being waited for, so that it would block its line."""
         self.listeners = [on_change] if on_change else []
         self.dispatch: Callable[[Callable[[], None]], None] = lambda call: call()
         """The way from the keeper's thread to that of the listeners."""
@@ -64,32 +72,17 @@ class Hold:
     def state(self) -> State:
         return State.LOST if self.is_left or self.loss or not self.session else self.session.lease.state
 
-    async def begin(self, nodes: Nodes, on_open: Callable[[OpenSession], None]) -> None:
-        if await ends_by(self._begin(nodes, on_open), now() + self.claim.limit):
+    async def begin(self, on_open: Callable[[OpenSession], None]) -> None:
+        turn = self._turn(self.claim, self.session)
+        waiting = self._crowd.run(turn, lambda: self._attempt(turn, on_open))
+        if is_granted := await ends_by(waiting, now() + self.claim.limit):
             return
-        if nodes.failure:
-            raise Unavailable(f"{self._names} was not granted, because no node served the request: {nodes.failure}")
-        raise self._not_acquired()
-
-    async def _begin(self, nodes: Nodes, on_open: Callable[[OpenSession], None]) -> None:
-        end = now() + self.claim.wait
-        while not self.is_left:
-            try:
-                if isinstance(self.source, SessionSettings):
-                    on_open(session := await self._open(nodes, self.source))
-                else:
-                    session = self.source
-                if self.claim.releases and not self.is_left:
-                    await self._acquire(nodes, session, end)
-                await self.check()
-                self.has_begun = True
-                return
-            except (LockLost, *UNANSWERED) as error:
-                is_outage = not isinstance(error, LockLost) or self.loss == EXPIRED
-                if not (is_outage and self.owns_session and now() < end):
-                    raise
-                log.warning("The wait for %s goes on: %s", self._names, error)
-        raise LockLost(self.loss)
+        if self._is_over():
+            raise LockLost(self.loss)
+        # Only the cluster's own answer shows that the lock was busy.
+        if is_granted is None and (failure := self._crowd.nodes.failure):
+            raise Unavailable(f"{self._names} was not granted, because no node served the request: {failure}")
+        raise NotAcquired(f"{self._names} was not granted within {self.claim.wait} s.")
 
     async def check(self) -> None:
         while (state := self.state) is State.JEOPARDY:
@@ -99,12 +92,13 @@ class Hold:
 
     async def convert(self, session: OpenSession, name: str, mode: str, wait: float) -> None:
         await self.check()
-        claim = Claim(["LOCK.CONVERT", name, "MODE", mode], {name: []}, wait)
+        claim = Claim(["LOCK.CONVERT", name, "MODE", mode], {name: []}, {name: mode}, wait)
         in_doubt: list[Command] = []
+        turn = self._turn(claim, session)
         before = session.changed.get(name, 0)
         session.changed[name] = math.inf
         try:
-            tokens = await session.acquire(claim, now() + wait, in_doubt)
+            tokens = await self._crowd.run(turn, lambda: session.acquire(claim, turn, in_doubt))
         except Refused as refusal:
             if refusal.code != "NOTHELD":
                 raise
@@ -114,6 +108,7 @@ class Hold:
             if not in_doubt:
                 session.changed[name] = before
         if not tokens:
+            await self.check()
             raise NotAcquired(f"'{name}' was not converted within {wait} s.")
         self.tokens = self.tokens | tokens
         session.changed |= tokens
@@ -127,7 +122,7 @@ class Hold:
         self._ends.append(self.loss or loss)
 
     def leave_if_forsaken(self) -> None:
-        if self.owner() is None:
+        if self.owner() is None or self.waiter_is_gone():
             self.leave()
         elif self.is_deserted() and not self.is_left:
             log.warning("%s is released, because the thread or task that acquired it has ended.", self._names)
@@ -182,8 +177,42 @@ class Hold:
     def _names(self) -> str:
         return ", ".join(f"'{name}'" for name in self.claim.releases)
 
-    def _not_acquired(self) -> NotAcquired:
-        return NotAcquired(f"{self._names} was not granted within {self.claim.wait} s.")
+    def _is_over(self) -> bool:
+        """A wait with a session of its own goes on in a new one after an outage."""
+        loss = self.loss
+        return self.is_left or bool(loss) and (self.has_begun or not self.owns_session or loss != EXPIRED)
+
+    def _turn(self, claim: Claim, session: OpenSession | None) -> Turn:
+        needs = {Name(self.source.namespace, name): need for name, need in claim.needs.items()}
+        # A session that stood in line for what it holds would wait for those who wait for it.
+        lines = [each for each in needs if not (session and session.holds(each.name))]
+        turn = Turn(now() + claim.wait, lines, company=claim.needs if claim.is_shareable else None,
+                    probe=LockProbe(needs, session.id if session else ""), is_over=self._is_over,
+                    held=session.held if session else tuple)
+        # Its deadlocks may run through sessions of which this client knows nothing.
+        turn.is_exempt = self.source.has_owner
+        return turn
+
+    async def _attempt(self, turn: Turn, on_open: Callable[[OpenSession], None]) -> bool:
+        nodes = self._crowd.nodes
+        session = self.session
+        while not self.is_left:
+            try:
+                if not session:
+                    on_open(session := await self._open(nodes, cast(SessionSettings, self.source)))
+                if not self.claim.releases or await self._acquire(nodes, session, turn):
+                    await self.check()
+                    self.has_begun = True
+                elif self.loss:
+                    raise LockLost(self.loss)
+                break
+            except (LockLost, *UNANSWERED) as error:
+                is_outage = not isinstance(error, LockLost) or self.loss == EXPIRED
+                if not (is_outage and self.owns_session and now() < turn.end):
+                    raise
+                log.warning("The wait for %s goes on: %s", self._names, error)
+                session = None
+        return self.has_begun
 
     def _is_broken(self, name: str) -> bool:
         """After a break, an older block must not release what a newer one of its session holds."""
@@ -201,7 +230,7 @@ class Hold:
         self.session = await OpenSession.open(nodes, settings, timeout=min(nodes.timeout, 2 * self.claim.limit))
         return self.session
 
-    async def _acquire(self, nodes: Nodes, session: OpenSession, end: float) -> None:
+    async def _acquire(self, nodes: Nodes, session: OpenSession, turn: Turn) -> bool:
         for given_back, other in session.leaving.copy().items():
             if other.releases.keys() & self.claim.releases.keys():
                 await given_back.wait(nodes.timeout)
@@ -213,15 +242,14 @@ class Hold:
         for name in self.claim.releases if self.claim.kind == "SEMAPHORE" else []:
             if (latest := session.changed.get(name)) and not await session.may_hold(nodes, name):
                 session.acquired[name] = latest + 1
-        self.tokens = await session.acquire(self.claim, end, self._in_doubt)
-        if not self.tokens:
-            raise self._not_acquired()
+        self.tokens = await session.acquire(self.claim, turn, self._in_doubt)
         for name, token in self.tokens.items():
             known = session.changed.get(name, 0)
             if self.claim.kind == "SEMAPHORE":
                 session.changed[name] = max(token, known)
             elif token > max(session.acquired.get(name, 0), known):
                 session.acquired[name] = token
+        return bool(self.tokens)
 
     async def _close(self, nodes: Nodes, session: OpenSession) -> None:
         session.lease.end(self.loss or "The session was closed.")

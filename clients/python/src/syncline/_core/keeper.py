@@ -56,7 +56,7 @@ class Keeper:
         if self.is_closed:
             hold.leave(CLOSED)
             hold.given_back.set()
-        await hold.begin(self._callers, on_open=self._opened)
+        await hold.begin(on_open=self._opened)
 
     def tend(self, tenant: Tenant, due: float) -> None:
         self._tenants.add(tenant)

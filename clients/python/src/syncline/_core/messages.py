@@ -77,6 +77,10 @@ def read_message(answer: object) -> Message:
     return message
 
 
+def read_messages(answer: object) -> list[Message]:
+    return list(map(read_message, expect(list, answer)))
+
+
 def header_words(headers: Mapping[str, str | bytes]) -> Command:
     if not isinstance(headers, Mapping):
         raise TypeError("headers must be a mapping.")

@@ -7,7 +7,7 @@ from typing import Any
 
 from .._io.names import Names, Node
 from .._io.streams import Broken, NoDescriptor, Sockets, Stream, Untrusted
-from .._io.waits import Gate, T, Wait, now, pop
+from .._io.waits import Gate, T, Wait, Work, now, pop
 from .connection import Command, Connection
 from .errors import UNANSWERED, AccessError, Error, OutcomeUnknown, Unavailable
 from .settings import Settings
@@ -129,6 +129,10 @@ class Nodes:
             self._fail(connection, error, OutcomeUnknown)
             raise
         return connection
+
+    async def limited(self, exchange: Callable[[], Work[T]], is_wait: bool) -> T:
+        """A wait has a seat, and one that only tries is a call like any other."""
+        return await (exchange() if is_wait else self.calls.run(lambda _: exchange()))
 
     async def listen(self, connection: Connection, seconds: float, is_over: Callable[[], object]) -> bool:
         """Returns whether an answer begins in time. It gives up early on a node that other requests have left."""

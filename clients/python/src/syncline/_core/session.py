@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A session, and its numbered requests."""
 
+import functools
 import itertools
 import math
 import secrets
@@ -13,7 +14,9 @@ from .arguments import Span, milliseconds
 from .connection import Command, Connection, expect, field, number, string
 from .errors import UNANSWERED, Error, LockLost, OutcomeUnknown, Refused, Unavailable, has_code
 from .lease import ENDED, RENEWAL, Lease
-from .nodes import Nodes, Retries
+from .nodes import LOOK, Nodes, Retries
+from .probes import Name, Need
+from .turns import Turn
 
 # The seconds after which a silent wait is sent again. It keeps its place, and finds a grant whose answer was lost.
 RESEND = 10
@@ -26,6 +29,7 @@ class SessionSettings:
     def __init__(self, ttl: Span, namespace: str, label: str, lock_delay: Span = 0, owner: str = "") -> None:
         self.ttl = arguments.seconds("ttl", ttl, 1, 3_600)
         self.namespace = arguments.namespace(namespace)
+        self.has_owner = bool(owner)
         self.words: Command = [
             "TTL", milliseconds(self.ttl), "NAMESPACE", namespace, "LABEL", arguments.text("label", label, 256, 0),
             "LOCKDELAY", milliseconds(arguments.seconds("lock_delay", lock_delay, 0, 60)),
@@ -37,6 +41,7 @@ class Claim(NamedTuple):
 
     acquire: Command
     releases: Mapping[str, Command]
+    needs: Mapping[str, Need]
     wait: float
     operands: Command = ()
     """The words that follow all options."""
@@ -47,6 +52,11 @@ class Claim(NamedTuple):
     def kind(self) -> str:
         return str(self.acquire[0]).partition(".")[0]
 
+    @property
+    def is_shareable(self) -> bool:
+        """Whether two like it can be granted together."""
+        return {"exclusive", "update"}.isdisjoint(self.needs.values())
+
     def tokens(self, answer: object) -> dict[str, int]:
         """Returns none if nothing was granted."""
         if answer is None:
@@ -56,9 +66,10 @@ class Claim(NamedTuple):
 
 
 class OpenSession:
-    def __init__(self, nodes: Nodes, id: str, namespace: str, lease: Lease) -> None:
+    def __init__(self, nodes: Nodes, id: str, settings: SessionSettings, lease: Lease) -> None:
         self.id = id
-        self.namespace = namespace
+        self.namespace = settings.namespace
+        self.has_owner = settings.has_owner
         self.lease = lease
         self._nodes = nodes
         self._numbers = itertools.count(1)
@@ -78,22 +89,32 @@ class OpenSession:
             command: Command = ["SESSION.OPEN", "ID", secrets.token_hex(12), *settings.words]
             id = await nodes.call(command, string, retries=Retries(timeout))
             if now() < lease.moment(RENEWAL):
-                return cls(nodes, id, settings.namespace, lease)
+                return cls(nodes, id, settings, lease)
             # This one may be about to expire, and holds nothing.
             await retries.after(Unavailable("Opening a session took more than a third of its TTL."))
+
+    def held(self) -> list[Name]:
+        return [Name(self.namespace, name) for name in self.acquired | self.changed]
+
+    def holds(self, name: str) -> bool:
+        return name in self.acquired or name in self.changed
 
     def numbered(self, command: Command) -> Command:
         return [*command, "SESSION", self.id, "SEQ", next(self._numbers)]
 
-    async def acquire(self, claim: Claim, end: float, in_doubt: list[Command]) -> dict[str, int]:
+    async def acquire(self, claim: Claim, turn: Turn, in_doubt: list[Command]) -> dict[str, int]:
         """Leaves its request in `in_doubt` unless that was certainly not granted."""
-        while True:
+        while not turn.is_over():
             command = self.numbered(claim.acquire)
-            retries = Retries(max(end - now(), 0) + self._nodes.timeout)
+            retries = Retries(max(turn.end - now(), 0) + self._nodes.timeout)
             in_doubt[:] = [command]
             try:
-                tokens = await self._wait(claim, command, end, retries)
+                tokens = await self._wait(claim, command, turn, retries)
             except Refused as refusal:
+                if has_code(refusal, "STALESEQ") and not retries.is_unknown:
+                    # Many later requests of the session have overtaken its only copy, so nothing was done.
+                    in_doubt.clear()
+                    continue
                 if has_code(refusal, "CANCELLED", "STALESEQ"):
                     # A late copy of the request may have taken its place, so the number's fate must be known first.
                     if tokens := await self.settle(self._nodes, claim, command):
@@ -111,6 +132,7 @@ class OpenSession:
             if not tokens:
                 in_doubt.clear()
             return tokens
+        return {}
 
     async def may_hold(self, nodes: Nodes, name: str) -> bool:
         def is_listed(info: object) -> bool:
@@ -142,25 +164,48 @@ class OpenSession:
                     self.lease.end(IN_DOUBT)
         raise LockLost(self.lease.loss)
 
-    async def _wait(self, claim: Claim, command: Command, end: float, retries: Retries) -> dict[str, int]:
+    async def _wait(self, claim: Claim, command: Command, turn: Turn, retries: Retries) -> dict[str, int]:
+        async def exchange(left: float) -> dict[str, int]:
+            wait: Command = ["WAIT", "FOREVER" if left == math.inf else milliseconds(left)]
+            connection = await self._repeat([*command, *wait, *claim.operands], silent)
+            if await nodes.listen(connection, min(left + nodes.patience, RESEND),
+                                  is_over=lambda: self.lease.loss or left and not turn.is_seated):
+                return await nodes.answer(connection, claim.tokens, nodes.patience)
+            silent.append(connection)
+            if len(silent) > 1:
+                silent.pop(0).close()
+            raise OutcomeUnknown(f"{connection.node} did not answer.")
+
         nodes = self._nodes
         # Closing this before the next attempt has taken its place would cancel the wait.
-        silent: Connection | None = None
+        silent: list[Connection] = []
         try:
             while not self.lease.loss:
-                left = max(end - now(), 0)
+                left = turn.wait
                 try:
-                    wait: Command = ["WAIT", "FOREVER" if left == math.inf else milliseconds(left)]
-                    connection = await nodes.send([[*command, *wait, *claim.operands]], nodes.patience)
-                    if await nodes.listen(connection, min(left + nodes.patience, RESEND), lambda: self.lease.loss):
-                        return await nodes.answer(connection, claim.tokens, nodes.patience)
-                    if silent:
-                        silent.close()
-                    silent = connection
-                    raise OutcomeUnknown(f"{connection.node} did not answer.")
+                    # One that has lost its seat ends its wait by asking again without one, and must not be held up.
+                    return await nodes.limited(functools.partial(exchange, left), is_wait=bool(left or silent))
                 except UNANSWERED as error:
                     await retries.after(error)
         finally:
-            if silent:
-                silent.close()
+            for connection in silent:
+                connection.close()
         raise LockLost(self.lease.loss)
+
+    async def _repeat(self, command: Command, silent: list[Connection]) -> Connection:
+        """Returns the connection on which the answer will come."""
+        try:
+            connection = await self._nodes.send([command], self._nodes.patience)
+        except Unavailable:
+            # The earlier request stands, and a grant that nobody hears of would block all others.
+            if silent and await silent[0].has_input(0):
+                return silent.pop()
+            raise
+        try:
+            # The earlier request is answered as soon as this one has taken its place.
+            if silent and await silent[0].has_input(LOOK):
+                silent.pop().close()
+        except BaseException:
+            connection.close()
+            raise
+        return connection

@@ -39,7 +39,7 @@ async def suspend(wait: Wait) -> None:
         except NotImplementedError:
             # The default loop of Windows watches no descriptors, so the caller tries again.
             return await asyncio.sleep(0.005)
-    timer = loop.call_later(wait.timeout, wake)
+    timer = loop.call_later(min(wait.timeout, 86_400), wake)
     try:
         if wait.signal:
             wait.signal.wakers[waker] = True

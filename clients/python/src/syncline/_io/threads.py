@@ -5,6 +5,7 @@ import contextlib
 import functools
 import math
 import select
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -13,6 +14,8 @@ from typing import ParamSpec
 from .waits import Inherited, T, Wait, Work
 
 P = ParamSpec("P")
+# On Windows, a thread that waits for a lock does not notice Ctrl-C.
+LONGEST_SLEEP = 1 if sys.platform == "win32" else 86_400
 
 
 def poll(waits: Iterable[Wait], timeout: float) -> list[int]:
@@ -35,7 +38,7 @@ def block(wait: Wait) -> None:
         bell.acquire()
         wait.signal.wakers[bell.release] = True
         if not wait.signal.is_set:
-            bell.acquire(timeout=wait.timeout)
+            bell.acquire(timeout=min(wait.timeout, LONGEST_SLEEP))
         wait.signal.wakers.pop(bell.release, None)
     elif wait.timeout > 0:
         time.sleep(wait.timeout)

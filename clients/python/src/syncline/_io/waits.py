@@ -55,12 +55,16 @@ class Signal:
     def clear(self) -> None:
         self.is_set = False
 
-    async def wait(self, timeout: float = math.inf) -> bool:
+    async def wait(self, timeout: float = math.inf, look: float = 1) -> bool:
+        """Wakes after each `look`, since an interrupt may have kept `set` from waking anybody."""
         end = now() + timeout
-        # An interrupt may have kept `set` from waking anybody.
         while not self.is_set and (left := end - now()) > 0:
-            await Wait(min(left, 1), signal=self)
+            await Wait(min(left, look), signal=self)
         return self.is_set
+
+    async def sleep(self, timeout: float = math.inf) -> bool:
+        """Waits without waking in between, for a signal that is set where no interrupt reaches."""
+        return await self.wait(timeout, look=math.inf)
 
 
 class Gate:
@@ -106,16 +110,17 @@ class Gate:
                 return turn.set()
 
 
-async def ends_by(work: Work[None], end: float) -> bool:
-    """Returns whether the work has ended in time. Otherwise it is interrupted where it waits."""
+async def ends_by(work: Work[T], end: float) -> T | None:
+    """Interrupts the work if it still waits at `end`, and then returns None."""
     try:
         while True:
             try:
                 wait: Wait = work.send(None)
-            except StopIteration:
-                return True
+            except StopIteration as stop:
+                result: T = stop.value
+                return result
             if (left := end - now()) <= 0:
-                return False
+                return None
             await wait._replace(timeout=min(wait.timeout, left))
     finally:
         work.close()
