@@ -129,8 +129,8 @@ class Alarm(TimeoutError, ValueError, TypeError, IndexError, RuntimeError):
 
 
 @pytest.mark.filterwarnings("ignore")
-@pytest.mark.parametrize("kind", [Alarm, KeyboardInterrupt])
-def test_an_exception_at_any_line_reaches_the_caller_and_strands_no_lock(cluster, threaded, name, kind):
+@pytest.mark.parametrize("kind, direct", [(Alarm, 16), (KeyboardInterrupt, 0)])
+def test_an_exception_at_any_line_reaches_the_caller_and_strands_no_lock(threaded, name, kind, direct, monkeypatch):
     def trace(frame, event, _):
         # A generator that is being freed cannot raise to anybody.
         if not frame.f_code.co_filename.startswith(syncline.__path__[0]) or frame.f_code.co_name == "<genexpr>":
@@ -140,6 +140,8 @@ def test_an_exception_at_any_line_reaches_the_caller_and_strands_no_lock(cluster
             raise error
         return trace
 
+    # Without direct waits, each goes through a line inside the client.
+    monkeypatch.setattr("syncline._core.crowd.MAX_DIRECT", direct)
     # As in a notebook, the locks and the tracebacks live on.
     kept = []
     with threaded.session(600, namespace=name) as session:

@@ -66,7 +66,7 @@ def test_waiters_for_one_lock_keep_their_order_and_let_other_processes_in(cluste
     for wait in 0, 0.01:
         with pytest.raises(NotAcquired):
             token_of(client.lock(name, wait))
-    assert token_of(client.lock(f"{name}-free"))
+    assert all(token_of(client.lock(f"{name}-free", wait)) for wait in [None, 0.000_05, 0.000_1, 0.000_2, 0.000_4])
     other("LOCK.RELEASE", name)
     token, session = stranger.reply()
     stranger.must("SESSION.CLOSE", session)
@@ -253,6 +253,8 @@ def test_workers_and_receives_of_many_queues_share_the_seats(cluster, client, be
     seen += [message for each in receiving for message in each.result(DEADLINE)]
     eventually("each has come", lambda: len({each.text for each in seen}) == 18)
     assert {each.id for each in seen} == sent and {each.attempts for each in seen} == {1}
+    client.close()
+    eventually("its threads end", lambda: "syncline" not in [each.name for each in set(threading.enumerate()) - before])
 
 
 def test_a_busy_worker_stands_before_no_idle_one(client, monkeypatch, name):

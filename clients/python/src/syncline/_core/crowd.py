@@ -59,7 +59,6 @@ class Crowd:
     def _enter(self, turn: Turn) -> None:
         self._direct.add(turn)
         if len(self._direct) <= MAX_DIRECT and not self._ushered:
-            turn.is_at_front = True
             turn.has_seat = True
             turn.bell.set()
         else:
@@ -72,7 +71,7 @@ class Crowd:
             await turn.bell.sleep(turn.end - now())
         turn.bell.clear()
         # Those before it show that it could not have been granted in time, unless they share or get no answer.
-        return not turn.is_over() and bool(turn.is_at_front or turn.company or self.nodes.failure)
+        return not turn.is_over() and bool(not turn.is_behind or turn.company or self.nodes.failure)
 
     def _post(self, step: Callable[[Turn], None], turn: Turn) -> None:
         async def work() -> None:
@@ -118,7 +117,7 @@ class Crowd:
                 change = turn.probe.change([answers[question] for question in questions])
             if change is not Change.NONE:
                 self._usher.wake(turn, is_passed_over=change is Change.SEEN)
-        return max(pause, PAUSE)
+        return max(pause, PAUSE, len(asked) * PAUSE_FOR_SHORT)
 
     async def _look_for_cycles(self) -> float:
         """The cluster sees a deadlock only among its own waits, so it gets each for whose locks others wait."""

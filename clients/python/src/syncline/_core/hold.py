@@ -12,7 +12,7 @@ from .connection import Command, number
 from .crowd import Crowd
 from .errors import UNANSWERED, Error, LockLost, NotAcquired, Refused, Unavailable, has_code
 from .lease import EXPIRED, Listener, State
-from .nodes import Nodes
+from .nodes import LOOK, Nodes
 from .probes import LockProbe, Name
 from .session import IN_DOUBT, Claim, OpenSession, SessionSettings
 from .turns import Turn
@@ -85,8 +85,11 @@ class Hold:
         raise NotAcquired(f"{self._names} was not granted within {self.claim.wait} s.")
 
     async def check(self) -> None:
+        pause = 0.01
         while (state := self.state) is State.JEOPARDY:
-            await Wait(0.01)
+            await Wait(pause)
+            # Many holders that look often would keep the GIL from the renewal for which they wait.
+            pause = min(2 * pause, LOOK)
         if state is State.LOST:
             raise LockLost(self.loss or f"The block that held {self._names} has ended.")
 

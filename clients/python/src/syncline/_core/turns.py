@@ -32,7 +32,7 @@ class Turn:
         self.is_over = is_over
         self.held = held
         self.bell = Signal()
-        self.is_at_front = False
+        self.is_behind = False
         self.has_seat = False
         self.is_exempt = False
         """Whether it waits at the cluster to its end, beside the seats."""
@@ -66,7 +66,8 @@ class Usher:
         self.turns.add(turn)
         for name in turn.lines:
             self._lines.setdefault(name, OrderedDict())[turn] = None
-        self._advance([turn])
+        turn.is_behind = not self._is_at_front(turn)
+        self._advance([] if turn.is_behind else [turn])
 
     def leave(self, turn: Turn) -> None:
         if turn not in self.turns:
@@ -77,7 +78,8 @@ class Usher:
             del self._lines[name][turn]
             if not self._lines[name]:
                 del self._lines[name]
-        self._advance([each for name in turn.lines for each in self._front(name)])
+        fronts = [each for name in turn.lines for each in self._front(name)]
+        self._advance([each for each in fronts if each.is_behind and self._is_at_front(each)])
 
     def park(self, turn: Turn) -> None:
         """Is due after a request that brought nothing."""
@@ -99,7 +101,7 @@ class Usher:
 
     def exempt(self, turn: Turn) -> None:
         self._forget(turn)
-        turn.is_at_front = True
+        turn.is_behind = False
         turn.is_exempt = True
         turn.bell.set()
 
@@ -126,11 +128,13 @@ class Usher:
             return []
         return [first, *itertools.takewhile(lambda each: first.company and each.company == first.company, line)]
 
-    def _advance(self, candidates: Sequence[Turn]) -> None:
-        arrived = [turn for turn in candidates
-                   if not turn.is_at_front and all(turn in self._front(name) for name in turn.lines)]
+    def _is_at_front(self, turn: Turn) -> bool:
+        return all(turn in self._front(name) for name in turn.lines)
+
+    def _advance(self, arrived: Sequence[Turn]) -> None:
+        """Deals out the free seats, and calls those that have just come to the front."""
         for turn in arrived:
-            turn.is_at_front = True
+            turn.is_behind = False
             self._hopeful[turn] = None
         while self._room > 0 and (self._passed_over or self._hopeful):
             if self._passed_over:
