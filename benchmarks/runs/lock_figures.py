@@ -5,9 +5,13 @@ import asyncio
 import functools
 import itertools
 import multiprocessing
+import os
 import time
 from collections.abc import Callable
-from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, suppress
+from pathlib import Path
+from statistics import median
+from typing import Any
 
 import redis
 import redis.asyncio
@@ -22,6 +26,9 @@ from support.redis_server import redis_server
 from .cache_figures import heading, rate, ratio, row
 
 ROUNDS, PAIRS, PROCESSES, SECONDS, HOLD, FAULTS = 12, 300, 8, 10, 0.001, 9
+CROWDS = 120, 1_200
+CROWD_ROUNDS = 3
+CROWD_SECONDS = 3
 
 
 def timed(lock: Callable[[], AbstractContextManager[object]]) -> float:
@@ -79,6 +86,47 @@ def hand_overs(is_ours: bool, ports: list[int]) -> list[str]:
     return [rate([len(turns) / SECONDS]), rate([changes / SECONDS]), f"{1_000 * max(t[1] for t in turns):,.0f} ms"]
 
 
+def connections() -> int:
+    """Returns the number of this process's TCP connections."""
+    own = set()
+    for descriptor in Path("/proc/self/fd").iterdir():
+        with suppress(FileNotFoundError):
+            own.add(os.readlink(descriptor))
+    table = [line.split() for line in Path("/proc/self/net/tcp").read_text().splitlines()[1:]]
+    return sum(f"socket:[{columns[9]}]" in own for columns in table)
+
+
+async def crowd(port: int, waiters: int, locks: int) -> tuple[float, int]:
+    """Returns the processor time for a block, and the connections while all wait."""
+    async def block(name: str) -> None:
+        async with client.lock(name):
+            pass
+
+    names = [f"crowd-{each % locks}" for each in range(waiters)]
+    with redis.Redis(HOST, port) as holder:
+        send: Callable[..., Any] = holder.execute_command
+        session = send("SESSION.OPEN", "TTL", 600_000)
+        for name in set(names):
+            send("LOCK.ACQUIRE", name, "SESSION", session)
+        async with syncline.asyncio.Client(f"{HOST}:{port}") as client:
+            others = connections()
+            began = time.process_time()
+            tasks = [asyncio.create_task(block(name)) for name in names]
+            await asyncio.sleep(CROWD_SECONDS)
+            used = connections() - others
+            await asyncio.to_thread(send, "SESSION.CLOSE", session)
+            await asyncio.gather(*tasks)
+            return (time.process_time() - began) / waiters, used
+
+
+def crowds(title: str, port: int, locks: int) -> None:
+    rounds = [[asyncio.run(crowd(port, waiters, locks)) for waiters in CROWDS] for _ in range(CROWD_ROUNDS)]
+    small, large = ([each[side][0] for each in rounds] for side in (0, 1))
+    row(f"Processor time for a block, {title}", *(f"{1_000 * median(each):.2f} ms" for each in (small, large)),
+        ratio(large, small))
+    row(f"Connections, {title}", *(str(max(each[side][1] for each in rounds)) for side in (0, 1)), "")
+
+
 def main() -> None:
     syncing = "appendonly yes\nappendfsync always"
     with Cluster(3) as cluster, redis_server(cluster.folder, settings=syncing) as (redis_port, _):
@@ -91,6 +139,9 @@ def main() -> None:
         heading(f"{PROCESSES} processes on one lock", "Grants", "Hand-overs to another process", "Longest wait")
         row("The package", *hand_overs(True, ports))
         row("redis-py at a syncing Redis", *hand_overs(False, [redis_port]))
+        heading("Tasks of one process that wait", *(f"{waiters:,} waiters" for waiters in CROWDS), "Ratio")
+        crowds("one lock", ports[0], locks=1)
+        crowds("a lock each", ports[0], locks=max(CROWDS))
     heading(f"With {FAULTS} nodes killed and holders stopped", "Increments", "Lost")
     for driver in "threads", "asyncio":
         row(driver, *map(str, count_under_faults(driver, FAULTS)))
