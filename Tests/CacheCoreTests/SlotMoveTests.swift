@@ -291,6 +291,23 @@ struct SlotMoveTests {
         lone.settle()
         #expect(lone.state.slots?.layout == layout)
     }
+
+    @Test("it also hands on a slot whose arrival or departure it has forgotten", arguments: [0, 1])
+    func wentBackBeforeLeaving(slot: Int) throws {
+        let own = ShardID(1)
+        let arrived = slot == 0 ? SlotPlace(slot: 0).moving(to: own).reaching(SlotPlace.end) : SlotPlace(slot: 1)
+        let leaving = arrived.moving(to: .system)
+        var layout = KeyLayout(slots: 2)
+        layout.learn(slot == 0 ? leaving : leaving.reaching(SlotPlace.end))
+        var lone = LoneHome()
+        lone.home.follow(map: layout, as: own)
+        for _ in 0..<2 where lone.state.slots?.leaving == nil {
+            lone.step { [state = lone.state] in $0.moveSlot(of: state, $1, into: &$2) }
+            lone.settle()
+            lone.step { [slots = lone.state.slots] in $0.follow(slots, $1, into: &$2) }
+        }
+        #expect(lone.state.slots?.leaving == leaving)
+    }
 }
 
 @Suite("A loop's routes to keys that move")

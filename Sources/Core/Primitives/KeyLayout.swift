@@ -38,6 +38,15 @@ package struct SlotPlace: FieldList, Sendable, Equatable {
         return next
     }
 
+    /// The place at which the slot was last at rest, except that its source is not known.
+    package var lastRest: SlotPlace {
+        guard isMoving else { return self }
+        var rest = reaching(Self.end)
+        rest.move -= min(1, move)
+        swap(&rest.source, &rest.target)
+        return rest
+    }
+
     package func reaching(_ boundary: UInt64) -> SlotPlace {
         var next = self
         next.boundary = boundary

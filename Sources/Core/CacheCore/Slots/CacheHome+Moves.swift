@@ -62,14 +62,15 @@ extension CacheHome {
         wanted = mapped.flatMap(entry(towards:))
     }
 
-    /// A slot that the map calls arrived is lacking only if the disks of the shard were put back to an earlier time.
-    /// Its keys are lost then, but somebody has to serve it.
+    /// The map is more than a beginning ahead only if the disks of the shard were put back to an earlier time. The keys
+    /// of a slot that had arrived are lost then, but somebody has to serve it.
     private func entry(towards mapped: ShardSlots) -> SlotCommand? {
         let count = mapped.layout.places.count
         let present = slots ?? ShardSlots(own: mapped.own, layout: KeyLayout(slots: count))
-        if let place = mapped.leaving, present.mayBegin(place) { return .begin(place, slots: count) }
-        let lacking = zip(mapped.layout.places, present.layout.places).first { place, known in
-            place.target == mapped.own && !place.isMoving && place.isAhead(of: known)
+        let beginnings = mapped.layout.places.map { $0.reaching(0) }
+        if let place = beginnings.first(where: present.mayBegin) { return .begin(place, slots: count) }
+        let lacking = zip(mapped.layout.places.map(\.lastRest), present.layout.places).first { place, known in
+            place.target == mapped.own && place.isAhead(of: known)
         }
         return lacking.map { .take(SlotPiece(place: $0.0.reaching(0), end: SlotPlace.end, slots: count, isLast: true)) }
     }
