@@ -60,6 +60,18 @@ struct WriterWatchTests {
         #expect(leader == names[1])
     }
 
+    @Test("a new driver leaves a leader that has followed its clients for a while")
+    mutating func newDriver() {
+        cluster.writes = [names[1]: 100]
+        cluster.run(15)
+        cluster.driver = PlacementDriver(now: cluster.now)
+        cluster.writes = [names[2]: 100]
+        cluster.run(30)
+        #expect(leader == names[1])
+        cluster.run(40)
+        #expect(leader == names[2])
+    }
+
     @Test("nothing follows while moves are off, nor to a node without a replica")
     mutating func limits() {
         cluster.ask(.configure([ClusterSetting(.moves, 0)]))

@@ -132,8 +132,9 @@ package struct PlacementDriver: Sendable {
 
     /// Only the preference changes, so a node that is drained or unhealthy still does not lead.
     private mutating func followWriters(_ map: ClusterMap, _ now: Instant) -> ClusterCommand? {
-        guard let id = map.keyShard, case let shard = map[id],
-            let node = writers.successor(of: shard.holders.first, now: now),
+        guard let id = map.keyShard, case let shard = map[id], let leader = shard.holders.first,
+            case let mayBeChosen = leader != shard.founders.first && answers(leader, now),
+            let node = writers.successor(of: leader, mayBeChosen: mayBeChosen, now: now),
             map[.moves] > 0, shard.isSettled, shard.holders.contains(node), map.node(node)?.state == .active
         else { return nil }
         // The old plan would put the former leader back.

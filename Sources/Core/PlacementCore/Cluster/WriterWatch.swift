@@ -17,6 +17,7 @@ struct WriterWatch: Sendable {
     private var periodBegan: Instant
     private var busiest: (node: NodeID, since: Instant)?
     private var kept: (node: NodeID, until: Instant)?
+    private var isNew = true
 
     init(now: Instant) { periodBegan = now }
 
@@ -26,8 +27,10 @@ struct WriterWatch: Sendable {
     mutating func lost(_ node: NodeID) { if kept?.node == node { kept = nil } }
 
     /// Returns the node that should lead instead of `leader`, at most once in a period.
-    mutating func successor(of leader: NodeID?, now: Instant) -> NodeID? {
+    /// - Parameter mayBeChosen: Whether an earlier driver may have chosen that leader, and taken its tenure along.
+    mutating func successor(of leader: NodeID?, mayBeChosen: Bool, now: Instant) -> NodeID? {
         guard now.since(periodBegan) >= Self.period else { return nil }
+        if exchange(&isNew, with: false), mayBeChosen { kept = leader.map { ($0, now + Self.tenure) } }
         let began = exchange(&periodBegan, with: now)
         let counts = exchange(&writes, with: OrderedMap())
         let total = counts.values.reduce(0, +)
