@@ -6,6 +6,8 @@ from harness import Client, Cluster, Node, eventually, same
 from .growth import PATIENCE, change, say, status
 
 STRINGS, MEMBERS = 3_000, 20_000
+# The seconds for which some keys live, of which even a long run leaves most.
+LIFE = 86_400
 
 
 def want(cluster: Cluster, shards: int) -> None:
@@ -29,7 +31,7 @@ def fill(client: Client) -> None:
     """The collections need several pieces each, and the long values several ranges."""
     client.must("MSET", *[word for number in range(STRINGS) for word in (f"string:{number}", number)])
     for number in range(24):
-        client.must("SET", f"long:{number}", chr(97 + number) * 300_000, "EX", 3_600)
+        client.must("SET", f"long:{number}", chr(97 + number) * 300_000, "EX", LIFE)
     client.must("RPUSH", "list", *range(MEMBERS))
     client.must("SADD", "set", *range(MEMBERS))
     client.must("HSET", "hash", *[word for number in range(MEMBERS) for word in (number, -number)])
@@ -43,7 +45,7 @@ def check_filled(client: Client) -> None:
     same(client.must("MGET", *[f"string:{number}" for number in range(STRINGS)]), numbers[:STRINGS])
     for number in range(24):
         same(client.must("GET", f"long:{number}"), chr(97 + number) * 300_000)
-        assert 3_000 < client.must("TTL", f"long:{number}") <= 3_600
+        assert LIFE / 2 < client.must("TTL", f"long:{number}") <= LIFE
     same(client.must("LRANGE", "list", 0, -1), numbers)
     same(set(client.must("SMEMBERS", "set")), set(numbers))
     same(sorted(map(int, client.must("HVALS", "hash"))), list(range(1 - MEMBERS, 1)))
