@@ -305,6 +305,6 @@ struct QueueCodecTests {
         #expect(formatPin(Self.queries, QueueQuery.encode, QueueQuery.init(decoding:)) == "b1bbef59 b403a289")
         #expect(formatPin(Self.responses, QueueResponse.encode, QueueResponse.init(decoding:)) == "f7e5d197 1aca6418")
         let state = Self.richWorld(.fifth).state
-        #expect(formatPin([state], QueueState.encode, { try QueueState(decoding: &$0) }) == "981c37ab 948797d3")
+        #expect(formatPin([state], QueueState.encode, { try QueueState(decoding: &$0) }) == "981c37ab e543611f")
     }
 }

@@ -67,7 +67,7 @@ struct QueueMemoryTests {
         for _ in 0..<5_000 { world.settle("q", world.receive("q"), .giveBack(delayMilliseconds: 0)) }
         for id in world.publish("q", 4_000) { world.apply(.cancelMessage("q", id)) }
         world.state.checkInvariants()
-        #expect(world.state.queues[0].tenants[0].lists[0].reservedBytes < 16_000)
+        #expect(world.state.queues[0].tenants[0].lists[0].reservedBytes < 32_000)
         #expect(world.receive("q", 9).map(\.id) == kept)
     }
 

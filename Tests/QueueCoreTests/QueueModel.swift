@@ -217,13 +217,22 @@ struct QueueModel {
         return (consumers.first { $0.id == consumer }?.credit ?? 0) - flying
     }
 
+    private func isSuspect(_ message: Message) -> Bool {
+        message.cause == .consumerExpired && message.failures + 1 >= queues[queue(message.queue)].settings.maxAttempts
+    }
+
+    private func mayTake(_ message: Message, _ consumer: String?) -> Bool {
+        let flying = messages.filter { consumer != nil && $0.consumer == consumer }
+        return flying.isEmpty || !(flying + [message]).contains(where: isSuspect)
+    }
+
     private mutating func take(_ wait: Waiting) -> [Got] {
         var got: [Got] = []
         var bytes: UInt64 = 0
         let place = queue(wait.queue)
         let lease = queues[place].settings.leaseMilliseconds
         while UInt64(got.count) < wait.count, !queues[place].isPaused, credit(wait.consumer) > 0,
-            let message = next(wait.queue), let index = index(message.id)
+            let message = next(wait.queue), mayTake(message, wait.consumer), let index = index(message.id)
         {
             if let expires = message.expires, expires <= stamp {
                 drop(message.id)
@@ -256,7 +265,7 @@ struct QueueModel {
 
     /// Nil when it waits.
     mutating func receive(_ wait: Waiting, waits: Bool) -> [Got]? {
-        if !waiting.contains(where: { $0.queue == wait.queue }) {
+        if nextWaiting(wait.queue) == nil {
             let got = take(wait)
             if !got.isEmpty { return got }
         }
@@ -270,19 +279,17 @@ struct QueueModel {
         for name in queues.map(\.name) {
             while let place = nextWaiting(name) {
                 let got = take(waiting[place])
-                guard !got.isEmpty else { break }
-                answers.append((waiting.remove(at: place).request, got))
+                if !got.isEmpty { answers.append((waiting.remove(at: place).request, got)) }
             }
         }
     }
 
-    /// The first, but after every other end of a lease the last.
+    /// The first that may take the next message, but after every other end of a lease the last.
     private mutating func nextWaiting(_ name: String) -> Int? {
-        guard let first = waiting.firstIndex(where: { $0.queue == name }),
-            let last = waiting.lastIndex(where: { $0.queue == name }), first != last, !queues[queue(name)].isPaused,
-            let message = next(name)
-        else { return waiting.firstIndex { $0.queue == name } }
-        return message.cause == .leaseExpired && message.failures % 2 == 1 ? last : first
+        guard waiting.contains(where: { $0.queue == name }), !queues[queue(name)].isPaused, let message = next(name)
+        else { return nil }
+        let able = waiting.indices.filter { waiting[$0].queue == name && mayTake(message, waiting[$0].consumer) }
+        return message.cause == .leaseExpired && message.failures % 2 == 1 ? able.last : able.first
     }
 
     func judge(_ receipt: Receipt, on queue: String) -> SettleOutcome {
@@ -313,11 +320,17 @@ struct QueueModel {
         }
     }
 
-    private mutating func comeBack(_ id: MessageID, _ cause: ReturnCause, delay: UInt64 = 0) {
+    private mutating func comeBack(
+        _ id: MessageID,
+        _ cause: ReturnCause,
+        delay: UInt64 = 0,
+        isAmongOthers: Bool = false
+    ) {
         guard let index = index(id) else { return }
-        let isFailure = cause == .nacked || cause == .leaseExpired || cause == .consumerExpired
         let place = queue(messages[index].queue)
         messages[index].cause = cause
+        let isSpared = isAmongOthers && isSuspect(messages[index])
+        let isFailure = [.nacked, .leaseExpired, .consumerExpired].contains(cause) && !isSpared
         if isFailure { messages[index].failures += 1 }
         let most = queues[place].settings.maxAttempts
         if isFailure, most > 0, messages[index].failures >= most { return die(id, .attempts) }
@@ -428,7 +441,7 @@ struct QueueModel {
     mutating func end(_ consumer: String, _ cause: ReturnCause) -> UInt64 {
         endWaits(of: consumer)
         let flying = messages.filter { $0.consumer == consumer }.sorted { $0.flight < $1.flight }.map(\.id)
-        for id in flying { comeBack(id, cause) }
+        for id in flying { comeBack(id, cause, isAmongOthers: flying.count > 1) }
         consumers.removeAll { $0.id == consumer }
         return UInt64(flying.count)
     }

@@ -78,6 +78,7 @@ struct SearchPlan: CustomTestStringConvertible {
         Self("queue-snapshots", seeds: 8, reaches: [.bodyReadFromDisk, .snapshotInstalled]),
         Self("sqs", seeds: 12),
         Self("sqs-overload", reaches: [.overloadEnded]),
+        Self("crashing-workers", seeds: 8, reaches: [.suspectDelivered, .neighbourSpared]),
         Self("queue-consumers", seeds: 8, reaches: [.consumerExpired, .consumerResumed, .notResumed]),
         Self(
             "dead-letters",

@@ -27,7 +27,8 @@ package enum RuleSet: UInt8, ByteCodable, Sendable, Comparable, CaseIterable {
     /// The system shard names the node for Sentinel clients, and a resume ends the waiting receives of its consumer.
     case ninth = 9
     /// An absent key never has the version of a later entry, and a limit of collections fails a whole transaction. The
-    /// system shard records which leases are short.
+    /// system shard records which leases are short. A message that fails at an SQS client goes behind those that have
+    /// waited, and one that was lost with its consumer has its last attempt alone. A receive can be recalled.
     case tenth = 10
 
     package static let newest: RuleSet = .tenth

@@ -117,11 +117,21 @@ def test_a_message_is_made_visible_twice_but_not_taken_from_the_next_worker(queu
     queue.hide(first, 0)
     assert queue.take()["Attributes"]["ApproximateReceiveCount"] == "2"
     for seconds in 0, 600:
-        queue.hide(first, seconds)
+        with refused(INVALID, "The receipt handle has expired"):
+            queue.hide(first, seconds)
     assert queue.counts() == [0, 1, 0]
     queue.delete(first)
     with refused(INVALID, "Message does not exist or is not available for visibility timeout change"):
         queue.hide(first, 1)
+
+
+def test_a_released_message_comes_again_at_once_but_behind_the_others(queue, fifo):
+    for each in queue, fifo:
+        for body in "a1", "a2", "b1":
+            each.send(body, **{"MessageGroupId": body[0]} if each is fifo else {})
+        first, _ = each.receive(MaxNumberOfMessages=2)
+        each.hide(first, 0)
+        assert [message["Body"] for message in each.receive()] == ["b1", "a1"]
 
 
 def test_a_receipt_that_was_never_given_for_this_queue_is_refused(new, queue):

@@ -6,16 +6,14 @@ package import SynclinePrimitives
 // names those that a snapshot needs beside it.
 
 extension QueueState {
-    /// Below rule set 6, version 1 is written, which lacks the additions. Version 2 lacks the retentions, and
-    /// version 3 what rule set 8 has added.
-    private static var formatVersion: UInt8 { 4 }
+    /// Below rule set 6, version 1 is written, which lacks the additions. Version 2 lacks the retentions,
+    /// version 3 what rule set 8 has added, and version 4 the marks of requeued messages.
+    private static var formatVersion: UInt8 { 5 }
+    /// The last rule set of each earlier version.
+    private static let lastRules: [RuleSet] = [.fifth, .sixth, .seventh, .ninth]
 
     package func encode(into writer: inout ByteWriter) {
-        writer.put(
-            Byte(rules < .sixth ? 1 : rules == .sixth ? 2 : rules == .seventh ? 3 : Self.formatVersion),
-            shard,
-            Fixed(digest)
-        )
+        writer.put(Byte(1 + UInt8(Self.lastRules.count { $0 < rules })), shard, Fixed(digest))
         writer.put(stamp, term, leaseFloor, turn, totals)
         writer.table(consumers)
         #if PLANTED_BUGS
@@ -35,6 +33,10 @@ extension QueueState {
             writer.put(isPlanted("retentionNotInSnapshot") ? [] : queues[slot].retentions)
         }
         if rules >= .eighth { encodeSQSAdditions(into: &writer) }
+        for slot in 0..<store.extras.end where rules >= .tenth && store.extras.contains(slot) {
+            writer.put(store.extras[slot].isRequeued)
+            writer.spill()
+        }
     }
 
     /// A copy for nothing but `encode`, while this state goes on. It lacks the indexes: they are not in a snapshot, and
@@ -101,9 +103,12 @@ extension QueueState {
             try reader.require(queues[slot].retentions.allSatisfy { $0.last >> 12 <= applied.rawValue }, "retentions")
         }
         if version > 3 { try decodeSQSAdditions(&reader) }
+        for slot in 0..<store.extras.end where version > 4 && store.extras.contains(slot) {
+            try reader.field(&store.extras[slot].isRequeued)
+        }
         guard rebuild() else { throw .invalidValue(what: "queue snapshot: a name stands twice") }
         if let fault = inconsistency() { throw .invalidValue(what: "queue snapshot: \(fault)") }
-        if version < Self.formatVersion { rules = version == 1 ? .fifth : version == 2 ? .sixth : .seventh }
+        if version < Self.formatVersion { rules = Self.lastRules[Int(version) - 1] }
     }
 
     private func encodeAdditions(into writer: inout ByteWriter) {
@@ -190,7 +195,7 @@ extension QueueState {
             while queues[list.queue].tenants[list.tenant].lists.count <= list.priority {
                 queues[list.queue].tenants[list.tenant].lists.append(ReadyList())
             }
-            queues[list.queue].tenants[list.tenant].lists[list.priority].insert(record.id, store)
+            queues[list.queue].tenants[list.tenant].lists[list.priority].insert(store.entry(of: record), store)
             queues[list.queue].tenants[list.tenant].mask |= 1 << UInt16(list.priority)
         }
         guard record.extra != noSlot else { return }

@@ -14,12 +14,14 @@ package struct ReceiveTerms: FieldList, Sendable, Equatable {
     /// Whether the receive takes nothing new, and only asks for the deliveries of its `attempt`.
     package var onlyRepeats = false
 
-    package init(perKey: UInt16 = 0) { self.perKey = perKey }
+    package init(perKey: UInt16 = 0, attempt: Name = "") {
+        self.perKey = perKey
+        self.attempt = attempt
+    }
 
     package static func sqs(attempt: Name = "") -> Self {
-        var terms = Self()
+        var terms = Self(attempt: attempt)
         terms.isSQS = true
-        terms.attempt = attempt
         return terms
     }
 

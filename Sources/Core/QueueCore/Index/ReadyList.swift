@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import SynclinePrimitives
 
-/// What can be delivered of one queue, tenant and priority: a set of message ids whose first is the lowest.
+/// What can be delivered of one queue, tenant and priority: a set of message ids whose first has the lowest rank.
 ///
 /// Ids mostly come in rising order and go to the end: an array, of which full stretches are packed, to a few bits per
 /// id or to none when the ids are evenly spaced. They are read where they are; nothing is unpacked when the front gets
@@ -29,6 +29,19 @@ struct ReadyList: Sendable {
         var priority: Int
     }
 
+    /// A message's rank is its id, unless it was requeued.
+    struct Entry: Comparable, Sendable {
+        let id: UInt64
+        let rank: UInt64
+
+        init(_ id: UInt64, rank: UInt64? = nil) {
+            self.id = id
+            self.rank = rank ?? id
+        }
+
+        static func < (left: Self, right: Self) -> Bool { (left.rank, left.id) < (right.rank, right.id) }
+    }
+
     /// Ids that are in the ready list.
     private(set) var live = 0
     private var stretches: [Stretch] = []
@@ -39,18 +52,19 @@ struct ReadyList: Sendable {
     private var offset = 0
     private var stored = 0
     private var last: UInt64 = 0
-    private var heap = PagedArray<UInt64>()
+    private var heap = PagedArray<Entry>()
     /// The place in the heap at which the search for leftovers goes on.
     private var heapCursor = 0
 
-    mutating func insert(_ ids: Range<UInt64>, _ store: borrowing MessageStore) {
-        for id in ids { insert(id, store) }
+    mutating func insert(contentsOf entries: some Sequence<Entry>, _ store: borrowing MessageStore) {
+        for entry in entries { insert(entry, store) }
     }
 
     /// The id must not be in the ready list.
-    mutating func insert(_ id: UInt64, _ store: borrowing MessageStore) {
+    mutating func insert(_ entry: Entry, _ store: borrowing MessageStore) {
         live += 1
-        guard stored == 0 || id > last else { return push(id) }
+        let id = entry.id
+        guard entry.rank == id, stored == 0 || id > last else { return push(entry) }
         if tail.count >= store.table.layout.readyListIDs { packTail(store.table.layout) }
         tail.append(id)
         stored += 1
@@ -67,20 +81,20 @@ struct ReadyList: Sendable {
         }
     }
 
-    /// The lowest id that is in the ready list; leftovers before it are dropped.
+    /// The id with the lowest rank; leftovers before it are dropped.
     mutating func first(_ store: borrowing MessageStore, _ key: Key) -> UInt64? {
         guard live > 0 else { return nil }
         while true {
             let front = stored > 0 ? stored(at: offset, of: head) : nil
-            let id: UInt64
+            let entry: Entry
             switch (front, heap.first) {
             case (nil, nil): return nil
-            case (let front?, nil): id = front
-            case (nil, let top?): id = top
-            case (let front?, let top?): id = min(front, top)
+            case (let front?, nil): entry = front
+            case (nil, let top?): entry = top
+            case (let front?, let top?): entry = min(front, top)
             }
-            if store.isOffered(id, key) { return id }
-            if front == id { popFront() } else { heap.removeFromHeap(at: 0, by: <) }
+            if store.isOffered(entry, key) { return entry.id }
+            if front == entry { popFront() } else { heap.removeFromHeap(at: 0, by: <) }
         }
     }
 
@@ -91,8 +105,8 @@ struct ReadyList: Sendable {
         var stretch = head
         var place = offset
         while found.count < limit, seen < min(visits, stored) {
-            let id = stored(at: place, of: stretch)
-            if store.isOffered(id, key) { found.append(id) }
+            let entry = stored(at: place, of: stretch)
+            if store.isOffered(entry, key) { found.append(entry.id) }
             seen += 1
             place += 1
             if stretch < stretches.count, place == stretches[stretch].count {
@@ -107,7 +121,7 @@ struct ReadyList: Sendable {
             let best = open.indices.min { heap[open[$0]] < heap[open[$1]] } ?? 0
             let node = open.remove(at: best)
             seen += 1
-            if store.isOffered(heap[node], key), returned.last != heap[node] { returned.append(heap[node]) }
+            if store.isOffered(heap[node], key), returned.last != heap[node].id { returned.append(heap[node].id) }
             for child in [2 * node + 1, 2 * node + 2] where child < heap.count { open.append(child) }
         }
         let merged = (found + returned).sorted()
@@ -124,8 +138,8 @@ struct ReadyList: Sendable {
         return blocks + objects + arrays
     }
 
-    private func stored(at place: Int, of stretch: Int) -> UInt64 {
-        stretch < stretches.count ? stretches[stretch].id(at: place) : tail[place]
+    private func stored(at place: Int, of stretch: Int) -> Entry {
+        Entry(stretch < stretches.count ? stretches[stretch].id(at: place) : tail[place])
     }
 
     /// A short ready list keeps its memory: queues that are nearly empty are emptied with every message.
@@ -196,9 +210,9 @@ struct ReadyList: Sendable {
     private mutating func dropLeftovers(_ store: borrowing MessageStore, _ key: Key) {
         for _ in 0..<16 {
             if stored > heap.count {
-                let id = stored(at: offset, of: head)
+                let entry = stored(at: offset, of: head)
                 popFront()
-                if store.isOffered(id, key) { push(id) }
+                if store.isOffered(entry, key) { push(entry) }
             } else {
                 heapCursor = (heapCursor + 1) % heap.count
                 if !store.isOffered(heap[heapCursor], key) { heap.removeFromHeap(at: heapCursor, by: <) }
@@ -206,20 +220,20 @@ struct ReadyList: Sendable {
         }
     }
 
-    private mutating func push(_ id: UInt64) {
-        heap.append(id)
+    private mutating func push(_ entry: Entry) {
+        heap.append(entry)
         heap.siftUp(from: heap.count - 1, by: <)
     }
 
     /// All ids that are in the ready list, in order.
     private func offered(_ store: borrowing MessageStore, _ key: Key) -> [UInt64] {
         var ids: [UInt64] = []
-        for id in heap where store.isOffered(id, key) { ids.append(id) }
+        for entry in heap where store.isOffered(entry, key) { ids.append(entry.id) }
         var stretch = head
         var place = offset
         for _ in 0..<stored {
-            let id = stored(at: place, of: stretch)
-            if store.isOffered(id, key) { ids.append(id) }
+            let entry = stored(at: place, of: stretch)
+            if store.isOffered(entry, key) { ids.append(entry.id) }
             place += 1
             if stretch < stretches.count, place == stretches[stretch].count {
                 stretch += 1

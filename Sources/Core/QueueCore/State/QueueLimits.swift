@@ -45,7 +45,7 @@ package struct QueueLimits: Sendable, Equatable {
     package static let consumerBytes = 1_100
     package static let tenantBytes = 128
     package static let dedupBytes = 512
-    static let attemptBytes = 128
+    package static let attemptBytes = 128
     package static let reasonBytes = 1_024
     package static let labelBytes = 256
     package static let headers = 64
@@ -130,5 +130,13 @@ package struct QueueLimits: Sendable, Equatable {
         case lettersStranded
         /// A receive that is repeated gets none of its messages.
         case attemptIgnored
+        /// A message at which an SQS client has failed comes again before all that have waited.
+        case failureKeepsPlace
+        /// A receive that gets a released message goes on past the later ones of its batch, which are still out.
+        case batchPassesFlight
+        /// A lost consumer makes dead letters of all its messages that were at their last attempt.
+        case neighboursDie
+        /// A message that may have killed its consumer has its last attempt beside others.
+        case suspectHasCompany
     }
 #endif

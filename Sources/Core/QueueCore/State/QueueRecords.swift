@@ -17,7 +17,7 @@ extension Slots: HeapSlots where Record: HeapRecord {
 struct ExtraRecord: HeapRecord {
     /// `MessageID.rawValue`; zero is vacant.
     var id: UInt64
-    /// In flight: when the lease runs out. Delayed: when it becomes ready.
+    /// In flight: when the lease runs out. Delayed: when it becomes ready. Ready and requeued: its rank.
     var due: UInt64 = 0
     /// Zero never.
     var expires: UInt64 = 0
@@ -47,6 +47,8 @@ struct ExtraRecord: HeapRecord {
     var hasOrigin = false
     /// Whether it has blocked its group together with others, to which `nextInGroup` and `previousInGroup` then lead.
     var isInBatch = false
+    /// Whether an SQS client has failed at it, so that it comes back behind the messages that have waited.
+    var isRequeued = false
     var lifetime = Lifetime.queue
     var receiver = Receiver.native
 
@@ -66,6 +68,11 @@ struct ExtraRecord: HeapRecord {
         if failures < .max { failures += 1 }
     }
 
+    mutating func forgetFailures() {
+        failures = 0
+        isRequeued = false
+    }
+
     static let vacant = ExtraRecord(id: 0, bytes: 0)
     var isVacant: Bool { id == 0 }
 }
@@ -74,7 +81,7 @@ struct ExtraRecord: HeapRecord {
 struct GroupRecord: SlotRecord {
     var key: Name
     var queue: Slot
-    /// Ready messages in order. Only the first can be delivered, and only while there is no blocker.
+    /// Ready messages in order. Only the first can be delivered, and only if no blocker holds it up.
     var first: Slot = noSlot
     var last: Slot = noSlot
     var ready: Int32 = 0
@@ -290,12 +297,18 @@ struct MessageStore: Sendable {
 
     init(_ layout: IndexLayout) { table = MessageTable(layout: layout) }
 
-    /// The message is ready, not behind another of its key, and belongs in this ready list.
-    func isOffered(_ id: UInt64, _ list: ReadyList.Key) -> Bool {
-        guard let position = table.find(id) else { return false }
+    /// The message is ready, not behind another of its key, and belongs in this ready list at this rank.
+    func isOffered(_ entry: ReadyList.Entry, _ list: ReadyList.Key) -> Bool {
+        guard let position = table.find(entry.id) else { return false }
         let record = table[position]
         return Slot(record.queue) == list.queue && Int(record.tenant) == list.tenant
-            && record.priority == list.priority && isOffered(record)
+            && record.priority == list.priority && isOffered(record) && self.entry(of: record) == entry
+    }
+
+    /// The message must be ready.
+    func entry(of record: MessageRecord) -> ReadyList.Entry {
+        guard record.extra != noSlot, extras[record.extra].isRequeued else { return ReadyList.Entry(record.id) }
+        return ReadyList.Entry(record.id, rank: extras[record.extra].due)
     }
 
     /// The message is ready, and not behind another of its key.
@@ -303,7 +316,31 @@ struct MessageStore: Sendable {
         guard record.state == .ready else { return false }
         guard record.extra != noSlot else { return true }
         let group = extras[record.extra].group
-        return group == noSlot || (groups[group].first == record.extra && groups[group].blocker == noSlot)
+        guard group != noSlot else { return true }
+        return groups[group].first == record.extra
+            && (groups[group].blocker == noSlot || earlyHead(of: group) != noSlot)
+    }
+
+    /// Returns the first message of a blocked group if it may go all the same, because it was requeued from a batch of
+    /// which only later ones are still out. Otherwise it returns `noSlot`.
+    func earlyHead(of group: Slot) -> Slot {
+        let first = groups[group].first
+        guard first != noSlot, extras[first].isRequeued, let barrier = lowestBlocker(of: group) else { return noSlot }
+        return extras[first].id < barrier ? first : noSlot
+    }
+
+    /// Returns the lowest id among a group's blockers.
+    func lowestBlocker(of group: Slot) -> UInt64? {
+        var lowest: UInt64?
+        var blocker = groups[group].blocker
+        // The bound is for a damaged snapshot, whose lists are checked only later.
+        var left = extras.count
+        while blocker != noSlot, left > 0 {
+            lowest = min(lowest ?? .max, extras[blocker].id)
+            blocker = extras[blocker].nextInGroup
+            left -= 1
+        }
+        return lowest
     }
 
     /// Whether the message has no lifetime but that of a `Retention`.

@@ -93,6 +93,7 @@ extension QueueState {
         }
         var returned: UInt64 = 0
         let cause: ReturnCause = end == .closed ? .consumerClosed : .consumerExpired
+        let hasSeveral = consumers[consumer].inFlight > 1
         while consumers[consumer].firstInFlight != noSlot {
             let extra = consumers[consumer].firstInFlight
             #if PLANTED_BUGS
@@ -101,7 +102,7 @@ extension QueueState {
                     continue
                 }
             #endif
-            comeBack(store.extras[extra].id, cause, context, into: &effects)
+            comeBack(store.extras[extra].id, cause, mayBeInnocent: hasSeveral, context, into: &effects)
             returned += 1
         }
         let id = consumers[consumer].id

@@ -36,7 +36,7 @@ extension QueueState {
         if let target = deadLetterQueue(of: queue, context, into: &effects), target != queue,
             move(id, to: target, context, into: &effects)
         {
-            store.extras[extra].failures = 0
+            store.extras[extra].forgetFailures()
             enterReady(id, atFront: false)
             return
         }

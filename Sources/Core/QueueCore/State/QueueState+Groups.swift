@@ -27,11 +27,13 @@ extension QueueState {
     mutating func unblock(_ extra: Slot) {
         let group = extra == noSlot ? noSlot : store.extras[extra].group
         guard group != noSlot, isBlocker(extra) else { return }
+        let early = store.earlyHead(of: group)
         let next = exchange(&store.extras[extra].nextInGroup, with: noSlot)
         let previous = exchange(&store.extras[extra].previousInGroup, with: noSlot)
         store.extras[extra].isInBatch = false
         if next != noSlot { store.extras[next].previousInGroup = previous }
         if previous == noSlot { store.groups[group].blocker = next } else { store.extras[previous].nextInGroup = next }
+        reviewEarlyHead(of: group, before: early)
         guard store.groups[group].blocker == noSlot else { return }
         let queue = store.groups[group].queue
         queues[queue].held -= UInt64(store.groups[group].ready)
@@ -51,6 +53,14 @@ extension QueueState {
         offer(record(store.extras[first].id))
     }
 
+    /// Is due after each change of a group that has or had a blocker.
+    mutating func reviewEarlyHead(of group: Slot, before: Slot) {
+        guard case let early = store.earlyHead(of: group), early != before else { return }
+        if before != noSlot { withdraw(record(store.extras[before].id)) }
+        if early != noSlot { offer(record(store.extras[early].id)) }
+        mark(store.groups[group].queue)
+    }
+
     /// Makes the message one more blocker of a group that has one.
     mutating func joinBatch(_ extra: Slot, of group: Slot) {
         let latest = exchange(&store.groups[group].blocker, with: extra)
@@ -60,7 +70,7 @@ extension QueueState {
         store.extras[extra].isInBatch = true
     }
 
-    /// Makes a message ready at its old place. If it has a group, it must be a blocker of that.
+    /// Makes a message ready at its old place within its key. If it has a group, it must be a blocker of that.
     mutating func rejoin(_ extra: Slot) {
         let group = store.extras[extra].group
         let byID = store.extras[extra].isInBatch || group != noSlot && keepsOrder(store.groups[group].queue)

@@ -48,12 +48,15 @@ extension QueueState {
         mark(queue)
         guard record.extra != noSlot else { return offer(record) }
         let extra = record.extra
+        if store.extras[extra].isRequeued { store.extras[extra].due = MessageID(entry: entry, ordinal: 0).rawValue }
         let expires = store.extras[extra].expires
         if expires > 0 { queues[queue].expiries.insert(extra, due: expires, order: id, &store.extras) }
         if store.extras[extra].dead != noSlot { list(store.extras[extra].dead, in: queue) }
         let group = store.extras[extra].group
         guard group != noSlot else { return offer(record) }
+        let early = store.earlyHead(of: group)
         linkMember(extra, bytes, group, before: atFront ? front(of: group, for: id, behind: behind) : noSlot)
+        reviewEarlyHead(of: group, before: early)
         if store.groups[group].blocker != noSlot {
             queues[queue].held += 1
             queues[queue].heldBytes += bytes
@@ -81,11 +84,13 @@ extension QueueState {
         guard group != noSlot else { return withdraw(record) }
         let isBlocked = store.groups[group].blocker != noSlot
         let wasOffered = !isBlocked && store.groups[group].first == extra
+        let early = store.earlyHead(of: group)
         unlinkMember(extra, bytes, group)
         if isBlocked {
             queues[queue].held -= 1
             queues[queue].heldBytes -= bytes
             if blocks { joinBatch(extra, of: group) }
+            reviewEarlyHead(of: group, before: early)
         } else if blocks {
             store.groups[group].blocker = extra
             queues[queue].held += UInt64(store.groups[group].ready)
@@ -99,17 +104,17 @@ extension QueueState {
 
     mutating func offer(_ record: MessageRecord) {
         let list = ReadyList.Key(queue: Slot(record.queue), tenant: Int(record.tenant), priority: record.priority)
-        offer(record.id..<record.id + 1, to: list)
+        offer(CollectionOfOne(store.entry(of: record)), to: list)
     }
 
-    mutating func offer(_ ids: Range<UInt64>, to list: ReadyList.Key) {
+    mutating func offer(_ entries: some Sequence<ReadyList.Entry>, to list: ReadyList.Key) {
         let (queue, tenant, priority) = (list.queue, list.tenant, list.priority)
         while queues[queue].tenants[tenant].lists.count <= priority {
             queues[queue].tenants[tenant].lists.append(ReadyList())
         }
         if queues[queue].tenants[tenant].mask == 0 { queues[queue].active.append(tenant) }
         queues[queue].tenants[tenant].mask |= 1 << UInt16(priority)
-        queues[queue].tenants[tenant].lists[priority].insert(ids, store)
+        queues[queue].tenants[tenant].lists[priority].insert(contentsOf: entries, store)
     }
 
     mutating func withdraw(_ record: MessageRecord) {
@@ -201,6 +206,7 @@ extension QueueState {
         store.extras[extra].consumer = noSlot
         store.extras[extra].nextOfConsumer = noSlot
         store.extras[extra].previousOfConsumer = noSlot
+        if consumers[consumer].inFlight == 0 || isSuspect(extra) { reviewWaits(of: consumer) }
     }
 
     // MARK: Delayed and dead

@@ -207,7 +207,8 @@ extension QueueState {
         queues[queue].depth.ready += count
         queues[queue].readyBytes += bytes
         retain(first..<first + count, in: queue)
-        offer(first..<first + count, to: ReadyList.Key(queue: queue, tenant: 0, priority: 0))
+        let entries = (first..<first + count).lazy.map { ReadyList.Entry($0) }
+        offer(entries, to: ReadyList.Key(queue: queue, tenant: 0, priority: 0))
     }
 
     private mutating func insert(

@@ -97,7 +97,10 @@ extension QueueState {
         }
         func addBlocked(by extra: Slot) {
             let group = store.extras[extra].group
-            if group != noSlot, store.groups[group].blocker == extra { heads.append(store.groups[group].first) }
+            guard group != noSlot, store.groups[group].blocker == extra, store.earlyHead(of: group) == noSlot else {
+                return
+            }
+            heads.append(store.groups[group].first)
         }
         var flying = queues[queue].firstInFlight
         while flying != noSlot, visits < QueueLimits.pageVisits {

@@ -36,8 +36,8 @@ extension QueueState {
                 return respond(.received(repeated), context, into: &effects)
             }
         }
-        // Whoever waits already goes first, and would have been served.
-        if canServe(queue), queues[queue].firstWait == noSlot {
+        // Whoever waits already goes first, unless a suspect holds them all up.
+        if canServe(queue), queues[queue].firstWait == noSlot || rules >= .tenth && nextWait(queue) == noSlot {
             let deliveries = take(wait, context, into: &effects)
             if !deliveries.isEmpty || receive.waitMilliseconds == 0 {
                 return respond(.received(deliveries), context, into: &effects)
@@ -72,30 +72,33 @@ extension QueueState {
 
     /// Hands what can be delivered to the receives that wait, first come first served but for `nextWait`.
     mutating func serve(_ queue: Slot, _ context: ApplyContext, into effects: inout QueueEffects) {
-        while queues[queue].firstWait != noSlot, canServe(queue) {
-            let slot = nextWait(queue)
+        while queues[queue].firstWait != noSlot, canServe(queue), case let slot = nextWait(queue), slot != noSlot {
             let wait = waits[slot]
             guard wait.consumer == noSlot || hasCredit(wait.consumer) else {
                 endWait(slot, .refused(.noCredit(consumers[wait.consumer].id)), into: &effects)
                 continue
             }
+            // It may find only messages that have expired, and then a suspect that another has to take.
             let deliveries = take(wait, context, into: &effects)
-            guard !deliveries.isEmpty else { return }
-            endWait(slot, .received(deliveries), into: &effects)
+            if !deliveries.isEmpty { endWait(slot, .received(deliveries), into: &effects) }
         }
     }
 
     /// Whose turn it is. A message whose lease ran out may have gone to a connection that nobody reads any more, and so
     /// may those who have waited longest: then the one that came last is the surest to be alive. At the next such end
-    /// the first is tried again, because a subscription of a dead connection is always the last to come.
+    /// the first is tried again, because a subscription of a dead connection is always the last to come. Those
+    /// who may not take the message are passed over, and `noSlot` says that all were.
     private mutating func nextWait(_ queue: Slot) -> Slot {
         let (first, last) = (queues[queue].firstWait, queues[queue].lastWait)
-        guard rules > .first, first != last, let id = nextOffered(queue) else { return first }
+        guard rules > .first, first != last || rules >= .tenth, let id = nextOffered(queue) else { return first }
         let extra = record(id).extra
-        guard extra != noSlot, store.extras[extra].cause == .leaseExpired, store.extras[extra].failures % 2 == 1 else {
-            return first
+        let isUnread =
+            extra != noSlot && store.extras[extra].cause == .leaseExpired && store.extras[extra].failures % 2 == 1
+        var wait = isUnread ? last : first
+        while wait != noSlot, !mayTake(id, waits[wait].consumer) {
+            wait = isUnread ? waits[wait].previous : waits[wait].next
         }
-        return last
+        return wait
     }
 
     /// Delivers to a receive what there is for it.
@@ -110,9 +113,11 @@ extension QueueState {
         // The message that may follow the last one although their key is blocked now, and how many more may.
         var follower: UInt64?
         var roomInBatch: UInt64 = 0
+        // The lowest id of that key that an earlier receive still has.
+        var barrier: UInt64?
         while UInt64(deliveries.count) < wait.count, mayDeliver(from: queue),
             wait.consumer == noSlot || hasCredit(wait.consumer),
-            let id = follower ?? nextOffered(queue)
+            let id = follower ?? nextOffered(queue), mayTake(id, wait.consumer)
         {
             let isFollower = follower.take() != nil
             budget -= 1
@@ -131,10 +136,13 @@ extension QueueState {
             if wait.maxBytes > 0, !deliveries.isEmpty, bytes + size > wait.maxBytes { break }
             bytes += size
             chargeTenant(Int(record.tenant), of: queue, bytes: size)
+            if !isFollower, case let group = store.group(of: record), group != noSlot {
+                barrier = store.lowestBlocker(of: group)
+            }
             deliveries.append(deliver(id, to: wait, context))
             guard let terms = wait.terms else { continue }
             roomInBatch = (isFollower ? roomInBatch : batchSize(by: terms, in: queue)) - 1
-            if roomInBatch > 0 { follower = successor(of: record) }
+            if roomInBatch > 0 { follower = successor(of: record, before: barrier) }
         }
         if let key = attemptKey(of: wait) {
             attempts.insert(

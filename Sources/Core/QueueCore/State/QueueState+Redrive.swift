@@ -143,7 +143,7 @@ extension QueueState {
         }
         deads.remove(store.extras[extra].dead)
         store.extras[extra].dead = noSlot
-        store.extras[extra].failures = 0
+        store.extras[extra].forgetFailures()
         store.extras[extra].cause = .redriven
         store.extras[extra].firstDelivered = 0
         messageOrigins[extra]?.firstDelivered = nil

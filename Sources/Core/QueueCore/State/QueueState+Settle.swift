@@ -136,13 +136,15 @@ extension QueueState {
         mark(queue)
     }
 
-    /// A message in flight comes back: to its old place, after a delay, as a dead letter, or not at all when its
-    /// lifetime has run out.
+    /// A message in flight comes back: at once, after a delay, as a dead letter, or not at all when its lifetime has
+    /// run out.
+    /// - Parameter mayBeInnocent: Whether another message may have caused the failure.
     mutating func comeBack(
         _ id: UInt64,
         _ cause: ReturnCause,
         delay: UInt64 = 0,
         reason: String = "",
+        mayBeInnocent: Bool = false,
         _ context: ApplyContext,
         into effects: inout QueueEffects
     ) {
@@ -152,8 +154,12 @@ extension QueueState {
         leaveInFlight(id)
         guard !queues[queue].isDoomed else { return discard(id, into: &effects) }
         store.extras[extra].cause = cause
+        store.extras[extra].isRequeued =
+            rules >= .tenth && store.extras[extra].receiver != .native && !isPlanted("failureKeepsPlace")
+            && (cause.isFailure || store.extras[extra].isRequeued)
+        let isSpared = mayBeInnocent && isSuspect(extra) && !isPlanted("neighboursDie")
         if cause.isFailure {
-            store.extras[extra].countFailure()
+            if !isSpared { store.extras[extra].countFailure() }
         } else {
             store.extras[extra].returns &+= 1
             queues[queue].totals.returned += 1
@@ -164,7 +170,7 @@ extension QueueState {
             totals.leasesExpired += 1
         }
         let maxAttempts = queues[queue].settings.maxAttempts
-        if cause.isFailure, maxAttempts > 0, UInt64(store.extras[extra].failures) >= maxAttempts,
+        if cause.isFailure, !isSpared, maxAttempts > 0, UInt64(store.extras[extra].failures) >= maxAttempts,
             store.extras[extra].receiver == .native
         {
             return die(id, .attempts, reason.isEmpty ? cause.text : reason, context, into: &effects)

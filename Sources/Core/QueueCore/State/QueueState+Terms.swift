@@ -8,9 +8,13 @@ extension QueueState {
     }
 
     /// Returns the next message of a key. The ids of a batch rise, because they give the order in which it comes back.
-    func successor(of delivered: MessageRecord) -> UInt64? {
+    /// - Parameter barrier: The lowest id that another receive has, before which only requeued messages may go.
+    func successor(of delivered: MessageRecord, before barrier: UInt64?) -> UInt64? {
         let group = store.group(of: delivered)
         guard group != noSlot, case let next = store.groups[group].first, next != noSlot else { return nil }
+        if let barrier, !isPlanted("batchPassesFlight") {
+            guard store.extras[next].isRequeued, store.extras[next].id < barrier else { return nil }
+        }
         return store.extras[next].id > delivered.id ? store.extras[next].id : nil
     }
 
@@ -33,6 +37,7 @@ extension QueueState {
     }
 
     /// Takes the place of an earlier receive with the same attempt id, and returns its deliveries with new leases.
+    /// A native client has them go back to the queue instead, since it could not give back a repeated delivery.
     mutating func repeatAttempt(of wait: WaitRecord, _ context: ApplyContext, into effects: inout QueueEffects)
         -> [Delivery]
     {
@@ -41,7 +46,8 @@ extension QueueState {
         guard var attempt = attempts.take(key), attempt.expires > servedTime(context), !isPlanted("attemptIgnored"),
             attempt.messages.allSatisfy({ find(MessageID(rawValue: $0), in: wait.queue)?.state == .inFlight })
         else { return [] }
-        while attempt.messages.count > wait.count {
+        let kept = wait.terms?.isSQS == true || rules < .tenth ? wait.count : 0
+        while attempt.messages.count > kept {
             comeBack(attempt.messages.removeLast(), .notResumed, context, into: &effects)
         }
         attempts.insert(attempt)

@@ -8,12 +8,14 @@ package import SynclinePrimitives
 /// ask for again, `forEachLiveBody` which are still needed.
 ///
 /// **Order.** A queue shares itself out among its tenants by deficit round robin over bytes (Shreedhar and Varghese,
-/// SIGCOMM'95); a tenant's messages go by priority, and within a priority by id. What comes back takes its old place.
+/// SIGCOMM'95); a tenant's messages go by priority, and within a priority by id. What comes back takes its old place,
+/// unless an SQS client has failed at it. Such a message is *requeued*: it ranks as if it had just been published.
 ///
 /// **Keys.** Of each ordering key only the first message stands in a ready list, and none while one is in flight or
 /// held back by a nack or return with a delay. A message joins the end of its key's order when it first becomes ready,
 /// so one published with a delay holds nobody up, except in a FIFO queue. Priority counts between keys, never within
 /// one. A receive may take the next messages of a key together with the first, and all of them then block the key.
+/// They do not hold up an earlier one that was requeued.
 ///
 /// **Fencing.** Every delivery of a message has a higher number, which its receipt carries. A settled message is
 /// removed, so a receipt whose message is not found is answered `gone`: ids are never reused, so the message existed
@@ -68,6 +70,8 @@ package struct QueueState: Sendable {
 
     /// Queues that changed in this command; empty between commands.
     var dirty: [Slot] = []
+    /// The entry of this command.
+    private(set) var entry = LogIndex.zero
     /// Deliveries that this command may still make.
     var budget = 0
 
@@ -140,6 +144,7 @@ package struct QueueState: Sendable {
     }
 
     private mutating func beginCommand(_ context: ApplyContext) {
+        entry = context.index
         budget = limits.deliveriesPerCommand
         guard context.term > term else { return }
         // Before the first command of all there was nobody to protect.

@@ -24,6 +24,9 @@ enum MessageOperations {
     )
     private static let consumer = Field("CONSUMER id", .name(0...QueueLimits.nameBytes)).or("")
         .means("The consumer to which the deliveries belong. They return when it ends.")
+    private static let receiveID = Field("ID id", .name(0...QueueLimits.attemptBytes)).or("")
+        .means("An id of your choice, by which the receive can be recalled if its answer is lost.")
+    private static let recalledID = Field("id", .name(1...QueueLimits.attemptBytes)).means("The receive's id.")
     private static let credit = Field("CREDIT n", .number(1...QueueLimits.receiveCount)).or(32)
         .means("The maximum number of pushed messages that are unsettled at a time.")
     private static let state = Field("STATE", .word(MessageState.self)).or(.ready)
@@ -42,9 +45,18 @@ enum MessageOperations {
         QueueDefinition("receive", "Leases messages to the caller, or returns none if none came in time.")
             .note("Settle each message before its lease runs out, or it is delivered again.")
             .command("QUEUE.RECEIVE", "write blocking").route(.post, "/v1/queues/{name}/receive")
-            .takes([name, count, wait, lease, bytes, consumer, perKey]) { try receive($0[count], $0) }
+            .takes([name, count, wait, lease, bytes, consumer, perKey, receiveID]) { try receive($0[count], $0) }
             .answers(.single(.named("messages", DeliveryEncoder.list))) {
                 if case .received(let messages) = $0 { messages } else { nil }
+            },
+        QueueDefinition("recallReceive", "Ends a receive, and returns its messages without counting an attempt.")
+            .note("It does nothing after five minutes, or once one of those deliveries has ended or been extended.")
+            .command("QUEUE.RECALL", "write").route(.delete, "/v1/queues/{name}/receives/{id}")
+            .takes([name, recalledID]) { given in
+                var receive = try Receive(queue: given[name], count: 0)
+                receive.terms = try ReceiveTerms(perKey: 1, attempt: given[recalledID])
+                receive.terms?.onlyRepeats = true
+                return .receive(receive)
             },
         // The connection repeats this receive for as long as the subscription lasts, and it writes the answer itself.
         QueueDefinition("subscribe", "Pushes messages as they come and returns the number of subscriptions.")
@@ -92,7 +104,8 @@ enum MessageOperations {
             leaseMilliseconds: given[lease] ?? 0,
             waitMilliseconds: given[wait]
         )
-        if case let most = try given[perKey], most > 1 { receive.terms = ReceiveTerms(perKey: UInt16(most)) }
+        let terms = try ReceiveTerms(perKey: UInt16(given[perKey]), attempt: given[receiveID])
+        if terms != ReceiveTerms(perKey: 1) { receive.terms = terms }
         return .receive(receive)
     }
 

@@ -43,7 +43,7 @@ extension SQSCall {
     /// A command has one settlement, so entries with different timeouts go one group after the other.
     private func settle(_ batch: Batch<Entry>, in queue: Name, _ outcomes: [Result<SettleOutcome, Problem>?]) throws {
         guard let first = outcomes.firstIndex(where: { $0 == nil }) else {
-            return answer(try batch.map { try Self.judge(outcomes[$0]?.get(), of: $1.settlement, in: queue) }.answer)
+            return answer(try batch.map { try Self.judge(outcomes[$0]?.get(), of: $1.settlement) }.answer)
         }
         let settlement = batch.items[first].settlement
         let places = batch.items.indices.filter { batch.items[$0].settlement == settlement }
@@ -62,11 +62,9 @@ extension SQSCall {
         }
     }
 
-    private static func judge(_ outcome: SettleOutcome?, of settlement: Settlement, in queue: Name) throws -> Fields {
+    private static func judge(_ outcome: SettleOutcome?, of settlement: Settlement) throws -> Fields {
         switch (outcome, settlement) {
         case (.done, _), (.gone, .ack), (.gone, .remove), (.stale, .remove): return []
-        // Another worker has the message by now, and its timeout stays as it is.
-        case (.stale, _) where !queue.isFIFO: return []
         case (.gone, _), (.stale, _):
             let reason =
                 outcome == .stale

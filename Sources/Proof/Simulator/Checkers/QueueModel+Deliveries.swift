@@ -44,12 +44,14 @@ extension QueueModel {
                 return expect(false, "\(refusal.map { "\($0)" } ?? "") was to be said", step, &violations)
             }
             expect(
-                deliveries.isEmpty || lanes[lane].waits.isEmpty,
+                deliveries.isEmpty || mayAllBeHeldUp(lanes[lane].waits[...], in: lane),
                 "others of \(receive.queue) have waited longer",
                 step,
                 &violations
             )
-            if deliveries.isEmpty && lanes[lane].waits.isEmpty { expectNothing(lane, step, &violations) }
+            if deliveries.isEmpty, lanes[lane].waits.isEmpty, !mayBeHeldUp(receive, in: lane) {
+                expectNothing(lane, step, &violations)
+            }
             deliver(deliveries, receive, lane, step, &violations)
         case .refused(.limit), .refused(.invalid): break
         case .refused(let given):
@@ -84,8 +86,9 @@ extension QueueModel {
         guard let wait = waits.removeValue(forKey: request), let lane = laneIndex[wait.receive.queue] else {
             return violations.report(.queueRules, report("request \(request) does not wait: \(response)", step))
         }
-        let isFirst = lanes[lane].waits.first == request
-        let isLast = lanes[lane].waits.last == request
+        let place = lanes[lane].waits.firstIndex(of: request) ?? 0
+        let isFirst = mayAllBeHeldUp(lanes[lane].waits.prefix(place), in: lane)
+        let isLast = mayAllBeHeldUp(lanes[lane].waits.dropFirst(place + 1), in: lane)
         lanes[lane].waits.removeAll { $0 == request }
         switch response {
         case .received(let deliveries) where deliveries.isEmpty:
@@ -181,6 +184,11 @@ extension QueueModel {
         guard let consumer = consumer(receive.consumer), hasCredit(consumer) else {
             return wrong(.queueRules, "\(receive.consumer) may have no more")
         }
+        if message.cause == .consumerExpired { consumers[consumer].inherited.append(position) }
+        if isSuspect(position) { probes.append(.suspectDelivered) }
+        guard isSuspect(position) ? consumers[consumer].inFlight == 0 : !runsSuspect(consumer) else {
+            return wrong(.queueRules, "\(receive.consumer) would run a suspect beside another message")
+        }
         messages[position].consumer = consumer
         consumers[consumer].inFlight += 1
     }
@@ -238,7 +246,7 @@ extension QueueModel {
 
     /// After each entry: nobody waits at a queue that could deliver.
     func checkNobodyStarves(_ step: Step, _ violations: inout ViolationLog) {
-        for lane in lanes.indices where !lanes[lane].waits.isEmpty && lanes[lane].exists {
+        for lane in lanes.indices where lanes[lane].exists && !mayAllBeHeldUp(lanes[lane].waits[...], in: lane) {
             expectNothing(lane, step, &violations)
         }
     }

@@ -111,6 +111,7 @@ extension QueueModel {
         _ position: Int,
         _ cause: ReturnCause,
         delay: UInt64 = 0,
+        isAmongOthers: Bool = false,
         _ step: Step,
         _ state: QueueState,
         _ violations: inout ViolationLog
@@ -119,6 +120,7 @@ extension QueueModel {
         messages[position].cause = cause
         let settings = lanes[messages[position].lane].settings
         switch cause {
+        case .consumerExpired where isAmongOthers && isSuspect(position): probes.append(.neighbourSpared)
         case .nacked, .leaseExpired, .consumerExpired:
             messages[position].failures += 1
             if settings.maxAttempts > 0, messages[position].failures >= settings.maxAttempts {
@@ -217,7 +219,7 @@ extension QueueModel {
             let cause: ReturnCause = why == .closed ? .consumerClosed : .consumerExpired
             for position in flight(of: consumer) {
                 if messages[position].isLive {
-                    comeBack(position, cause, step, state, &violations)
+                    comeBack(position, cause, isAmongOthers: returned > 1, step, state, &violations)
                 } else {
                     leaveConsumer(position)
                 }

@@ -64,6 +64,8 @@ struct QueueModel {
         var isOpen = true
         /// Its deliveries, swept ones left out.
         var inFlight = 0
+        /// The positions of all that it got after another consumer was lost with them.
+        var inherited: [Int] = []
     }
 
     /// A receive without an answer.

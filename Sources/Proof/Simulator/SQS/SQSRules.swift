@@ -3,12 +3,15 @@ import SynclinePrimitives
 import SynclineQueueCore
 import SynclineReplica
 
-/// The promises of SQS that one shard's log shows: the order of FIFO groups, and the repetition of receives.
+/// The promises of SQS that one shard's log shows: the order of FIFO groups, the place of a message that has failed,
+/// and the repetition of receives.
 struct SQSRules {
     /// The receipts of each attempt id, by lane and id, and the receipts that any command has named.
     private var attempts = LookupTable<[Name], [Receipt]>()
     private var named = LookupTable<Receipt, Bool>()
     private var receives = LookupTable<RequestID, Receive>()
+    /// The entry of each message's latest delivery, by shard and id.
+    private var lastDelivered = LookupTable<[UInt64], LogIndex>()
 
     /// `state` is that after the entry.
     mutating func apply(_ outcome: Witness.Outcome, _ state: QueueState, _ violations: inout ViolationLog) {
@@ -24,7 +27,12 @@ struct SQSRules {
                 state,
                 &violations
             )
-            if !isRepeated { checkOrder(of: deliveries.map(\.id), leaving: receive.queue, state, &violations) }
+            guard !isRepeated else { continue }
+            checkOrder(of: deliveries.map(\.id), leaving: receive.queue, state, &violations)
+            for delivery in deliveries {
+                checkNobodyIsPassed(by: delivery, of: receive.queue, state, &violations)
+                lastDelivered[delivery.shardAndID] = outcome.index
+            }
         }
         for (lane, ticket) in state.transfers where ticket == outcome.index {
             guard let transfer = state.transfer(from: lane, date: { $0 }), !transfer.publish.declares else { continue }
@@ -60,8 +68,21 @@ struct SQSRules {
         return earlier.first == receipts.first
     }
 
+    /// A message that has failed comes again only after those that waited while it was out.
+    private func checkNobodyIsPassed(
+        by delivery: Delivery,
+        of lane: Name,
+        _ state: QueueState,
+        _ violations: inout ViolationLog
+    ) {
+        guard !LaneMap.isFIFO(lane), delivery.attempt > 1, let since = lastDelivered[delivery.shardAndID],
+            let passed = state.messages(in: lane, [.ready]).first(where: { $0.deliveries == 0 && $0.id.entry < since })
+        else { return }
+        violations.report(.queueOrder, "message \(delivery.id) has failed, and leaves \(lane) before \(passed.id)")
+    }
+
     /// Ids rise in the order of arrival. So the messages of a group leave by rising ids, ahead of all that stay, and
-    /// while none of those is in flight.
+    /// while none of those is in flight. Only one that has failed need not wait for the later ones of its batch.
     private func checkOrder(
         of ids: [MessageID],
         leaving lane: Name,
@@ -71,11 +92,11 @@ struct SQSRules {
         guard LaneMap.isFIFO(lane), !ids.isEmpty else { return }
         let all = state.messages(in: lane, MessageState.allCases)
         for (place, id) in ids.enumerated() {
-            let key = all.first { $0.id == id }?.key
-            for other in all where other.key == key && other.id != id {
+            guard let own = all.first(where: { $0.id == id }) else { continue }
+            for other in all where other.key == own.key && other.id != id {
                 let isInOrder =
                     ids.firstIndex(of: other.id).map { ($0 < place) == (other.id < id) }
-                    ?? (other.state == .dead || other.id > id && other.state != .inFlight)
+                    ?? (other.state == .dead || other.id > id && (other.state != .inFlight || own.failures > 0))
                 violations.expect(
                     isInOrder,
                     .queueOrder,
@@ -99,4 +120,8 @@ extension QueueState {
             return []
         }
     }
+}
+
+extension Delivery {
+    fileprivate var shardAndID: [UInt64] { [UInt64(receipt.shard.rawValue), id.rawValue] }
 }

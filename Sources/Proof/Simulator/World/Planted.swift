@@ -31,6 +31,16 @@ package struct PlantedBug: Sendable {
         PlantedBug(name: "unknown-lane-made", scenario: "sqs", checker: .queueReach, seeds: 100),
         PlantedBug(name: "letters-stranded", scenario: "sqs", checker: .queueReach, seeds: 100, knownSeed: 11),
         PlantedBug(name: "attempt-ignored", scenario: "sqs", checker: .queueDelivery, seeds: 100),
+        PlantedBug(name: "failure-keeps-place", scenario: "sqs", checker: .queueOrder, seeds: 20),
+        PlantedBug(name: "batch-passes-flight", scenario: "sqs", checker: .queueOrder, seeds: 20),
+        PlantedBug(name: "neighbours-die", scenario: "crashing-workers", checker: .queueDelivery, seeds: 20),
+        PlantedBug(
+            name: "suspect-has-company",
+            scenario: "crashing-workers",
+            checker: .queueRules,
+            seeds: 40,
+            knownSeed: 7
+        ),
         PlantedBug(name: "consumer-end-forgets", scenario: "queue-consumers", checker: .queueRules, seeds: 20),
         PlantedBug(name: "bodies-of-delayed", scenario: "queue-snapshots", checker: .queueBodies, seeds: 20),
         PlantedBug(name: "extend-ignored", scenario: "queues", checker: .queueLease, seeds: 50),

@@ -20,7 +20,7 @@ package enum Probe: Int, Sendable, CaseIterable {
     case deadLetterTransferred, redriveTransferred, transferRefused, transferRepeated, settledLate
     case messageDied, deadLetterMoved, messageRedriven, messageExpired, messageDropped, messageCancelled
     case queuePurged, queueDeleted, queuePaused, wrongLanes
-    case consumerOpened, consumerExpired, consumerResumed, notResumed, noCredit
+    case consumerOpened, consumerExpired, consumerResumed, notResumed, noCredit, suspectDelivered, neighbourSpared
     case bodyReadFromDisk, messageDrained, publishGathered, runSplit, overloadEnded
     case cacheHit, cacheFilled, cacheWritten, cacheConditionFailed, cacheSilentWrite, cacheExpired
     case cacheEvicted, cacheSynchronised, cacheLeaseLost, cacheSuspected, cacheNotDone, cacheUnknown, cacheTogether

@@ -209,6 +209,23 @@ package struct Scenario: Sendable {
             swarm.queues.workload.abandon = 3
             swarm.queues.workload.resume = 6
         },
+        Scenario("crashing-workers", "consumers are lost while their messages have few attempts left") {
+            swarm,
+            random in
+            swarm.faults = [.killLeader, .transferLeadership, .clientPause]
+            swarm.nodes = 3
+            swarm.clients = 1
+            swarm.queues.clients = 4
+            swarm.queues.thinkMax = .milliseconds(120)
+            swarm.queues.consumerTTL = 1_000
+            swarm.queues.workload.withConsumer = 100
+            swarm.queues.workload.open = 20
+            swarm.queues.workload.abandon = 12
+            for queue in swarm.queues.settings.indices {
+                swarm.queues.settings[queue].maxAttempts = 2 + random.below(2)
+                swarm.queues.settings[queue].leaseMilliseconds = 3_000
+            }
+        },
         Scenario("dead-letters", "dead letters and redrives between shards, under all kinds of fault") {
             $0.sendDeadLettersApart(&$1)
         },

@@ -73,7 +73,8 @@ final class Receiving {
         }
         firstLane = lanes.lane(forTurn: service.nextTurn())
         untried = (0..<lanes.lanes).map { (firstLane + $0) % lanes.lanes }[...]
-        if receive.terms?.attempt.byteCount ?? 0 > 0 { repeatAttempt() } else { tryNext() }
+        let mayRepeat = receive.terms.map { $0.isSQS && $0.attempt.byteCount > 0 } ?? false
+        if mayRepeat || isRecall { repeatAttempt() } else { tryNext() }
     }
 
     func cancel() {
@@ -81,6 +82,8 @@ final class Receiving {
         giveBack(collected.map(\.delivery))
         finish(.failed(.queue(QueueAnswer(.refused(.cancelled)))))
     }
+
+    private var isRecall: Bool { receive.terms?.onlyRepeats == true }
 
     private var remainingMilliseconds: UInt64 {
         guard receive.waitMilliseconds > 0 else { return 0 }
@@ -110,7 +113,7 @@ final class Receiving {
             if let failure = failures.first { return finish(.failed(failure.ofQueue)) }
             // The repeat may ask for fewer than the attempt got.
             collected = Array(collected.prefix(Int(clamping: receive.count)))
-            if mustBeginAnew || taken > 0 { endTrying() } else { tryNext() }
+            if mustBeginAnew || taken > 0 || isRecall { endTrying() } else { tryNext() }
         }
     }
 
@@ -229,7 +232,9 @@ final class Receiving {
 
     private func take(_ response: Response, lane: Int) {
         guard case .queue(let answer) = response else {
-            guard response.awaitsUpgrade, receive.terms.take() != nil else { return failures.append(response) }
+            guard response.awaitsUpgrade, !isRecall, receive.terms.take() != nil else {
+                return failures.append(response)
+            }
             return mustBeginAnew = true
         }
         switch answer.response {
