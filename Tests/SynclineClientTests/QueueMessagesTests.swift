@@ -257,10 +257,33 @@ struct QueueMessagesTests {
         #expect(window.isEmpty)
     }
 
+    @Test(arguments: [LoopbackServer.Answer.close, .silence])
+    func aReceiveWhoseAnswerIsLostIsRecalled(loss: LoopbackServer.Answer) async throws {
+        let queue = CannedQueue(messages: 1)
+        let (server, client) = try await queue.start()
+        queue.next("QUEUE.RECEIVE", loss)
+        #expect(try await client.queue("q").receive(wait: .seconds(600), lease: .seconds(1)).count == 1)
+        let asked = server.received.filter { $0[0].hasPrefix("QUEUE.") }
+        #expect(asked.map { $0[0] } == ["QUEUE.RECEIVE", "QUEUE.RECALL", "QUEUE.RECEIVE"])
+        #expect(Set(asked.map(\.last)).count == 1)
+        await client.close()
+        await server.stop()
+    }
+
+    @Test func aNodeThatKnowsNoReceiveIDIsAskedWithout() async throws {
+        let queue = CannedQueue(messages: 2)
+        let (server, client) = try await queue.start()
+        queue.next("QUEUE.RECEIVE", .error("ERR syntax error"))
+        for _ in 0..<2 { #expect(try await client.queue("q").receive().count == 1) }
+        #expect(server.received("QUEUE.RECEIVE").map { $0.contains("ID") } == [true, false, false])
+        await client.close()
+        await server.stop()
+    }
+
     @Test func aReceiveCanAskForSeveralMessagesOfAKey() async throws {
         let (server, client) = try await CannedQueue(messages: 1).start()
         _ = try await client.queue("q").receive(count: 5, perKey: 3)
-        #expect(server.received == [["QUEUE.RECEIVE", "q", "COUNT", "5", "PERKEY", "3"]])
+        #expect(server.received.map { $0.dropLast() } == [["QUEUE.RECEIVE", "q", "COUNT", "5", "PERKEY", "3", "ID"]])
         await client.close()
         await server.stop()
     }

@@ -253,7 +253,7 @@ struct QueueTests {
             #expect(got.deadLetter?.cause == .attempts && got.deadLetter?.reason == "bad")
             #expect(try await queue.receive(count: 3, wait: .seconds(1)).isEmpty)
         }
-        #expect(words[0].joined(separator: " ") == "QUEUE.RECEIVE orders COUNT 2 LEASE 5000 MAXBYTES 9")
+        #expect(words[0].dropLast().joined(separator: " ") == "QUEUE.RECEIVE orders COUNT 2 LEASE 5000 MAXBYTES 9 ID")
         #expect(words[1][..<5].joined(separator: " ") == "QUEUE.RECEIVE orders COUNT 3 WAIT")
     }
 

@@ -6,19 +6,16 @@ final class ConnectionPool: Sendable {
     private struct State {
         var idle: [Connection] = []
         var isClosed = false
-        var inUse = 0
+        /// The last question to each node whether it lives, which all waits there share.
+        var probes: [Endpoint: (began: ContinuousClock.Instant, answer: Task<Bool, Never>)] = [:]
     }
 
     private let selector: EndpointSelector
     private let state = Mutex(State())
-    private let limit: Int
 
     static let idleLimit = 8
 
-    init(selector: EndpointSelector, limit: Int) {
-        self.selector = selector
-        self.limit = limit
-    }
+    init(selector: EndpointSelector) { self.selector = selector }
 
     func checkOut(for service: Service, deadline: ContinuousClock.Instant) async throws(SynclineError) -> Connection {
         let choice = selector.choice(for: service)
@@ -26,10 +23,6 @@ final class ConnectionPool: Sendable {
         defer { for connection in abandoned { connection.close() } }
         let idle = try state.withLock { state throws(SynclineError) -> Connection? in
             guard !state.isClosed else { throw .clientClosed }
-            guard state.inUse < limit else {
-                throw SynclineError(code: .busy, message: "\(limit) requests of this client are already waiting")
-            }
-            state.inUse += 1
             while let index = state.idle.lastIndex(where: { $0.refusal(of: service) == nil }) {
                 let connection = state.idle.remove(at: index)
                 let isLeaving = connection.isLeaving.load(ordering: .relaxed)
@@ -39,18 +32,12 @@ final class ConnectionPool: Sendable {
             return nil
         }
         if let idle { return idle }
-        do throws(SynclineError) {
-            return try await selector.connect(for: service, deadline: deadline)
-        } catch {
-            state.withLock { $0.inUse -= 1 }
-            throw error
-        }
+        return try await selector.connect(for: service, deadline: deadline)
     }
 
     /// Takes back a connection whose command has been answered.
     func checkIn(_ connection: Connection) {
         let surplus = state.withLock { state -> Connection? in
-            state.inUse -= 1
             guard connection.isOpen, !state.isClosed else { return connection }
             state.idle.append(connection)
             // The oldest one goes, or connections for one service could keep those for another out forever.
@@ -59,10 +46,16 @@ final class ConnectionPool: Sendable {
         surplus?.close()
     }
 
-    /// Ends a connection that broke or is no longer wanted.
-    func discard(_ connection: Connection) {
-        connection.close()
-        state.withLock { $0.inUse -= 1 }
+    /// Returns whether the node has answered a fresh connection, at most `age` ago.
+    func isAlive(_ endpoint: Endpoint, age: Duration) async -> Bool {
+        let answer = state.withLock { state in
+            state.probes = state.probes.filter { $0.value.began + age > .now }
+            let probe =
+                state.probes[endpoint] ?? (.now, Task { await LivenessProbe.answers(endpoint, within: .seconds(2)) })
+            state.probes[endpoint] = probe
+            return probe.answer
+        }
+        return await answer.value
     }
 
     func close() {

@@ -42,7 +42,7 @@ extension Session {
         if state.isLost { throw lostError() }
         let (result, wasLost) = await whileHeld(grant, body)
         if state.isLost { throw lostError() }
-        if wasLost || tokens.isReplaced(grant) {
+        if wasLost || tokens[grant.name]?.first ?? 0 > grant.token {
             throw SynclineError(code: .notHeld, message: "lock \(grant.name) was broken")
         }
         let release = numbered(command("LOCK.RELEASE", grant.name))
@@ -78,12 +78,31 @@ extension Session {
         return (result, wasLost.load(ordering: .sequentiallyConsistent))
     }
 
-    private func mayHold(_ name: String, token: UInt64) async -> Bool {
-        let check = Command("LOCK.CHECK", name, "TOKEN", "\(token)").inNamespace(namespace)
-        guard await keeper.insist(on: check) == .integer(0) else { return true }
-        guard tokens.isChanged(name) else { return false }
-        guard let own = try? await client.sessionInfo(id) else { return true }
-        return own.held.contains(name) || own.heldCount > own.held.count
+    func mayHold(_ name: String, token: UInt64) async -> Bool {
+        let hold = tokens[name]
+        guard token >= hold?.first ?? 0 else { return false }
+        let check = Command("LOCK.CHECK", name, "TOKEN", "\(max(token, hold?.latest ?? 0))").inNamespace(namespace)
+        guard await keeper.insist(on: check) == .integer(0) else {
+            if let hold, hold.permits > 0, token < hold.latest { await checkPermits(of: name, hold) }
+            return token >= tokens[name]?.first ?? 0
+        }
+        guard let hold else { return false }
+        if hold.isUncertain {
+            guard let own = try? await client.sessionInfo(id), !own.held.contains(name), own.heldCount <= own.held.count
+            else { return true }
+        }
+        // A change that has come in between may explain the answer, so the next check decides.
+        guard tokens[name] == hold else { return true }
+        tokens.replace(hold, of: name, with: nil)
+        return false
+    }
+
+    /// Further permits bring a new token with or without a break before them, so only their number shows one.
+    private func checkPermits(of name: String, _ hold: HeldTokens.Hold) async {
+        guard !hold.isUncertain, let info = try? await client.lockInfo(name, namespace: namespace),
+            let own = info.holders.first(where: { $0.session == id }), own.count < hold.permits
+        else { return }
+        tokens.replace(hold, of: name, with: .init(first: hold.latest, latest: hold.latest, permits: Int(own.count)))
     }
 }
 

@@ -80,10 +80,11 @@ extension Session {
         to mode: LockMode,
         wait: LockWait = .upTo(.seconds(30))
     ) async throws(SynclineError) -> LockGrant {
-        tokens.willChange(name)
         let convert = command("LOCK.CONVERT", name).appending("MODE", mode.rawValue.uppercased())
         let request = WaitingRequest(command: convert, undo: nil)
-        let token = try await token(request, wait, denial: "lock \(name) is held by others, so its mode is unchanged")
+        let token = try await tokens.change(name) { () async throws(SynclineError) in
+            try await self.token(request, wait, denial: "lock \(name) is held by others, so its mode is unchanged")
+        }
         return LockGrant(name: name, mode: mode, token: token, session: id)
     }
 
@@ -95,10 +96,10 @@ extension Session {
         try await release(name, by: numbered(command("LOCK.RELEASE", name)))
     }
 
-    func release(_ name: String, by numbered: Command) async throws(SynclineError) -> Int {
+    func release(_ name: String, permits: Int = 0, by numbered: Command) async throws(SynclineError) -> Int {
         if state.isLost { throw lostError() }
-        let left = try await Reply.count(client.commands.call(numbered), numbered.verb)
-        if left == 0 { tokens.released(name) }
-        return left
+        return try await tokens.release(name, permits: permits) { () async throws(SynclineError) in
+            try await Reply.count(client.commands.call(numbered), numbered.verb)
+        }
     }
 }

@@ -20,10 +20,9 @@ extension Session {
             command: command("SEMAPHORE.ACQUIRE", name).appending("LIMIT", "\(limit)", "PERMITS", "\(permits)"),
             undo: [releaseCommand(name, permits)]
         )
-        let token = try await token(request, wait, denial: "semaphore \(name) has fewer than \(permits) free permits")
-        tokens.granted(name, token: token)
-        // Any further request for permits brings a new token.
-        tokens.willChange(name)
+        let token = try await tokens.change(name, addingPermits: permits) { () async throws(SynclineError) in
+            try await self.token(request, wait, denial: "semaphore \(name) has fewer than \(permits) free permits")
+        }
         return SemaphoreGrant(name: name, permits: permits, token: token, session: id)
     }
 
@@ -32,7 +31,7 @@ extension Session {
     /// - Returns: how many this session still holds.
     @discardableResult
     public func releasePermits(_ name: String, permits: Int = 1) async throws(SynclineError) -> Int {
-        try await release(name, by: numbered(releaseCommand(name, permits)))
+        try await release(name, permits: permits, by: numbered(releaseCommand(name, permits)))
     }
 
     private func releaseCommand(_ name: String, _ permits: Int) -> Command {

@@ -60,11 +60,18 @@ extension Session {
     private func attempts(_ wait: LockWait, _ request: WaitingRequest, _ handle: WaitHandle, sequence: inout UInt64)
         async throws(SynclineError) -> RESPValue
     {
-        var state = WaitState(service: .locks)
+        let ticket = client.waitingRoom.enter()
+        defer { client.waitingRoom.leave(ticket) }
+        var state = WaitState(service: .locks, ticket: ticket)
         if case .upTo(let duration) = wait { state.deadline = .now + duration }
         while true {
             if let end = handle.end { throw await ended(end, request, state.isUnknown ? sequence : nil) }
             guard let value = try await client.waitOnce(&state, handle, { request.make($0, sequence) }) else {
+                continue
+            }
+            if value.isNull, state.goOn() {
+                // The old number would only get the same answer.
+                sequence = keeper.nextSequence()
                 continue
             }
             guard case .error(let text) = value else { return value }
@@ -141,7 +148,8 @@ extension Session {
             guard let connection = try? await client.waiting.checkOut(for: .locks, deadline: deadline) else {
                 return nil
             }
-            let value = try? await client.send(command, on: connection, wait: .milliseconds(1), WaitHandle())
+            let timeout = client.configuration.requestTimeout
+            let value = try? await client.send(command, on: connection, timeout: timeout, WaitHandle())
             if let value { return value }
         }
         return nil

@@ -60,7 +60,8 @@ public final class SynclineClient: Sendable {
         public var attemptTimeout: Duration = .seconds(3)
         /// How long a request may take with all its attempts. The wait for a lock is added to this.
         public var requestTimeout: Duration = .seconds(10)
-        /// How many requests may wait for locks or messages at the same time; each needs a connection.
+        /// How many requests may wait at the nodes for locks or messages, where each needs a connection. Further ones
+        /// wait in the client, and ask every few seconds whether they need to.
         public var waitingLimit = 256
         /// How long to keep trying if every endpoint refuses connections and none has ever answered, which usually
         /// means a wrong address. With nil, the client tries for as long as the request may take.
@@ -93,6 +94,9 @@ public final class SynclineClient: Sendable {
     let values: CommandChannel
     /// The connections for the commands that wait at the server.
     let waiting: ConnectionPool
+    let waitingRoom: WaitingRoom
+    /// When a node has last refused the id of a receive, as those before version 0.14.0 do.
+    let receiveIDRefusal = Mutex<ContinuousClock.Instant?>(nil)
     let identity = PublishIdentity()
     let selector: EndpointSelector
     /// The calls of `run()` that wait, or nil once the client is closed.
@@ -110,7 +114,8 @@ public final class SynclineClient: Sendable {
         self.queues = CommandChannel(.queues, selector, configuration)
         self.settlements = CommandChannel(.queues, selector, configuration)
         self.values = CommandChannel(.cache, selector, configuration)
-        self.waiting = ConnectionPool(selector: selector, limit: configuration.waitingLimit)
+        self.waiting = ConnectionPool(selector: selector)
+        self.waitingRoom = WaitingRoom(limit: configuration.waitingLimit)
     }
 
     var requestDeadline: ContinuousClock.Instant { .now + configuration.requestTimeout }

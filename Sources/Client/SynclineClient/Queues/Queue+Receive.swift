@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+import Synchronization
 import SynclineRESP
 
 extension Queue {
     /// Leases messages. Nobody else gets a message until it is settled or its lease expires.
     ///
     /// For a steady stream, use ``messages(_:)``, which keeps leases alive. A receive whose answer is lost is sent
-    /// again, and the messages of the lost answer are redelivered when their leases expire.
+    /// again, and the messages of the lost answer return to the queue without a counted attempt.
     ///
     /// - Parameters:
     ///   - count: the maximum number of messages, from 1 to 1024.
@@ -33,9 +34,29 @@ extension Queue {
         }
         let handle = WaitHandle()
         let value = try await handle.run { () async throws(SynclineError) in
-            try await wait > .zero ? client.wait(wait, handle, make) : call(make(.none))
+            let mayRecall = client.receiveIDRefusal.withLock { $0.map { $0 + .seconds(60) < .now } ?? true }
+            if mayRecall, let value = try await receiveWithID(wait: wait, lease: lease, handle, make) { return value }
+            let value = try await client.wait(wait, lease: lease, handle, recover: {}, make)
+            if mayRecall { client.receiveIDRefusal.withLock { $0 = .now } }
+            return value
         }
         return try Reply.deliveries(value, from: self)
+    }
+
+    /// Returns nil if the node refuses the command, which an older one does for the id's sake.
+    private func receiveWithID(wait: Duration, lease: Duration?, _ handle: WaitHandle, _ make: (LockWait) -> Command)
+        async throws(SynclineError) -> RESPValue?
+    {
+        let id = randomName() + randomName()
+        // If this fails, the leases still end.
+        @Sendable func recall() async { _ = try? await call(Command("QUEUE.RECALL", name, id)) }
+        do {
+            return try await client.wait(wait, lease: lease, handle, recover: recall) { make($0).appending("ID", id) }
+        } catch {
+            if error.outcome == .unknown { Task { await recall() } }
+            guard error.code == .invalid else { throw error }
+            return nil
+        }
     }
 
     func receiveCommand(count: Int, wait: LockWait, lease: Duration?) -> Command {

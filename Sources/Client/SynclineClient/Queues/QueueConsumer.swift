@@ -166,7 +166,8 @@ final class QueueConsumer: Sendable {
         }
         guard isRunning else { return [] }
         defer { state.withLock { $0.fetch = nil } }
-        let value = try await queue.client.wait(Self.patience, handle, recover: resume) { wait in
+        let lease = options.lease ?? state.withLock { $0.lease }
+        let value = try await queue.client.wait(Self.patience, lease: lease, handle, recover: resume) { wait in
             queue.receiveCommand(count: count, wait: wait, lease: options.lease).appending("CONSUMER", id)
         }
         return try Reply.deliveries(value, from: queue)
