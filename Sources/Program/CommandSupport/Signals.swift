@@ -11,12 +11,19 @@ import Synchronization
 /// Signals as values, instead of handlers that may hardly do anything.
 package enum Signals {
     private static let terminating = [SIGINT, SIGTERM, SIGHUP]
+    /// The other signals that mean something to a command which this program runs.
+    package static let passedOn = [SIGQUIT, SIGALRM] + notices
+    /// Those of them that ask nobody to end.
+    package static let notices = [SIGUSR1, SIGUSR2, SIGWINCH]
     private static let postponed = Atomic<Int32>(0)
 
     /// Reports the signals that ask a program to end.
     package static func terminations() -> AsyncStream<Int32> { stream(terminating) }
 
-    /// Lets those signals take effect only after `body`. Calls must not overlap.
+    /// Reports those and the ones that are passed on.
+    package static func forCommands() -> AsyncStream<Int32> { stream(terminating + passedOn) }
+
+    /// Lets terminating signals take effect only after `body`. Calls must not overlap.
     package static func postponingTermination(during body: () async throws -> Void) async rethrows {
         let handlers = terminating.map { number in
             signal(number) { Signals.postponed.store($0, ordering: .relaxed) }
@@ -79,6 +86,7 @@ package enum Signals {
         case SIGINT: "SIGINT"
         case SIGTERM: "SIGTERM"
         case SIGHUP: "SIGHUP"
+        case SIGQUIT: "SIGQUIT"
         case SIGKILL: "SIGKILL"
         default: "signal \(number)"
         }

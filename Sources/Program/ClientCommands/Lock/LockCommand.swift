@@ -13,7 +13,8 @@ struct LockCommand: AsyncParsableCommand {
             The command gets SYNCLINE_LOCK, SYNCLINE_TOKEN and SYNCLINE_SESSION in its environment, and inherits \
             standard input and output. SYNCLINE_TOKEN is the fencing token, a number that rises with each grant. Send \
             it with your writes, so that their receiver can refuse those of an earlier holder. The command runs in its \
-            own process group, to which SIGINT, SIGTERM and SIGHUP are forwarded.
+            own process group, to which SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGALRM, SIGUSR1, SIGUSR2 and SIGWINCH are \
+            forwarded.
 
             The lock is renewed while the command runs. If the cluster cannot be reached for half of --ttl, the \
             process group gets SIGTERM. If the outage continues, it gets SIGKILL before the cluster can grant the lock \
@@ -64,15 +65,17 @@ struct LockCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let signals = Signals.terminations()
+        let signals = Signals.forCommands()
         let client = try connection.client(requestTimeout: ttl.duration ?? .seconds(10), followsNodes: true)
         try await Failure.reporting {
-            // A signal that comes before the command runs ends the wait; afterwards all are the command's.
+            // Before the command runs, a signal ends the wait unless it is news for the command alone.
             let (early, earlySink) = AsyncStream.makeStream(of: Int32.self)
             let (late, lateSink) = AsyncStream.makeStream(of: Int32.self)
             let isRunning = Latch()
             let router = Task {
-                for await number in signals { (isRunning.isSet ? lateSink : earlySink).yield(number) }
+                for await number in signals where isRunning.isSet || !Signals.notices.contains(number) {
+                    (isRunning.isSet ? lateSink : earlySink).yield(number)
+                }
             }
             defer { router.cancel() }
             let (session, grant) = try await acquire(client, until: early)

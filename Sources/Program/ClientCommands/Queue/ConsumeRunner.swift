@@ -46,6 +46,10 @@ struct ConsumeRunner: Sendable {
         let control = ConsumeControl(limit: limit)
         let listener = Task {
             for await number in signals {
+                guard !Signals.passedOn.contains(number) else {
+                    control.passOn(number)
+                    continue
+                }
                 if let text = control.signalled(number) { Console.note(text) }
                 messages.stop()
             }
@@ -155,16 +159,20 @@ final class ConsumeControl: Sendable {
     func signalled(_ number: Int32) -> String? {
         let (count, running) = state.withLock { state in
             state.signals.append(number)
-            return (state.signals.count, Array(state.running.values))
+            return (state.signals.count, state.running.count)
         }
         switch count {
         case 1:
-            return running.isEmpty
-                ? nil : "\(Signals.name(number)): waiting for \(running.count) to finish; another signal sends SIGTERM"
-        case 2: for child in running { child.signalGroup(SIGTERM) }
-        default: for child in running { child.signalGroup(SIGKILL) }
+            return running == 0
+                ? nil : "\(Signals.name(number)): waiting for \(running) to finish; another signal sends SIGTERM"
+        case 2: passOn(SIGTERM)
+        default: passOn(SIGKILL)
         }
         return nil
+    }
+
+    func passOn(_ number: Int32) {
+        for child in state.withLock({ Array($0.running.values) }) { child.signalGroup(number) }
     }
 
     func began(_ child: ChildProcess) {

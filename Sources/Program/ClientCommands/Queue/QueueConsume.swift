@@ -25,7 +25,8 @@ struct QueueConsume: QueueSubcommand {
 
             On SIGTERM, SIGINT or SIGHUP, syncline stops receiving, returns the messages it has not started, and waits \
             for running commands. A second signal sends them SIGTERM and a third SIGKILL. The messages of commands \
-            that end this way are returned without counting as an attempt.
+            that end this way are returned without counting as an attempt. SIGQUIT, SIGALRM, SIGUSR1, SIGUSR2 and \
+            SIGWINCH are forwarded to the running commands, and change nothing else.
 
             The exit status is 0 after --max, --wait or one signal, and 128 + n after a second signal n. It is 123 if \
             no node can be reached at the start, 126 or 127 if the command cannot be run or is not found (its message \
@@ -80,7 +81,7 @@ struct QueueConsume: QueueSubcommand {
     var runsForLong: Bool { true }
 
     func run(queue: Queue) async throws {
-        let signals = Signals.terminations()
+        let signals = Signals.forCommands()
         var options = ConsumeOptions()
         options.prefetch = min(Swift.max(prefetch ?? parallel, parallel), max ?? 1000)
         // A shorter lease could end, and cost an attempt, before a silent connection is noticed.
