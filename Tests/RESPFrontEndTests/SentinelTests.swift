@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import NIOEmbedded
 import SynclinePorts
+import SynclineSecrets
+import SynclineServices
 import Testing
 
 @testable import SynclineFrontEndSupport
@@ -17,13 +21,27 @@ struct SentinelTests {
         let talk = try CacheTalk(world)
         #expect(try talk.say("sentinel get-master-addr-by-name syncline") == "*2/$3/::1/$4/7700/")
         #expect(
-            try talk.say("SENTINEL GET-MASTER-ADDR-BY-NAME other|SENTINEL SLAVES syncline|ROLE")
+            try talk.say("SENTINEL GET-MASTER-ADDR-BY-NAME other|SENTINEL slaves syncline|ROLE")
                 == "*-1/*0/*3/$6/master/:0/*0/"
         )
         #expect(try talk.say("SENTINEL MASTER other") == "-ERR No such master with that name/")
         #expect(try talk.say("SENTINEL MASTER").hasPrefix("-ERR wrong number"))
-        #expect(try talk.say("SENTINEL FAILOVER syncline").hasPrefix("-UNSUPPORTED unknown subcommand"))
+        #expect(try talk.say("SENTINEL RESET syncline").hasPrefix("-UNSUPPORTED unknown subcommand"))
+        #expect(try talk.say("SENTINEL FAILOVER syncline").hasPrefix("-NOGOODSLAVE") && !board.takeRequest())
+        board.note(hasSuccessor: true)
+        #expect(try talk.say("SENTINEL FAILOVER syncline") == "+OK/" && board.takeRequest())
         #expect(try CacheTalk(world, protocol: 3).say("SENTINEL MASTERS").hasPrefix("*1/%8/$4/name/$8/syncline/"))
+    }
+
+    @Test(arguments: [true, false]) func aClientOfAnOpenSentinelNeedNotLogInInTime(hasAsked: Bool) throws {
+        var configuration = RESPServerConfiguration()
+        configuration.isSentinelOpen = true
+        configuration.failover.note(namedAddress: "a:1")
+        let world = CacheWorld(configuration, authenticator: Authenticator(mode: .required))
+        let talk = try CacheTalk(world)
+        if hasAsked { #expect(try talk.say("SUBSCRIBE +switch-master").hasSuffix(":1/")) }
+        world.loop.advanceTime(by: .seconds(60))
+        #expect(talk.isOpen == hasAsked)
     }
 
     @Test func onlyItsSubscribersHearOfEachSwitch() throws {

@@ -25,6 +25,32 @@ struct FailoverTests {
         #expect(named(after: .remove(members[0])) == nil)
     }
 
+    @Test func aForcedFailoverIsAskedForUntilTheNameHasMoved() {
+        var state = CacheState(isWrittenBack: false)
+        var watch = FailoverWatch(patience: .milliseconds(5_000))
+        var now = Instant.zero
+        func apply(_ command: CacheCommand) {
+            var effects = CacheEffects()
+            _ = state.apply(command, index: LogIndex(1), stamp: 1, into: &effects)
+        }
+        func ask() -> CacheQuery? {
+            now = now + .milliseconds(500)
+            let query = watch.tick(view: state.view, own: members[2], isCandidate: true, now: now)
+            watch.answered(.cache(.naming(state.naming, version: state.view.version)))
+            return query
+        }
+        for member in members {
+            apply(.join(member))
+            apply(.stand(member, isCandidate: true))
+        }
+        #expect(ask() == .naming(members[2], isCandidate: true) && ask() == nil)
+        watch.deposeNamed(now: now)
+        for _ in 0..<2 { #expect(ask() == .naming(members[0], isCandidate: false)) }
+        apply(.stand(members[0], isCandidate: false))
+        _ = ask()
+        #expect(watch.naming?.named == members[1] && ask() == nil)
+    }
+
     @Test func aNodeIsStrandedAfterItHasMissedItsLeaseForLong() {
         var watch = FailoverWatch(patience: .milliseconds(5_000))
         let steps: [(second: UInt64, hasLease: Bool, isStranded: Bool)] = [

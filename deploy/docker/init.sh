@@ -88,6 +88,7 @@ if [ -n "$host" ] && [ -e "$secrets/ca.pem" ]; then
     fail "The certificates exist already, so --host cannot apply. docs/SECURITY.md says how to renew them."
 fi
 
+[ -z "$host" ] || store SYNCLINE_CLIENT_HOST "$([[ $host = *:* ]] && echo "[$host]" || echo "$host")"
 store COMPOSE_FILE "$(setting COMPOSE_FILE compose.stack.yml)"
 store COMPOSE_PROFILES "${profiles:1:${#profiles}-2}"
 store SYNCLINE_BACKING_STORE "$(has_profile redis && echo redis || echo cluster)"

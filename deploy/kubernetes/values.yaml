@@ -59,6 +59,14 @@ service:
   type: ClusterIP
   annotations: {}
 
+# A Service for each node, by which Sentinel clients outside of Kubernetes reach the node that they are sent to.
+external:
+  # The `host:port` of each node, in their order, as those clients see it. README.md says what else to set.
+  addresses: []
+  # With NodePort, the port of an address is the node port.
+  type: LoadBalancer
+  annotations: {}
+
 networkPolicy:
   enabled: true
   # The sources that may reach the Redis and HTTP ports. The default admits the release's namespace, and [] nobody.

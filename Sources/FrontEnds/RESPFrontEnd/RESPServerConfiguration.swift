@@ -48,6 +48,8 @@ package struct RESPServerConfiguration: Sendable {
     package var failover = FailoverBoard()
     /// The name of the master that Sentinel clients ask for.
     package var sentinelName = "syncline"
+    /// Whether a client that has not logged in may use the node as a Sentinel.
+    package var isSentinelOpen = false
     package var slowLog = SlowLog.disabled
     /// Connections above `maximumClients` that may be open for a moment, to be told why they are refused.
     package static let surplus = 32

@@ -36,7 +36,7 @@ struct InitCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "A DNS name that has the addresses of all nodes, for every certificate. Repeat it with --add.",
+            "A DNS name that has the addresses of all nodes, for every certificate, also those of --add.",
             valueName: "host"
         )
     )
@@ -104,13 +104,26 @@ struct InitCommand: ParsableCommand {
                 ($0, try String(contentsOfFile: "\(model)/\($0)", encoding: .utf8))
             }
             let authority = try Credentials(certificateFile: "\(folder)/ca.pem", keyFile: "\(folder)/ca.key")
-            files = try folders(plan, authority, shared, beside: names)
+            let inherited = Self.sharedNames(of: settings, in: folder)
+            files = try folders(plan, authority, shared, sharedNames: sharedName + inherited, beside: names)
         } catch {
             throw ExitStatus.usage.reporting(error.inWords)
         }
         try write(files)
         Console.out("If you have changed the settings of the other nodes, change those of the added ones alike.")
         for line in starts(plan) { Console.out(line) }
+    }
+
+    /// Returns the names that all nodes' certificates have beyond those that they get anyway.
+    private static func sharedNames(of members: [Settings], in folder: String) -> [String] {
+        let certificates = members.compactMap { member in
+            try? CertificateBundle(file: "\(folder)/\(member.nodeID)/\(member.nodeID).pem").certificates.first
+        }
+        let lists = certificates.map { $0.dnsNames + $0.addresses }
+        let own = members.flatMap(\.namesAndHosts)
+        return (lists.first ?? []).filter { name in
+            lists.allSatisfy { $0.contains(name) } && !own.contains(name) && !Loopback.contains(name)
+        }
     }
 
     private func write(_ files: [(name: String, text: String)]) throws {
@@ -137,26 +150,27 @@ struct InitCommand: ParsableCommand {
             """
         let files = [(".gitignore", "*\n"), ("ca.key", authority.key.revealed), ("client.env", variables)] + shared
         let secrets = shared + [("cache.keys", Self.randomLine()), (Self.sqsKeys, Self.randomLine())]
-        return try files + folders(plan, authority, secrets, beside: files.map(\.0))
+        return try files + folders(plan, authority, secrets, sharedNames: sharedName, beside: files.map(\.0))
     }
 
     private func folders(
         _ plan: ClusterPlan,
         _ authority: Credentials,
         _ shared: [(String, String)],
+        sharedNames: [String],
         beside taken: [String]
     ) throws -> [(String, String)] {
         let sqs = shared.contains { $0.0 == Self.sqsKeys } ? Self.sqsSetting : ""
         // Peers know each other by the names in their certificates.
         let nodeNames = (plan.nodes.map(\.name) + taken).map { $0.lowercased() }
-        if let name = sharedName.first(where: { nodeNames.contains($0.lowercased()) }) {
+        if let name = sharedNames.first(where: { nodeNames.contains($0.lowercased()) }) {
             throw ValidationError("the shared name cannot be \(name), because a node has that name")
         }
         return try plan.nodes.flatMap { node in
             guard !taken.contains(node.name), !taken.contains(node.name + ".pem") else {
                 throw ValidationError("a node cannot be called \(node.name), because a file has that name")
             }
-            let own = try authority.issue(node: node.name, hosts: [node.host] + sharedName, days: Credentials.nodeDays)
+            let own = try authority.issue(node: node.name, hosts: [node.host] + sharedNames, days: Credentials.nodeDays)
             let contents = [
                 ("\(node.name).pem", own.certificate), ("\(node.name).key", own.key.revealed),
                 ("node.conf", node.settings + sqs),

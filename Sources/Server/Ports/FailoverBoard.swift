@@ -12,6 +12,8 @@ package final class FailoverBoard: Sendable {
     private let stranded = Atomic(false)
     private let cutOff = Atomic(false)
     private let linked = Atomic(false)
+    private let hasSuccessor = Atomic(false)
+    private let isRequested = Atomic(false)
     private let address = Mutex<String?>(nil)
     private let listener = Mutex<@Sendable (Change) -> Void> { _ in }
 
@@ -30,6 +32,17 @@ package final class FailoverBoard: Sendable {
     package var namedAddress: String? { address.withLock { $0 } }
 
     package func listen(_ sink: @escaping @Sendable (Change) -> Void) { listener.withLock { $0 = sink } }
+
+    /// Asks the engine to name another node. Returns false if no other could be named.
+    package func requestFailover() -> Bool {
+        guard hasSuccessor.load(ordering: .relaxed) else { return false }
+        isRequested.store(true, ordering: .relaxed)
+        return true
+    }
+
+    package func takeRequest() -> Bool { isRequested.exchange(false, ordering: .relaxed) }
+
+    package func note(hasSuccessor: Bool) { self.hasSuccessor.store(hasSuccessor, ordering: .relaxed) }
 
     package func note(isCutOff: Bool) { cutOff.store(isCutOff, ordering: .relaxed) }
 

@@ -21,14 +21,17 @@ extension Settings {
         peers.isEmpty ? [PeerAddress(name: nodeID, host: host, port: peerPort)] : peers.sorted { $0.name < $1.name }
     }
 
+    /// This node's name and host, and the hosts of its first peers.
+    package var namesAndHosts: [String] { [nodeID, advertise?.host ?? host] + peers.map(\.host) }
+
     /// The number of replicas to aim for. A cluster that begins with few nodes gets the default number as it grows.
     var wantedReplicas: Int { values.isWritten("replicas") ? replicas : Self.defaultReplicas }
 
-    /// Returns what the node says about itself, without an incarnation. Clients use the host that peers use.
+    /// Returns what the node says about itself, without an incarnation.
     package func registration(at address: HostPort) -> Registration {
         var registration = Registration()
         registration.peerAddress = address.text
-        registration.clientAddress = HostPort.text(address.host, clientPort)
+        registration.clientAddress = advertiseClient?.text ?? HostPort.text(address.host, clientPort)
         registration.httpAddress = HostPort.text(address.host, httpPort)
         (registration.weight, registration.served) = (weight, served.rawValue)
         return registration

@@ -46,6 +46,7 @@ package struct Settings: Sendable {
         values.integer("bootstrap-expect") == 0 ? nil : values.integer("bootstrap-expect")
     }
     package var advertise: HostPort? { values.addresses("advertise").first?.withDefault(port: peerPort) }
+    var advertiseClient: HostPort? { values.addresses("advertise-client").first?.withDefault(port: clientPort) }
     /// The weight in thousandths.
     package var weight: Int { values.integer("weight") }
     package var leaveOnStop: Bool { values.boolean("leave-on-stop") }
@@ -83,6 +84,7 @@ package struct Settings: Sendable {
     package var adminToken: SecretSetting? { values.secret("admin-token") }
     package var sqsKey: SecretSetting? { values.secret("sqs-key") }
     package var sqsURL: String? { values.text("sqs-url").map { $0.hasSuffix("/") ? String($0.dropLast()) : $0 } }
+    package var isSentinelOpen: Bool { values.text("sentinel-auth") == "optional" }
     package var sentinelName: String { values.text("sentinel-name") ?? "syncline" }
     package var isVolumeEncrypted: Bool { values.boolean("encrypted-volume") }
     package var rateOperations: Int { values.integer("rate-ops") }

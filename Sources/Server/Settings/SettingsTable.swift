@@ -64,9 +64,14 @@ extension SettingDefinition {
             ),
         Self("advertise", .address)
             .common(
-                "The address at which other nodes reach this one. Clients are given the same host. It defaults "
+                "The address at which other nodes reach this one. It defaults "
                     + "to the node's entry in `peers`, or else to `host`. If `host` is `0.0.0.0` or `::`, the node "
                     + "uses the local address from which it reaches the seeds."
+            ),
+        Self("advertise-client", .address)
+            .common(
+                "The address at which Redis clients reach this node, which Sentinel and `NODES` tell them. Set it "
+                    + "behind a mapped port or NAT. It defaults to the host of `advertise` and to `client-port`."
             ),
         Self("weight", .thousandths(NodeWeight.range), default: "1")
             .common("The node's weight. It holds replicas of shards in proportion to this number."),
@@ -148,6 +153,11 @@ extension SettingDefinition {
             .common("The addresses of proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed."),
         Self("sentinel-name", .nodeName, default: "syncline")
             .advanced("The master's name for clients that use the nodes as Sentinels, the same at all nodes."),
+        Self("sentinel-auth", .choice(["required", "optional"]), default: "required")
+            .advanced(
+                "Whether Sentinel needs a token where data does. With `optional`, anybody may ask for the nodes' "
+                    + "addresses and hear of failovers."
+            ),
         Self("sqs-url", .text(maximumBytes: 300))
             .advanced(
                 "The scheme, host and port in the URLs of SQS queues. Without it, they are those of the request."

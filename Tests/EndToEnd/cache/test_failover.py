@@ -98,7 +98,8 @@ def test_init_puts_the_shared_name_into_every_certificate():
         init = cluster.binary, "init", cluster.path("init"), "--shared-name"
         assert "a node has that name" in run(*init, "Node-1", status=64).stderr
         run(*init, "all.test")
-        run(*init, "all.test", "--add", "node-3=127.0.0.1:7732")
+        assert "a node has that name" in run(*init[:-1], "--add", "all.test=127.0.0.1:7732", status=64).stderr
+        run(*init[:-1], "--add", "node-3=127.0.0.1:7732")
         for name in "node-0", "node-2", "node-3":
             run("openssl", "verify", "-CAfile", "ca.pem", "-verify_hostname", "all.test", f"{name}/{name}.pem",
                 cwd=cluster.path("init"))

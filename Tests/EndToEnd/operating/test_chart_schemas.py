@@ -158,3 +158,16 @@ def test_no_secret_is_made_beside_those_of_the_operator(closed):
 ])
 def test_wrong_values_are_refused(values, message):
     assert message in helm("template", "syncline", values=values, status=1).stderr
+
+
+def test_each_node_advertises_the_address_of_its_own_service(usual, closed):
+    for number in range(EVERYTHING["nodes"]):
+        node, port = f"syncline-{number}", 30700 + number
+        service = closed["Service", f"{node}-external"]["spec"]
+        same(service["selector"], {"statefulset.kubernetes.io/pod-name": node})
+        same(service["ports"][0]["nodePort"], port)
+        settings = json.loads(closed["ConfigMap", "syncline-nodes"]["data"][f"{node}.json"])
+        same(settings["advertise-client"], f"edge.test:{port}")
+    assert ("Service", "syncline-0-external") not in usual
+    too_few = helm("template", "syncline", values={"external": {"addresses": ["a:1"]}}, status=1)
+    assert "an address for each of the 3 nodes" in too_few.stderr

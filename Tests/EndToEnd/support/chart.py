@@ -16,6 +16,7 @@ EVERYTHING = {
     "cacheKeysSecret": "own-keys", "redisPasswordSecret": "own-redis", "sqs": {"existingSecret": "own-sqs"},
     "settings": {"cache-sealed": "card:", "memory": "redis", "redis-url": "redis://redis", "max-locks": 20_000_000},
     "persistence": {"storageClass": "fast"}, "service": {"type": "LoadBalancer", "annotations": {"a": "b"}},
+    "external": {"type": "NodePort", "addresses": [f"edge.test:{30700 + node}" for node in range(5)]},
     "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "data", "operator": "Exists"}],
     "podLabels": {"team": "shop"}, "podAnnotations": {"a": "b"}, "networkPolicy": {"clients": []},
     "extraVolumes": [{"name": "more", "secret": {"secretName": "own-tls"}}],

@@ -124,6 +124,11 @@ docker start "${IDS[$LEADER]}" >/dev/null
 eventually 60 "node-$LEADER is healthy" healthy "$LEADER"
 eventually 60 "the same state on all nodes" same_state
 
+step "a client outside the containers follows Sentinel through a failover"
+python3 test/follow_sentinel.py "$SYNCLINE_NODE_0_CLIENT_PORT=${IDS[0]}" "$SYNCLINE_NODE_1_CLIENT_PORT=${IDS[1]}" \
+    "$SYNCLINE_NODE_2_CLIENT_PORT=${IDS[2]}" || fail "The client did not follow Sentinel."
+for number in 0 1 2; do eventually 60 "node-$number is healthy" healthy "$number"; done
+
 step "stop and start again"
 timeout 90 docker stop --time 20 "${IDS[@]}" >/dev/null
 for number in 0 1 2; do

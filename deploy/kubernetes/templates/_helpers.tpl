@@ -27,6 +27,18 @@
 {{- end }}
 {{- end }}
 
+{{/* Maps the nodes to their addresses for clients outside. It is empty if there are none. */}}
+{{- define "syncline.externalAddresses" -}}
+{{- with (.Values.external).addresses }}
+{{- if lt (len .) (int $.Values.nodes) }}
+{{- fail (printf "external.addresses needs an address for each of the %d nodes." (int $.Values.nodes)) }}
+{{- end }}
+{{- range until (int $.Values.nodes) }}
+{{ include "syncline.name" $ }}-{{ . }}: {{ index $.Values.external.addresses . | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* Maps the files of the installed nodes to their text. Earlier charts gave the ConfigMap the plain name. */}}
 {{- define "syncline.installedFiles" -}}
 {{- $name := include "syncline.name" . }}

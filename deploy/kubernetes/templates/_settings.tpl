@@ -35,6 +35,7 @@ would hand a wrong setting to every container that restarts.
 {{- $reserved := list "config" "node-id" "client-port" "http-port" "peer-port" "accept-data-loss" }}
 {{- $reserved = concat $reserved (list "peers" "seeds" "bootstrap-expect" "advertise" "rejoin" "data-pool") }}
 {{- $reserved = concat $reserved (keys $settings) (list "admin-token" "cache-keys" "sqs-key" "redis-password") }}
+{{- $reserved = append $reserved "advertise-client" }}
 {{- if .Values.zoneLabel }}
 {{- $reserved = append $reserved "zone" }}
 - { name: SYNCLINE_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ .Values.zoneLabel }}']" } } }

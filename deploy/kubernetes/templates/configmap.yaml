@@ -1,6 +1,7 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */ -}}
 {{- $nodes := include "syncline.nodes" (list . .Values.nodes) | fromYaml }}
 {{- $listed := include "syncline.nodes" (list . (include "syncline.listedNodes" .)) | fromYaml }}
+{{- $external := include "syncline.externalAddresses" . | fromYaml }}
 {{- $peers := list }}
 {{- range $node, $host := $listed }}
 {{- $peers = append $peers (printf "%s=%s:7702" $node $host) }}
@@ -24,6 +25,9 @@ data:
   {{- $_ := set $settings "bootstrap-expect" (int $.Values.nodes) }}
   {{- $_ := set $settings "advertise" (printf "%s:7702" $host) }}
   {{- $_ := set $settings "rejoin" true }}
+  {{- end }}
+  {{- with get $external $node }}
+  {{- $_ := set $settings "advertise-client" . }}
   {{- end }}
   {{ $node }}.json: |
     {{- toPrettyJson $settings | nindent 4 }}

@@ -27,3 +27,24 @@ spec:
     - { name: client, port: 7700, targetPort: client }
     - { name: api, port: 7701, targetPort: api }
     - { name: peer, port: 7702, targetPort: peer }
+{{- range $node, $address := include "syncline.externalAddresses" . | fromYaml }}
+{{- $port := splitList ":" $address | last | int }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $node }}-external
+  {{- include "syncline.metadata" $ | nindent 2 }}
+  annotations: {{ toJson ($.Values.external.annotations | default dict) }}
+spec:
+  type: {{ $.Values.external.type | default "LoadBalancer" }}
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $node }}
+  ports:
+    - name: client
+      port: {{ $port }}
+      targetPort: client
+      {{- if eq $.Values.external.type "NodePort" }}
+      nodePort: {{ $port }}
+      {{- end }}
+{{- end }}

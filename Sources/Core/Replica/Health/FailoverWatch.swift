@@ -24,6 +24,8 @@ package struct FailoverWatch: Sendable {
     private var answeredVersion: UInt64 = 0
     private var last: (version: UInt64, isCandidate: Bool, at: Instant)?
     private var isAsking = false
+    /// The member that an operator wants to lose the name, and the time at which the node gives up on that.
+    private var deposition: (member: CacheMember, until: Instant)?
 
     package init(patience: Interval) { self.patience = max(patience, .milliseconds(1_000)) }
 
@@ -36,14 +38,29 @@ package struct FailoverWatch: Sendable {
         isStranded = lacksLeaseSince.map { now.since($0) >= patience } ?? false
         if lacksLeaseSince != nil { cutOffUntil = now + patience }
         isCutOff = own == nil || now < cutOffUntil
-        guard let own, !isAsking, answeredVersion < view.version || naming?.candidates.contains(own) != isCandidate
+        if let (member, until) = deposition, now >= until || naming?.named != member { deposition = nil }
+        guard let own, !isAsking,
+            answeredVersion < view.version || naming?.candidates.contains(own) != isCandidate || deposition != nil
         else { return nil }
         if let last, last.version == view.version, last.isCandidate == isCandidate, now < last.at + Self.retry {
             return nil
         }
         last = (view.version, isCandidate, now)
         isAsking = true
-        return .naming(own, isCandidate: isCandidate)
+        // The deposed member notices that it is no candidate, and stands again behind the others.
+        return deposition.map { .naming($0.member, isCandidate: false) } ?? .naming(own, isCandidate: isCandidate)
+    }
+
+    /// Whether another node could take the name.
+    package var hasSuccessor: Bool {
+        naming.map { naming in naming.candidates.contains { $0 != naming.named } } ?? false
+    }
+
+    /// Makes the next questions pass the name on.
+    package mutating func deposeNamed(now: Instant) {
+        guard hasSuccessor, let member = naming?.named else { return }
+        deposition = (member, now + patience)
+        last = nil
     }
 
     package mutating func note(reachesMajority: Bool, now: Instant) {

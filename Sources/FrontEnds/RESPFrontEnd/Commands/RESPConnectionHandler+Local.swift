@@ -16,7 +16,7 @@ extension RESPConnectionHandler {
     /// Answers a command that needs no other node. A future when the answer comes later.
     func runLocal(_ id: CommandID, _ command: RESPCommand) -> EventLoopFuture<String>? {
         let isLoggedOut = gate.isScreening && (caller.login.kind == .nobody || caller.login.ended.isFired)
-        guard !isLoggedOut || Self.allowedBeforeLogin.contains(id) || isAllowed(table[id].name) else {
+        guard !isLoggedOut || needsNoLogin(id, command) || isAllowed(table[id].name) else {
             return nil
         }
         switch id {
@@ -138,7 +138,9 @@ extension RESPConnectionHandler {
         if let credentials = credentials(.hello, command) {
             do { try logIn(credentials) } catch { return writeError(error.line) }
         }
-        guard caller.login.kind != .nobody || isAllowed("HELLO") else { return }
+        guard caller.login.kind != .nobody || services.configuration.isSentinelOpen || isAllowed("HELLO") else {
+            return
+        }
         writer.version = version
         entry?.description.withLock {
             $0.protocolVersion = version.rawValue
@@ -206,12 +208,16 @@ extension RESPConnectionHandler {
 
     private func info(_ command: RESPCommand) -> EventLoopFuture<String>? {
         tally.flush(into: services.figures)
-        let sections = ServerInfo.sections((1..<command.count).map { command.text($0).lowercased() }, for: caller.login)
+        let wanted = (1..<command.count).map { command.text($0).lowercased() }
+        // Only the word itself asks for this section, since the node is no Sentinel to other tools.
+        if wanted == ["sentinel"] { return context?.eventLoop.makeSucceededFuture(sentinelView?.info ?? "") }
+        let sections = ServerInfo.sections(wanted, for: caller.login)
         let facts = ServerInfo.Facts(
             services: services,
             protocolPort: context?.channel.localAddress?.port ?? services.configuration.port,
             cache: cache?.statistics,
-            now: context?.eventLoop.now ?? .now()
+            now: context?.eventLoop.now ?? .now(),
+            tellsRole: !wanted.isEmpty || !mayExpectReplica
         )
         guard let context, let status = status({ $0 }) else { return nil }
         let promise = context.eventLoop.makePromise(of: String.self)

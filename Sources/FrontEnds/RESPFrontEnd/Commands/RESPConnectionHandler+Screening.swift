@@ -22,7 +22,7 @@ extension RESPConnectionHandler {
             advance()
             guard !isClosing else { return }
         }
-        if caller.login.kind == .nobody, id.map(Self.allowedBeforeLogin.contains) != true {
+        if caller.login.kind == .nobody, id.map({ needsNoLogin($0, command) }) != true {
             do { try caller.accessContext.require([], for: id.map { table[$0].name } ?? "") } catch {
                 return refuse(id ?? .ping, error.line)
             }

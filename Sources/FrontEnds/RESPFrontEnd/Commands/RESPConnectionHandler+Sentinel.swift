@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import Synchronization
+import SynclineAccessCore
 import SynclineCatalogue
 import SynclineFormats
 import SynclinePorts
@@ -7,40 +7,37 @@ import SynclineRESP
 import SynclineRedisCommands
 import SynclineServices
 
-// Redis libraries keep a connection that answers with errors. Only a closed one makes them look for another node.
+/// The node as a Redis Sentinel.
 extension RESPConnectionHandler {
-    func refuseWithoutLease(_ id: CommandID) {
-        let text = "this node has lost touch with its cluster; nothing was done, try another node"
-        refuse(id, with: .cache(.failed(Problem(.unavailable, text)), .plain))
-        closing.isDue = true
-    }
-
-    /// Job workers exit on an error that they do not know. Syncline's own clients need it, to tell what was not done.
-    func prefersHangUp(to problem: Problem, as shape: ReplyShape) -> Bool {
-        if case .catalogued = shape { return false }
-        guard problem.isOutage || problem.kind == .busy, isRedisLibrary else { return false }
-        // A library repeats a command after a closed connection, and a cluster that is only slow would run both.
-        let mayRunTwice = failover.isLinked && (problem.kind == .unknown || problem.kind == .partlyDone)
-        return closing.hasFailedWait || failover.isCutOff && !mayRunTwice
-    }
-
-    private var isRedisLibrary: Bool {
-        let library = entry?.description.withLock { $0.library } ?? ""
-        return library.isEmpty ? hasUsedRedisFeatures : !library.hasPrefix("syncline")
-    }
-
-    func follow(_ change: FailoverBoard.Change) {
-        guard case .named(let old, let new) = change else {
-            // A pool replaces a connection that was closed while idle. One that closes later fails a command or a job.
-            if isListening || hasUsedKeys && isRedisLibrary { close(afterError: nil) }
-            return
+    /// It is nil until the named node is known.
+    var sentinelView: SentinelView? {
+        failover.namedAddress.flatMap { HostPort($0) }.map { named in
+            let members = services.node(as: caller.accessContext).sentinels()
+            return SentinelView(name: services.configuration.sentinelName, master: named, members: members)
         }
-        let addresses = [old, new].compactMap { HostPort($0) }.map { " \($0.host) \($0.port)" }
-        publish(services.configuration.sentinelName + addresses.joined(), on: Topic.failovers)
+    }
+
+    /// Whether this may be the connection by which a library checks the replica that it was offered.
+    var mayExpectReplica: Bool {
+        !hasUsedKeys && !hasAskedSentinel
+            && entry.map { services.replicaSeekers.hasFollowedOffer($0, at: caller.now) } == true
+    }
+
+    /// Whether a client may send the command without a login, because Sentinel's clients need it.
+    func isOpenAtSentinel(_ id: CommandID, _ command: RESPCommand) -> Bool {
+        guard services.configuration.isSentinelOpen, caller.login.kind == .nobody else { return false }
+        let word = command.count > 1 ? command.text(1).uppercased() : ""
+        switch id {
+        case .sentinel, .ping, .subscribe, .psubscribe, .unsubscribe, .punsubscribe: return true
+        case .info: return command.count == 2 && word == "SENTINEL"
+        case .client: return word == "SETNAME" || word == "SETINFO"
+        default: return false
+        }
     }
 
     func role() {
         guard !failover.isStranded else { return closeUnanswered() }
+        if mayExpectReplica, let view = sentinelView, !view.isMaster { return view.describeReplicaRole(into: &writer) }
         writer.array(3)
         writer.bulk("master")
         writer.integer(0)
@@ -48,12 +45,43 @@ extension RESPConnectionHandler {
     }
 
     func sentinel(_ command: RESPCommand) {
-        guard !failover.isStranded, let named = failover.namedAddress.flatMap({ HostPort($0) }) else {
-            return closeUnanswered()
+        let word = command.text(1).uppercased()
+        guard !failover.isStranded || word == "CKQUORUM", let view = sentinelView else { return closeUnanswered() }
+        hasAskedSentinel = true
+        seat.stay()
+        guard command.count == 2 || command.text(2) == services.configuration.sentinelName else {
+            return word == "GET-MASTER-ADDR-BY-NAME"
+                ? writer.nullArray() : writeError("ERR No such master with that name")
         }
-        let members = services.node(as: caller.accessContext).sentinels()
-        let view = SentinelView(name: services.configuration.sentinelName, master: named, members: members)
-        do { try view.answer(command, into: &writer) } catch { writeError(error.line) }
+        switch word {
+        case "GET-MASTER-ADDR-BY-NAME": view.describeAddress(into: &writer)
+        case "MASTER": view.describeMaster(into: &writer)
+        case "MASTERS":
+            writer.array(1)
+            view.describeMaster(into: &writer)
+        case "SENTINELS": view.describeOthers(into: &writer)
+        case "MYID": writer.bulk(view.id)
+        case "CKQUORUM":
+            do { try writer.simple(view.checkQuorum(isStranded: failover.isStranded)) } catch { writeError(error.line) }
+        case "FAILOVER": forceFailover()
+        default: offerReplica(view, to: command)
+        }
+    }
+
+    private func offerReplica(_ view: SentinelView, to command: RESPCommand) {
+        // Predis, which alone spells it so, asks unbidden, and would fail if the named node were offered.
+        guard command.text(0) != "SENTINEL" || command.text(1) != "slaves" else { return writer.array(0) }
+        if let entry { services.replicaSeekers.noteOffer(to: entry, at: caller.now) }
+        view.describeReplicas(into: &writer)
+    }
+
+    /// As in Redis, the answer comes before the switch.
+    private func forceFailover() {
+        let name = "SENTINEL FAILOVER"
+        guard isAllowed(name, [.node(.admin)]) else { return }
+        guard failover.requestFailover() else { return writeError("NOGOODSLAVE No other node could be named now") }
+        caller.accessContext.record(name, [.node(.admin)], nil)
+        writer.simple("OK")
     }
 
     /// No later reply may take this one's place, even if closing has begun.

@@ -7,9 +7,11 @@ import SynclineRedisCommands
 
 /// The cluster as a Redis Sentinel would describe it.
 struct SentinelView {
+    private typealias Node = (member: MemberStatus, address: HostPort)
+
     private let name: String
     private let master: HostPort
-    private let sentinels: [(member: MemberStatus, address: HostPort)]
+    private let sentinels: [Node]
 
     init(name: String, master: HostPort, members: [MemberStatus]) {
         self.name = name
@@ -17,31 +19,80 @@ struct SentinelView {
         sentinels = members.compactMap { member in member.clientAddress.flatMap { HostPort($0) }.map { (member, $0) } }
     }
 
-    func answer(_ command: RESPCommand, into writer: inout RESPWriter) throws(RedisError) {
-        let word = command.text(1).uppercased()
+    private var own: Node? { sentinels.first { $0.member.isSelf } }
+    private var quorum: Int { sentinels.count / 2 + 1 }
+
+    /// A node offers only itself, since it has to know who comes for a replica.
+    private var replica: Node? { own.flatMap { $0.member.served?.contains(.cache) == false ? nil : $0 } }
+
+    var isMaster: Bool { own?.address == master }
+
+    /// The section of `INFO`.
+    var info: String {
+        let state = "name=\(name),status=ok,address=\(master.host):\(master.port)"
+        let lines = [
+            "# Sentinel", "sentinel_masters:1", "sentinel_tilt:0", "sentinel_running_scripts:0",
+            "sentinel_scripts_queue_length:0", "sentinel_simulate_failure_flags:0",
+            "master0:\(state),slaves=\(replica == nil ? 0 : 1),sentinels=\(sentinels.count)",
+        ]
+        return lines.map { $0 + "\r\n" }.joined()
+    }
+
+    func describeReplicaRole(into writer: inout RESPWriter) {
+        writer.array(5)
+        writer.bulk("slave")
+        writer.bulk(master.host)
+        writer.integer(master.port)
+        writer.bulk("connected")
+        writer.integer(0)
+    }
+
+    func describeMaster(into writer: inout RESPWriter) {
+        let fields: KeyValuePairs = [
+            "runid": sentinels.first { $0.address == master }?.member.name ?? "", "flags": "master",
+            "num-slaves": replica == nil ? "0" : "1",
+            "num-other-sentinels": String(sentinels.count { !$0.member.isSelf }),
+            "quorum": String(quorum),
+        ]
+        writer.describe(name, at: master, with: fields)
+    }
+
+    func describeAddress(into writer: inout RESPWriter) {
+        writer.array(2)
+        writer.bulk(master.host)
+        writer.bulk(String(master.port))
+    }
+
+    func describeOthers(into writer: inout RESPWriter) {
         let others = sentinels.filter { !$0.member.isSelf }
-        switch (word, command.count == 2 || command.text(2) == name) {
-        case ("GET-MASTER-ADDR-BY-NAME", false): writer.nullArray()
-        case (_, false): throw RedisError("No such master with that name")
-        case ("GET-MASTER-ADDR-BY-NAME", _):
-            writer.array(2)
-            writer.bulk(master.host)
-            writer.bulk(String(master.port))
-        case ("MASTER", _), ("MASTERS", _):
-            if word == "MASTERS" { writer.array(1) }
-            let fields: KeyValuePairs = [
-                "runid": sentinels.first { $0.address == master }?.member.name ?? "", "flags": "master",
-                "num-slaves": "0", "num-other-sentinels": String(others.count),
-                "quorum": String(sentinels.count / 2 + 1),
-            ]
-            writer.describe(name, at: master, with: fields)
-        case ("SENTINELS", _):
-            writer.array(others.count)
-            for (member, address) in others {
-                writer.describe(member.name, at: address, with: ["runid": member.name, "flags": "sentinel"])
-            }
-        default: writer.array(0)
+        writer.array(others.count)
+        for (member, address) in others {
+            writer.describe(member.name, at: address, with: ["runid": member.name, "flags": "sentinel"])
         }
+    }
+
+    func describeReplicas(into writer: inout RESPWriter) {
+        guard let (member, address) = replica else { return writer.array(0) }
+        writer.array(1)
+        let fields: KeyValuePairs = [
+            "runid": member.name, "flags": "slave", "master-link-status": "ok", "master-host": master.host,
+            "master-port": String(master.port), "slave-priority": "100",
+        ]
+        writer.describe(address.text, at: address, with: fields)
+    }
+
+    var id: String { own?.member.name ?? "" }
+
+    /// Returns the answer to `CKQUORUM`, in the words that tools look for.
+    func checkQuorum(isStranded: Bool) throws(RedisError) -> String {
+        let usable = sentinels.count { $0.member.isSelf || $0.member.isConnected }
+        guard usable >= quorum, !isStranded else {
+            throw RedisError(
+                "\(usable) usable Sentinels. This node does not reach a working majority",
+                code: "NOQUORUM"
+            )
+        }
+        return "OK \(usable) usable Sentinels. Quorum and failover authorization can be reached"
     }
 }
 

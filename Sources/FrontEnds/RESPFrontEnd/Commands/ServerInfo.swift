@@ -26,6 +26,8 @@ enum ServerInfo {
         /// Nil: the node does not serve the cache.
         var cache: CacheStatistics?
         var now: NIODeadline
+        /// ioredis takes a server without a role for the master or the replica, whichever it seeks.
+        var tellsRole = true
     }
 
     private static func isAll(_ wanted: [String]) -> Bool {
@@ -46,7 +48,8 @@ enum ServerInfo {
             ("Server", server(facts, status)), ("Clients", clients(facts)), ("Memory", memory(facts.services)),
             ("Persistence", [("loading", "0"), ("aof_enabled", "1")]),
             ("Stats", status == nil ? [] : stats(facts)),
-            ("Replication", [("role", "master")] + (status.map(replicas) ?? [])), ("CPU", processor()),
+            ("Replication", (facts.tellsRole ? [("role", "master")] : []) + (status.map(replicas) ?? [])),
+            ("CPU", processor()),
             ("Commandstats", commands(facts.services.figures)),
             ("Cluster", status.map(cluster) ?? [("cluster_enabled", "0")]),
         ]

@@ -15,6 +15,9 @@ struct LoginState {
 
     mutating func awaitLogin(until timer: Scheduled<Void>?) { deadline = timer }
 
+    /// Lets a connection that has its places stay without a login, as Sentinel's clients do.
+    func stay() { if !places.isEmpty { deadline?.cancel() } }
+
     /// Tells the channel when the login ends.
     mutating func listen(to login: Login, on channel: any Channel) {
         let registration = login.ended.register {

@@ -12,7 +12,7 @@ import SynclineServices
 extension RESPConnectionHandler {
     typealias Credentials = (name: String?, token: [UInt8])
 
-    static let allowedBeforeLogin: [CommandID] = [.auth, .hello, .quit, .reset]
+    private static let allowedBeforeLogin: [CommandID] = [.auth, .hello, .quit, .reset]
     private static let anonymousLimits = RESPLimits(
         bulkBytes: 4_096,
         commandBytes: 4_096,
@@ -22,6 +22,10 @@ extension RESPConnectionHandler {
     private static let noPassword =
         "ERR AUTH <password> called without any password configured for the default user. "
         + "Are you sure your configuration is correct?"
+
+    func needsNoLogin(_ id: CommandID, _ command: RESPCommand) -> Bool {
+        Self.allowedBeforeLogin.contains(id) || isOpenAtSentinel(id, command)
+    }
 
     /// Returns what an `AUTH` or a `HELLO` logs in with.
     func credentials(_ id: CommandID?, _ command: RESPCommand) -> Credentials? {
@@ -51,7 +55,9 @@ extension RESPConnectionHandler {
         }
         let login = try services.authenticator.login(credentials.token, as: credentials.name)
         // The other token of the same principal has the same bucket, and it keeps what the connection has begun.
-        guard login.bucket !== caller.login.bucket else { return become(login, places: seat.places) }
+        guard login.bucket !== caller.login.bucket || caller.login.kind == .nobody else {
+            return become(login, places: seat.places)
+        }
         let place = try login.bucket?.takeConnection()
         endPushes()
         become(login, places: place.map { [$0] } ?? [])

@@ -82,6 +82,7 @@ package final class RESPConnectionHandler: ChannelDuplexHandler {
     var pops = UndeliveredPops()
     /// Whether it has sent a data command of Redis, and whether one that Syncline's own clients lack.
     var hasUsedKeys = false
+    var hasAskedSentinel = false
     var hasUsedRedisFeatures = false
 
     // MARK: Pushes

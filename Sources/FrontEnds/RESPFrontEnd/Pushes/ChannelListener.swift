@@ -16,12 +16,13 @@ final class ChannelListener {
     private var held = CircularBuffer<Subscriber.Delivery>(initialCapacity: 0)
     private(set) var heldBytes = 0
     private let subscriber: Subscriber
-    private let hub: ChannelHub
+    /// Without it, the connection gets only what the node itself publishes.
+    private let hub: ChannelHub?
     private let budget: RequestBudget
     private var bytes = 0
     private var reservation = Reservation()
 
-    init(_ subscriber: Subscriber, at hub: ChannelHub, budget: RequestBudget) {
+    init(_ subscriber: Subscriber, at hub: ChannelHub?, budget: RequestBudget) {
         self.subscriber = subscriber
         self.hub = hub
         self.budget = budget
@@ -36,14 +37,14 @@ final class ChannelListener {
             )
         }
         do { try reservation.grow(to: bytes, from: budget) } catch { throw Problem(error) }
-        if !topic.isOfNode { try hub.add(subscriber, to: topic) }
+        if !topic.isOfNode { try hub?.add(subscriber, to: topic) }
         topics.insert(topic)
         bytes += topic.name.count + Self.topicBytes
     }
 
     func remove(_ topic: Topic) {
         guard topics.remove(topic) != nil else { return }
-        hub.remove(subscriber, from: topic)
+        hub?.remove(subscriber, from: topic)
         bytes -= topic.name.count + Self.topicBytes
         guard bytes < reservation.bytes / 4 else { return }
         topics = Set(Array(topics))
@@ -68,6 +69,6 @@ final class ChannelListener {
     }
 
     func end() {
-        for topic in exchange(&topics, with: []) { hub.remove(subscriber, from: topic) }
+        for topic in exchange(&topics, with: []) { hub?.remove(subscriber, from: topic) }
     }
 }

@@ -3,11 +3,14 @@ import NIOCore
 import SynclineAccessCore
 import SynclineCatalogue
 import SynclineLoopSupport
+import SynclinePrimitives
 import SynclineRESP
 import SynclineRedisCommands
 import SynclineServices
 
 extension RESPConnectionHandler {
+    private static let topicsWithoutLogin = 64
+
     /// A RESP2 connection that listens could not tell a reply from a message, so little else is allowed to it.
     var isConfined: Bool { isListening && writer.version == .two }
 
@@ -15,22 +18,32 @@ extension RESPConnectionHandler {
 
     func joinChannels(_ command: RESPCommand, as id: CommandID) {
         guard let named = topics(in: command, as: id), let loop = context?.eventLoop else { return }
-        // Clients of Sentinel listen to all its events, which begin with a sign, and need no grant for that.
-        let permissions = named.filter { $0.isPattern || !$0.isOfNode && !"+-".utf8.contains($0.name.first ?? 0) }.map {
+        let permissions = named.filter(needsGrant).map {
             $0.isPattern ? Permission(.read, .channel, [], .some) : Permission(.read, .channel, $0.name)
         }
         guard permissions.isEmpty || isAllowed(table[id].name, permissions) else { return }
+        let isStranger = caller.login.kind == .nobody
+        guard !isStranger || named.count + (channels?.topics.count ?? 0) <= Self.topicsWithoutLogin else {
+            return writeError("LIMIT a connection without a login may have \(Self.topicsWithoutLogin) channels")
+        }
+        seat.stay()
         if channels == nil {
             let subscriber = Subscriber(as: caller.login, on: loop, budget: budget) { [weak self] in
                 self?.receive($0, hasLoss: $1)
             }
-            channels = ChannelListener(subscriber, at: services.channels, budget: budget)
+            channels = ChannelListener(subscriber, at: isStranger ? nil : services.channels, budget: budget)
         }
         defer { if channels?.topics.isEmpty == true { channels = nil } }
         for topic in named {
             do { try channels?.add(topic) } catch { return writeError(error.line) }
             confirm(id, topic: topic)
         }
+    }
+
+    /// Clients of Sentinel listen to all its events, which begin with a sign, and need no grant for that.
+    private func needsGrant(_ topic: Topic) -> Bool {
+        guard topic.isPattern else { return !topic.isOfNode && !"+-".utf8.contains(topic.name.first ?? 0) }
+        return !services.configuration.isSentinelOpen || !topic.matches(Topic.failovers)
     }
 
     func leaveChannels(_ command: RESPCommand, as id: CommandID) {
@@ -77,8 +90,10 @@ extension RESPConnectionHandler {
 
     /// Tells this connection alone, in the name of the node and whatever its rate.
     func publish(_ text: String, on channel: String) {
-        guard takesPushes, listens(to: channel) else { return }
-        send((ChannelMessage(channel: Array(channel.utf8), payload: Array(text.utf8)), nil))
+        guard takesPushes, let topics = channels?.topics else { return }
+        let message = ChannelMessage(channel: Array(channel.utf8), payload: Array(text.utf8))
+        if listens(to: channel) { send((message, nil)) }
+        for topic in topics where topic.isPattern && topic.matches(channel) { send((message, topic.name)) }
     }
 
     private func receive(_ deliveries: [Subscriber.Delivery], hasLoss: Bool) {
@@ -120,4 +135,8 @@ extension RESPConnectionHandler {
             writer.bulk(delivery.message.payload)
         }
     }
+}
+
+extension Topic {
+    fileprivate func matches(_ channel: String) -> Bool { KeyPattern(name).matches(Array(channel.utf8)) }
 }

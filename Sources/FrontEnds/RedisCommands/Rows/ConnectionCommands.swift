@@ -55,19 +55,25 @@ extension Command {
             does: "Answers as Redis does without cluster mode, because any node serves any request."
         ),
         Command(
-            "SENTINEL GET-MASTER-ADDR-BY-NAME name|MASTER name|MASTERS|SENTINELS name|REPLICAS name",
+            "SENTINEL GET-MASTER-ADDR-BY-NAME name|MASTER name|MASTERS|SENTINELS name|REPLICAS name|CKQUORUM name"
+                + "|FAILOVER name|MYID",
             flags: [.noScript, .loading, .noMulti, .own],
             arity: -2,
             family: .cluster,
             has: [
                 "GET-MASTER-ADDR-BY-NAME": 1...1, "MASTER": 1...1, "SENTINELS": 1...1, "REPLICAS": 1...1,
-                "SLAVES": 1...1, "MASTERS": 0...0,
+                "SLAVES": 1...1, "MASTERS": 0...0, "CKQUORUM": 1...1, "FAILOVER": 1...1, "MYID": 0...0,
             ],
-            lacks: "CKQUORUM CONFIG DEBUG FAILOVER FLUSHCONFIG HELP INFO-CACHE IS-MASTER-DOWN-BY-ADDR MONITOR MYID "
-                + "PENDING-SCRIPTS REMOVE RESET SET SIMULATE-FAILURE",
-            does: "Answers as a Redis Sentinel does. All nodes name the same node, and no replicas."
+            lacks: "CONFIG DEBUG FLUSHCONFIG HELP INFO-CACHE IS-MASTER-DOWN-BY-ADDR MONITOR PENDING-SCRIPTS "
+                + "REMOVE RESET SET SIMULATE-FAILURE",
+            does:
+                "Answers as a Redis Sentinel does. All nodes name the same master, and each offers itself as a replica."
         ),
-        Command("ROLE", flags: [.noScript, .loading, .fast], does: "Returns master, because every node takes writes."),
+        Command(
+            "ROLE",
+            flags: [.noScript, .loading, .fast],
+            does: "Returns master, unless the client came for a replica."
+        ),
         Command(
             "LATENCY LATEST|HISTOGRAM",
             flags: [.noScript, .loading],

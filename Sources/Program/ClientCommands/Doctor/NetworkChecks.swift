@@ -60,8 +60,10 @@ struct NetworkChecks: Sendable {
         let check = Finding.Check.ports
         let findings = await survey.samples.concurrentMap { node -> Finding? in
             let (own, name) = (node.member(node.name), node.name)
-            guard [node.address].member(at: own?.httpAddress)?.port == node.address.port,
-                let port = [node.address].member(at: own?.clientAddress)?.port
+            // A node that advertises another host to its clients has its port mapped there.
+            guard let http = [node.address].member(at: own?.httpAddress), http.port == node.address.port,
+                let client = [node.address].member(at: own?.clientAddress), client.host == http.host,
+                case let port = client.port
             else {
                 return check.found(.skipped, [name], "The ports of \(name) are mapped, so its client port is unknown.")
             }

@@ -124,6 +124,7 @@ struct Node: Sendable {
         configuration.pipelineDepth = settings.pipelineDepth
         configuration.failover = context.failover
         configuration.sentinelName = settings.sentinelName
+        configuration.isSentinelOpen = settings.isSentinelOpen
         configuration.isPipelineStrict = settings.isPipelineStrict
         configuration.store = (settings.cacheStoreBytes, settings.cacheStorePolicies.standard)
         configuration.maximumClients = descriptors.clients

@@ -19,6 +19,7 @@ extension NodeUpkeep {
     func watchFailover(_ now: Instant) {
         guard let keeper = loop.cache.keeper else { return }
         let isLeaving = context.isDrained.load(ordering: .relaxed) || context.vitals.reluctance == .unable
+        if context.failover.takeRequest() { failover.deposeNamed(now: now) }
         let query = failover.tick(
             view: keeper.view,
             own: keeper.own(now: now),
@@ -30,6 +31,7 @@ extension NodeUpkeep {
         context.failover.note(isLinked: failover.isLinked)
         context.failover.note(isCutOff: failover.isCutOff)
         context.failover.note(isStranded: failover.isStranded)
+        context.failover.note(hasSuccessor: failover.hasSuccessor)
         if let address = namedNode.flatMap(clientAddress) { context.failover.note(namedAddress: address) }
         guard let query else { return }
         loop.submit(.cache(query), to: .system, timeout: keeper.duration) { [unowned self] response in
@@ -45,7 +47,7 @@ extension NodeUpkeep {
     }
 
     fileprivate var hasNameToPassOn: Bool {
-        namedNode == context.node && failover.naming?.candidates.count ?? 0 > 1
+        namedNode == context.node && failover.hasSuccessor
     }
 }
 

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+import NIOCore
+import Synchronization
+
+/// The hosts to which this node has lately offered itself as a replica.
+///
+/// Their libraries connect next and leave a replica that calls itself master, which all other clients need to hear.
+final class ReplicaSeekers: Sendable {
+    private static let patience = TimeAmount.seconds(5)
+    private static let capacity = 4_096
+
+    private let offers = Mutex<[String: NIODeadline]>([:])
+
+    func noteOffer(to client: ClientEntry, at now: NIODeadline) {
+        offers.withLock { offers in
+            if offers.count >= Self.capacity { offers = [:] }
+            offers[client.host] = now
+        }
+    }
+
+    /// Whether the client may have connected because of an offer.
+    func hasFollowedOffer(_ client: ClientEntry, at now: NIODeadline) -> Bool {
+        now - client.connectedAt < Self.patience
+            && offers.withLock { $0[client.host] }.map { now - $0 < Self.patience } == true
+    }
+}
+
+extension ClientEntry {
+    fileprivate var host: String { String(address[..<(address.lastIndex(of: ":") ?? address.endIndex)]) }
+}
