@@ -95,7 +95,8 @@ struct QueueCommandTests {
         let some = try await run("receive", "orders", "--ack", "--lease", "5s", "--count", "2") { words in
             words[0] == "QUEUE.RECEIVE" ? .bytes(message) : .integer(1)
         }
-        #expect(some.error == nil && some.sent == ["QUEUE.RECEIVE orders COUNT 2 LEASE 5000", "QUEUE.ACK orders r1"])
+        #expect(some.error == nil && some.sent.dropFirst() == ["QUEUE.ACK orders r1"])
+        #expect(some.sent.first?.hasPrefix("QUEUE.RECEIVE orders COUNT 2 LEASE 5000 ID ") == true)
         let none = try await run("receive", "orders") { _ in .bytes("*0\r\n") }
         #expect(none.error as? Status == .noMessage)
         let unknown = try await run("stats", "nothing") { _ in .null }
