@@ -79,10 +79,10 @@ def test_a_job_that_is_deleted_after_its_last_attempt_is_no_dead_letter(new, que
 def test_a_batch_holds_its_group_and_a_setting_keeps_one_at_a_time(node, fifo):
     send(fifo, "abcde")
     first, second, third = fifo.receive(MaxNumberOfMessages=3)
-    fifo.hide(first, 0)
     fifo.delete(second)
-    assert not fifo.receive()
     fifo.hide(third, 0)
+    assert not fifo.receive()
+    fifo.hide(first, 0)
     assert bodies(fifo.receive(VisibilityTimeout=0)) == "acde"
     node.resp().must("QUEUE.UPDATE", fifo.name, "PERKEY", 1)
     assert bodies(fifo.receive()) == "a"

@@ -48,7 +48,10 @@ extension QueueState {
         mark(queue)
         guard record.extra != noSlot else { return offer(record) }
         let extra = record.extra
-        if store.extras[extra].isRequeued { store.extras[extra].due = MessageID(entry: entry, ordinal: 0).rawValue }
+        if store.extras[extra].isRequeued {
+            // One that the next receive makes a dead letter holds nobody up, and need not wait for a backlog.
+            store.extras[extra].due = isSpent(record, at: nil) ? id : MessageID(entry: entry, ordinal: 0).rawValue
+        }
         let expires = store.extras[extra].expires
         if expires > 0 { queues[queue].expiries.insert(extra, due: expires, order: id, &store.extras) }
         if store.extras[extra].dead != noSlot { list(store.extras[extra].dead, in: queue) }

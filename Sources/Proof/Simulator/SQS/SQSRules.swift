@@ -68,14 +68,16 @@ struct SQSRules {
         return earlier.first == receipts.first
     }
 
-    /// A message that has failed comes again only after those that waited while it was out.
+    /// A message that has failed comes again only after those that waited while it was out. One without attempts left
+    /// keeps its place, so this looks at the standard queue that never has a redrive policy.
     private func checkNobodyIsPassed(
         by delivery: Delivery,
         of lane: Name,
         _ state: QueueState,
         _ violations: inout ViolationLog
     ) {
-        guard !LaneMap.isFIFO(lane), delivery.attempt > 1, let since = lastDelivered[delivery.shardAndID],
+        guard lane.text.hasPrefix(SQSUsers.pairs[0].dead.text), delivery.attempt > 1,
+            let since = lastDelivered[delivery.shardAndID],
             let passed = state.messages(in: lane, [.ready]).first(where: { $0.deliveries == 0 && $0.id.entry < since })
         else { return }
         violations.report(.queueOrder, "message \(delivery.id) has failed, and leaves \(lane) before \(passed.id)")
